@@ -3,9 +3,12 @@
 import { Buffer } from 'node:buffer';
 import { checkedJson } from './checked-json.ts';
 
-/** `topic` allows schema lookups. */
+/** Converts a key or value to bytes. `topic` is the record's topic, for example to look up a schema. */
 export type Serializer<T> = (value: T, topic: string) => Uint8Array;
-/** The bytes are a view of a fetched batch. Copy data that must outlive the record. */
+/**
+ * Converts the bytes of a key or value. The bytes are a view of a fetched batch, so copy data that must
+ * outlive the record.
+ */
 export type Deserializer<T> = (bytes: Uint8Array, topic: string) => T;
 
 export type Bytes = Uint8Array | string;
@@ -27,7 +30,10 @@ export const bytesDeserializer: Deserializer<Uint8Array> = (bytes) => bytes;
 export const stringDeserializer: Deserializer<string> = (bytes) =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
 
-/** `jsonDeserializer<Order>` gives the values a type, which is not checked. Throws SyntaxError, like JSON.parse. */
+/**
+ * Parses UTF-8 bytes as JSON. Write `jsonDeserializer<Order>` to give the values a type, which is not checked
+ * at run time. Throws SyntaxError, like JSON.parse.
+ */
 // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller states the type
 export const jsonDeserializer = <T = unknown>(bytes: Uint8Array, topic = ''): T =>
   JSON.parse(stringDeserializer(bytes, topic)) as T;

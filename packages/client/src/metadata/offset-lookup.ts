@@ -67,8 +67,9 @@ export const wireIsolationLevel = (level: IsolationLevel): IsolationLevelWire =>
   level === 'read_committed' ? 'ISOLATION_LEVEL_READ_COMMITTED' : 'ISOLATION_LEVEL_READ_UNCOMMITTED';
 
 /**
- * Returns results in the order of `targets`. With `read_committed`, partitions end at their last stable offset. If `groupId` is bound to a topic,
- * the result is its first binding instead, with `isBound`.
+ * Looks up offsets, and returns them in the order of `targets`. With `read_committed`, partitions end at
+ * their last stable offset. If the group `groupId` is bound to a topic, the result is instead the offset at
+ * which its first binding took effect, and `isBound` is set.
  */
 export async function lookUpOffsets(
   calls: LeaderCalls,

@@ -29,7 +29,10 @@ export class TopicMetadataCache {
     return this.#topics.values();
   }
 
-  /** Counts new leaders of all partitions. */
+  /**
+   * A counter that increases whenever a new leader of any partition is learned. It serves as a logical clock
+   * for `learnedAt`.
+   */
   get leadersLearned(): number {
     return this.#leadersLearned;
   }
@@ -103,7 +106,7 @@ export class TopicMetadataCache {
     this.#learnedAt.delete(name);
   }
 
-  /** Forgets all other topics, but not their errors. */
+  /** Removes the metadata of all topics that are not in `names`. Their recorded errors are kept. */
   keepOnly(names: ReadonlySet<string>): void {
     for (const name of this.#topics.keys()) {
       if (names.has(name)) continue;

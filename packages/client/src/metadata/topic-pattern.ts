@@ -1,7 +1,10 @@
 // Topic patterns of `subscribe` and `assignAll`.
 import type { TopicInfo } from './cluster-info.ts';
 
-/** Undefined for names. Removes these flags, because sticky and global expressions keep a position between two tests. */
+/**
+ * Returns a copy of the pattern without the flags `g` and `y`, which would make `test` keep state between
+ * calls. Returns undefined for a list of names.
+ */
 export function topicPattern(wanted: readonly string[] | RegExp): RegExp | undefined {
   if (!(wanted instanceof RegExp)) return undefined;
   return new RegExp(wanted.source, wanted.flags.replace(/[gy]/g, ''));

@@ -3,7 +3,10 @@
 import { referencedNames } from '@tidemark/config';
 import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from '@tidemark/group';
 
-/** Returns undefined for a name that must be left out. */
+/**
+ * Adds or removes the namespace prefix. Returns undefined for a name outside the namespace, which must be
+ * omitted.
+ */
 export type Rename = (name: string) => string | undefined;
 export type Message = Readonly<Record<string, unknown>>;
 /** Converts the value of a field, or one item of a list. */
@@ -22,7 +25,10 @@ const partitionsOf = <P extends { readonly topic: string }>(partitions: readonly
     return topic === undefined ? [] : [{ ...partition, topic }];
   });
 
-/** The coordinator and Kafka's consumers in the same group read these bytes, too. */
+/**
+ * Renames the topics inside an encoded subscription. They need their full names, because the coordinator and
+ * any Kafka consumers in the group also decode these bytes.
+ */
 function subscription(bytes: Uint8Array, rename: Rename): Uint8Array {
   const decoded = decodeSubscription(bytes);
   if (!decoded.ok) return bytes;
@@ -40,14 +46,17 @@ function renamedAssignment(bytes: Uint8Array, rename: Rename, isNested: boolean)
   const { partitions, userData } = decoded.assignment;
   return encodeAssignment({
     partitions: partitionsOf(partitions, rename),
-    // The leader lists new partitions there; see `group/assignment.ts`.
+    // The group leader lists new partitions in `userData`, as a nested assignment; see `group/assignment.ts`.
     userData: userData === undefined || isNested ? userData : renamedAssignment(userData, rename, true),
   });
 }
 
 const assignment = (bytes: Uint8Array, rename: Rename) => renamedAssignment(bytes, rename, false);
 
-/** By `field` in any message, or by `Message.field`. */
+/**
+ * Map from a field to its renamer. A key is either `Message.field`, or just `field` to match that field in
+ * every message.
+ */
 const renamers: Readonly<Record<string, FieldRenamer>> = {
   topic: plain,
   topics: plain,

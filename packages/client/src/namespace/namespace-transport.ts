@@ -6,10 +6,13 @@ import { type CallDefinition, logService, type MessageShape, methodSchemas } fro
 import type { Transport } from '../connection/transport.ts';
 import { fieldRenamer, type Message, type Rename } from './name-fields.ts';
 
-/** Returns a copy, or undefined if the message is about something that must be left out. */
+/**
+ * Returns a copy of the message with its names converted, or undefined if the message refers to a name
+ * outside the namespace.
+ */
 type MessageRenamer = (message: Message, rename: Rename) => Message | undefined;
 
-/** Undefined if the message contains no names at any depth. */
+/** Builds the renamer for a message type. Returns undefined if the type contains no names at any depth. */
 function messageRenamer(shape: MessageShape): MessageRenamer | undefined {
   const fields = shape.fields.flatMap(({ name, kind, type, message }) => {
     const ofText = type === 'string' || type === 'bytes' ? fieldRenamer(shape.name, name) : undefined;
@@ -32,7 +35,10 @@ function messageRenamer(shape: MessageShape): MessageRenamer | undefined {
   };
 }
 
-/** Throws INVALID_CONFIG for an invalid name. */
+/**
+ * Wraps a transport so that its calls are scoped to the namespace. Throws INVALID_CONFIG if the namespace's
+ * name is invalid.
+ */
 export function namespaceTransport(transport: Transport, namespace: string): Transport {
   const problem = typeof namespace === 'string' ? validateNamespaceName(namespace) : 'pass its name as text';
   if (problem !== undefined) throw new TidemarkError('INVALID_CONFIG', `namespace: ${problem}`);
@@ -60,7 +66,8 @@ export function namespaceTransport(transport: Transport, namespace: string): Tra
       responseDeserialize: (bytes) => {
         const received = schema.responseDeserialize(bytes) as Message;
         const response = ofResponse?.(received, remove) ?? received;
-        // Some callers decode the response into another shape.
+        // Some callers pass a custom deserializer that reshapes the response. Encode the renamed response
+        // again, so that their deserializer can run.
         const isStandard = method.responseDeserialize === (schema.responseDeserialize as unknown);
         return isStandard
           ? (response as Response)

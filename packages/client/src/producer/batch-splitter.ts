@@ -6,8 +6,8 @@ import type { DeliveryCallback } from './receipt.ts';
 import type { BatchPosition, ProducerBatch } from './producer-batch.ts';
 
 /**
- * `newBatch` creates an empty batch. The batch to split must be built and contain at least two records. `second`: the indexes of the records for
- * the second part. Default: the second half.
+ * Splits a batch, which must be built and contain at least two records. `newBatch` creates an empty batch.
+ * `second` holds the indexes of the records for the second part, by default the second half.
  */
 export function splitBatch(
   batch: ProducerBatch,
@@ -22,7 +22,8 @@ export function splitBatch(
   for (const { index, callback } of batch.handOver()) callbacks.set(index, callback);
   const share = second === undefined ? 0.5 : second.size / batch.recordCount;
   const { topic, partition, ordinal, span, createdAtMs, deadlineMs } = batch;
-  // Halving the span would exhaust the precision of ordinals when single records are split off repeatedly.
+  // Divide the batch's range of ordinals in proportion to the record counts. Always halving the range would
+  // exhaust floating-point precision when single records are split off repeatedly.
   const parts = [1 - share, share].map((fraction, at) =>
     newBatch(
       {

@@ -1,4 +1,5 @@
-// Tells records that the cluster does not take from records that are only slow to arrive.
+// Finds the topics whose records the cluster currently does not accept, as opposed to records that are merely
+// slow to arrive.
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { PartitionQueue } from './partition-queue.ts';

@@ -26,7 +26,7 @@ export class UnsentRecords {
     this.#counts.set(name, { topic, partition, records: before + records });
   }
 
-  /** `error` is the reason if there are any. */
+  /** Builds the report. `error` becomes its `firstError` if any records are unsent. */
   report(error: TidemarkError): CloseReport {
     const partitions = [...this.#counts.values()];
     const unsentRecords = partitions.reduce((sum, { records }) => sum + records, 0);

@@ -1,5 +1,7 @@
-// Fails the batches for partitions that a recreated topic lacks. The client's metadata is no proof of that, because a broker that lags describes the
-// previous topic. Without a confirmation by a linearizable read, the batches wait until delivery.timeout.ms.
+// Fails the batches for partitions that no longer exist because their topic was recreated with fewer
+// partitions. The client's metadata does not prove this, because a lagging broker may still describe the
+// previous topic. Unless a linearizable read confirms that the partition is missing, the batches wait until
+// delivery.timeout.ms.
 import { TidemarkError } from '@tidemark/core';
 import { adminService, clusterService, errorFromDetail } from '@tidemark/grpc';
 import type { Wiring } from '../settings/client-settings.ts';
@@ -14,7 +16,7 @@ export class MissingPartitions {
   readonly #waitMs: number;
   readonly #checking = new Set<PartitionQueue>();
 
-  /** A partition has `waitMs` to appear. */
+  /** `waitMs` is how long to wait for a missing partition to appear before its batches are failed. */
   constructor(wiring: Wiring, undelivered: UndeliveredBatches, waitMs: number) {
     this.#wiring = wiring;
     this.#undelivered = undelivered;
@@ -49,7 +51,8 @@ export class MissingPartitions {
     const options = { timeoutMs: CONFIRM_TIMEOUT_MS };
     try {
       const broker = connections.channel(metadata.anyAddress());
-      // The broker catches up with the quorum before it describes settings.
+      // This request serves only as a barrier. The broker catches up with the quorum before it describes
+      // settings, so the metadata requested next is current.
       const { results } = await broker.unary(
         adminService.DescribeConfigs,
         { resources: [{ type: 'CONFIG_RESOURCE_TYPE_TOPIC', name }], keys: ['cleanup.policy'] },

@@ -22,7 +22,10 @@ export function sequenceAfter(baseSequence: number, count: number): number {
   return (baseSequence + count) & SEQUENCE_MASK;
 }
 
-/** By producer id, the highest epoch of the queues that a producer has dropped. */
+/**
+ * Map from a producer ID to the highest epoch that was used by any queue which the producer has since
+ * dropped.
+ */
 export type RetiredEpochs = Map<number, number>;
 
 export class PartitionQueue {
@@ -213,7 +216,10 @@ export class PartitionQueue {
     return producerId === this.#rejectedProducerId || this.#retiredEpochs.get(producerId) === MAX_EPOCH;
   }
 
-  /** Call this before an idle queue is dropped. Later queues use a higher epoch, or the leader would take their batches for duplicates. */
+  /**
+   * Saves the epoch of an idle queue that is about to be dropped. Later queues restart at sequence 0, so they
+   * need a higher epoch, or else the leader would treat their batches as duplicates.
+   */
   retire(): void {
     const epochs = this.#retiredEpochs;
     if (this.#rejectedProducerId >= 0) epochs.set(this.#rejectedProducerId, MAX_EPOCH);

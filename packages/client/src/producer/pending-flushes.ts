@@ -30,7 +30,7 @@ export class PendingFlushes {
     }
   }
 
-  /** No batch will be released any more. */
+  /** Resolves all pending flushes when the producer closes, because no further batch will be released. */
   end(): void {
     for (const { resolve } of this.#flushes) resolve();
     this.#flushes.clear();

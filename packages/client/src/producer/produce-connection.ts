@@ -21,7 +21,10 @@ type Stream = CallStream<ProduceStreamMessage, StreamResponse>;
 export interface ProduceConnectionOptions<Request> {
   readonly channel: Connection;
   readonly clock: Clock;
-  /** For the frames of requests that get a response. */
+  /**
+   * Pool of buffers for encoded requests. It is used only for requests that get a response, so not with
+   * acks=0.
+   */
   readonly frames: BufferPool;
   readonly requestTimeoutMs: number;
   /** Maximum number of requests in flight. */
@@ -40,7 +43,7 @@ interface Pending<Request> {
   readonly request: Request;
   readonly message: ProduceStreamMessage;
   readonly sentMs: number;
-  /** The bytes in flight when it was sent, including its own. */
+  /** The bytes in flight when this request was sent, including the request itself. */
   readonly flightBytes: number;
   /** When the request next counts as slow. */
   slowMs: number;

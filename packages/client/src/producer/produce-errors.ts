@@ -22,7 +22,10 @@ const RESETS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_PRODUCER_ID',
 ]);
 
-/** The leader has not appended the batch, and rejects the partition's other batches for as long as the cause lasts. */
+/**
+ * Whether the error means that the leader has certainly not appended the batch, for a temporary reason. The
+ * leader rejects the partition's other batches too while that reason lasts.
+ */
 export const isTransientRejection = (error: ErrorName): boolean =>
   error === 'NOT_ENOUGH_REPLICAS' || error === 'THROTTLING_QUOTA_EXCEEDED';
 
@@ -34,7 +37,10 @@ export function classifyProduceError(
   error: ErrorName,
   batch: {
     readonly idempotent: boolean;
-    /** Belongs to a transaction. Unusable sequence numbers cannot be replaced before it is aborted. */
+    /**
+     * Whether the batch is part of a transaction. If so, unusable sequence numbers can be reset only by
+     * aborting the transaction.
+     */
     readonly transactional: boolean;
     readonly isFirst: boolean;
     readonly recordCount: number;

@@ -114,8 +114,10 @@ export class ProduceResponseHandler {
   }
 
   /**
-   * Whether a batch in flight may be split if the leader rejects it. Sequence numbers keep the parts in order. No earlier attempt may still arrive,
-   * because the leader would not recognize the parts as its duplicates.
+   * Whether a batch in flight may be split if the leader rejects it. This needs an idempotent,
+   * non-transactional producer, whose sequence numbers keep the parts in order. All earlier attempts must
+   * also have been rejected: if one of them could still be stored, the leader would not recognize the parts
+   * as its duplicates.
    */
   canSplit({ attempts, rejections }: ProducerBatch): boolean {
     const { identity, settings } = this.#options;
@@ -154,7 +156,9 @@ export class ProduceResponseHandler {
     const invalid = new Set(indexes.filter((index) => index >= 0 && index < batch.recordCount));
     if (batch.settled || invalid.size === 0 || invalid.size === batch.recordCount) return false;
     const [rest, rejected] = split(batch, invalid) as [ProducerBatch, ProducerBatch];
-    // An earlier attempt may still arrive, and be valid by then. With the same first sequence number, only one of the two can be stored.
+    // The remaining records keep the batch's first sequence number. An earlier attempt of the whole batch may
+    // still arrive and be valid by then, and the shared sequence number ensures that only one of the two is
+    // stored.
     shareSequence(batch, [rest]);
     rest.attempts = batch.attempts;
     rest.rejections = batch.rejections + 1;
@@ -187,7 +191,10 @@ export class ProduceResponseHandler {
     return true;
   }
 
-  /** The batches were appended consecutively. */
+  /**
+   * Completes the batches that one request has carried for a partition. They were appended consecutively, so
+   * their offsets follow from the receipt's base offset.
+   */
   #succeedAll(
     { queue, batches }: SentBatches,
     receipt: BatchReceipt,
@@ -307,7 +314,10 @@ export class ProduceResponseHandler {
   }
 }
 
-/** A refusal tells the application that nothing was stored, which holds only if the leader has rejected every attempt. */
+/**
+ * Returns the error to report for a failed batch. A rejection such as NOT_ENOUGH_REPLICAS promises that
+ * nothing was stored, so it becomes REQUEST_TIMED_OUT unless the leader has rejected every attempt.
+ */
 function finalError(batch: ProducerBatch, error: TidemarkError): TidemarkError {
   if (!isTransientRejection(error.error) || batch.rejections === batch.attempts) return error;
   const text = `${partitionName(batch.topic, batch.partition)}: an earlier attempt may have been stored; the last attempt failed: ${error.message}`;
@@ -333,7 +343,10 @@ function shareSequence({ identity }: ProducerBatch, parts: readonly ProducerBatc
   }
 }
 
-/** Brokers respond in request order. The search handles one that does not. */
+/**
+ * Returns the result for the batch's partition. It is normally at the same index as in the request; otherwise
+ * all results are searched.
+ */
 function resultFor(
   batch: ProducerBatch,
   response: ProduceResponse,

@@ -9,7 +9,7 @@ import type { ProduceConnection } from './produce-connection.ts';
 export class ProduceStreams<Request> {
   readonly #maxStreams: number;
   readonly #create: () => ProduceConnection<Request>;
-  /** With the topic that has last found each of them idle. */
+  /** Map from each stream to the topic that owns it. A topic without a stream takes over any idle stream. */
   readonly #owners = new Map<ProduceConnection<Request>, string>();
   readonly #lastUsed = new WeakMap<PartitionQueue, ProduceConnection<Request>>();
 
@@ -22,7 +22,10 @@ export class ProduceStreams<Request> {
     return [...this.#owners.keys()];
   }
 
-  /** The stream for the partition's next batch. Undefined if it has to wait. `filling` has the streams whose next request is being put together. */
+  /**
+   * Returns the stream for the partition's next batch, or undefined if the batch has to wait. `filling`
+   * contains the streams for which a request is being assembled, which do not count as idle.
+   */
   choose(
     queue: PartitionQueue,
     filling: ReadonlyMap<ProduceConnection<Request>, unknown>,

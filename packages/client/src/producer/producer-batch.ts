@@ -59,7 +59,10 @@ export class ProducerBatch implements BatchPosition {
   rejections = 0;
   /** Number of attempts whose broker did not have the topic. */
   misses = 0;
-  /** The topic as it was known when the partition was chosen. Undefined for the parts of a batch that a broker has refused. */
+  /**
+   * The topic's metadata at the time when the partition was chosen. Undefined for the parts of a batch that
+   * was split after a broker rejected it.
+   */
   chosenFor: TopicInfo | undefined;
   /** Error of the last attempt. */
   lastError: TidemarkError | undefined;
@@ -84,7 +87,7 @@ export class ProducerBatch implements BatchPosition {
     return this.#settled;
   }
 
-  /** All its records are cancelled, and no attempt can have stored them. */
+  /** Whether all records of the batch are cancelled and no attempt can have stored them. */
   get isCancelled(): boolean {
     const thunks = this.#thunks;
     return (

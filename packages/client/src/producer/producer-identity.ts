@@ -21,7 +21,7 @@ export interface TransactionalProducer extends ProducerId {
 export interface ProducerIdSource {
   /** All partitions use the same epoch. Sequence numbers restart only with the next transaction. */
   readonly isTransactional: boolean;
-  /** The records in flight are of no use, so they are not sent again. */
+  /** True if the transaction can no longer be committed, so that retrying its batches is pointless. */
   readonly hasFailed: boolean;
   /** The last error, if no id is available. */
   readonly lastError: TidemarkError | undefined;
@@ -45,7 +45,10 @@ export interface ProducerIdentityOptions {
   readonly onRefused: (error: TidemarkError) => void;
 }
 
-/** Not retriable for the broker that sent them, but other brokers can assign an id. */
+/**
+ * Errors that are not retriable on the broker that returned them, but after which a different broker can
+ * still assign a producer ID.
+ */
 const OTHER_BROKERS_CAN: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'BROKER_NOT_AVAILABLE',
   'STALE_BROKER_EPOCH',
@@ -59,7 +62,7 @@ export class ProducerIdentity implements ProducerIdSource {
   #current: ProducerId | undefined;
   #lastError: TidemarkError | undefined;
   #pending = false;
-  /** Set while the request of `prefetch` is pending. */
+  /** The address that `prefetch` is asking. Set only while that request is in flight. */
   #prefetchAddress: string | undefined;
   #failures = 0;
   #timer: Timer | undefined;
@@ -76,7 +79,8 @@ export class ProducerIdentity implements ProducerIdSource {
   /** Returns the id, or requests one and returns undefined. `onReady` or `onRefused` is called later. */
   current(): ProducerId | undefined {
     if (this.#current !== undefined || this.#pending || this.#timer !== undefined) return this.#current;
-    // A bootstrap address may belong to a dead broker, whose response is not worth waiting for.
+    // Wait for a pending prefetch only if its address has responded before. A bootstrap address may belong to
+    // a dead broker.
     const address = this.#prefetchAddress;
     if (address === undefined || !this.#options.connections.hasResponded(address))
       void this.#requestProducerId();
@@ -111,7 +115,7 @@ export class ProducerIdentity implements ProducerIdSource {
     this.#lastError = undefined;
   }
 
-  /** Never rejects. */
+  /** Requests a producer ID from any broker, and schedules a retry after a transient error. Never rejects. */
   async #requestProducerId(): Promise<void> {
     const { metadata, clock, random, requestTimeoutMs, retryBackoff, onReady, onRefused } = this.#options;
     this.#pending = true;
@@ -143,7 +147,10 @@ export class ProducerIdentity implements ProducerIdSource {
   }
 }
 
-/** Without a producer ID no batch can be sent. Brokers assign one to all clients that may write to at least one topic. */
+/**
+ * Builds the error for records that cannot be sent because the producer ID was denied. Brokers give an ID to
+ * every client that may write to some topic, so an authorization failure is reported for the topic.
+ */
 export function noProducerIdError(topic: string, rejection: TidemarkError): TidemarkError {
   const error =
     rejection.error === 'CLUSTER_AUTHORIZATION_FAILED' ? 'TOPIC_AUTHORIZATION_FAILED' : rejection.error;

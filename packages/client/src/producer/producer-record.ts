@@ -23,7 +23,10 @@ export interface ProducerRecord<K, V> {
   /** Absent or null for a tombstone. */
   readonly value?: V | null | undefined;
   readonly headers?: HeadersInput | undefined;
-  /** What the bindings of groups match, up to 255 bytes in UTF-8. It replaces the header `routing-key`, and does not affect the partition. */
+  /**
+   * The key that the bindings of groups are matched against, up to 255 bytes in UTF-8. It is stored in the
+   * header `routing-key`, replacing any such header, and does not affect the choice of partition.
+   */
   readonly routingKey?: string | undefined;
   /** Default: chosen by the partitioner. */
   readonly partition?: number | undefined;
@@ -31,11 +34,17 @@ export interface ProducerRecord<K, V> {
   readonly timestampMs?: number | undefined;
   /** Deliver the record at this time, in milliseconds since the Unix epoch, up to 366 days from now. A time in the past means now. */
   readonly deliverAtMs?: number | undefined;
-  /** Deliver the record after this time, in milliseconds. A negative delay means now. In a transaction, it is counted from the commit. Set only one of the two. */
+  /**
+   * Delivers the record after this delay, in milliseconds. A negative delay means now. In a transaction, the
+   * delay is counted from the commit. Cannot be combined with `deliverAtMs`.
+   */
   readonly delayMs?: number | undefined;
 }
 
-/** A misspelled `value` would otherwise store a tombstone. */
+/**
+ * Finds unknown properties of a record. Without this check, a misspelled `value` would silently store a
+ * tombstone.
+ */
 export const unknownRecordProperty = createPropertyCheck<ProducerRecord<never, never>>(
   {
     topic: true,
@@ -72,7 +81,10 @@ export function recordHeaders(headers: HeadersInput | undefined): readonly Recor
   return Object.entries(headers).map(([key, value]) => recordHeader(key, value));
 }
 
-/** Replaces the header of a forwarded record. Throws TypeError unless the key is text of at most 255 bytes. */
+/**
+ * Sets the `routing-key` header, replacing any that a forwarded record already carries. Throws TypeError
+ * unless the routing key is a string of at most 255 bytes.
+ */
 export function withRoutingKey(
   headers: readonly RecordHeader[],
   routingKey: string | undefined,
@@ -93,7 +105,10 @@ export function validateRoutingKey(routingKey: unknown): string | undefined {
   return `routingKey has ${sizeBytes} bytes, above the maximum of ${MAX_ROUTING_KEY_BYTES}; use a shorter one`;
 }
 
-/** With those of the schedule, which the broker removes before the delivery. Throws TypeError if a time is not a number. */
+/**
+ * Returns the record's headers plus the headers for `deliverAtMs` and `delayMs`, which the broker removes
+ * before delivery. Throws TypeError if a time is not a number.
+ */
 export function scheduledHeaders({
   headers,
   deliverAtMs,
@@ -108,7 +123,7 @@ export function scheduledHeaders({
 }
 
 function timeHeader(key: string, field: string, value: number): RecordHeader {
-  // Negative values are in the past, which means now. Brokers accept none in a header.
+  // Brokers reject a negative value in the header, so send 0, which also means "now".
   const wholeMs = Math.max(0, Math.ceil(value));
   if (Number.isFinite(wholeMs)) return { key, value: Buffer.from(String(wholeMs)) };
   throw new TypeError(`${field} is ${inspect(value)}, but must be a number of milliseconds`);

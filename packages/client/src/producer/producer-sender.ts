@@ -23,7 +23,10 @@ export interface SenderOptions extends Omit<ProduceResponseHandlerOptions, 'onGi
   readonly connections: Connections;
   /** See `ProducerOptions`. */
   readonly isolatesTopics: boolean;
-  /** Can remove batches from a queue before the next one is sent to this topic. */
+  /**
+   * Called before a queue's next batch is sent, with the topic's current metadata. The callback may remove
+   * batches from the queue.
+   */
   readonly beforeSend: ((queue: PartitionQueue, topic: TopicInfo) => void) | undefined;
 }
 
@@ -46,13 +49,15 @@ interface Broker {
   readonly backoff: LeaderBackoff;
   /** Since when the broker has accepted nothing despite waiting batches, in monotonic time. Undefined if it accepts them. */
   stuckSinceMs: number | undefined;
-  /** When this was last observed. */
+  /** When the broker was last observed to be stuck, in monotonic time. */
   stuckAtMs: number;
   /** Maximum request size that the broker accepts: `max.request.size`, or less after it has rejected a request. */
   maxRequestBytes: number;
 }
 
-/** The streams to each broker with `isolatesTopics`. Further busy topics share them. */
+/**
+ * Maximum number of streams to one broker with `isolatesTopics`. If more topics are busy, they share streams.
+ */
 const MAX_STREAMS = 32;
 /** Limit for the unused request frames that a producer keeps, in bytes. */
 const MAX_IDLE_FRAME_BYTES = 4 * 1024 * 1024;
@@ -69,8 +74,9 @@ const ENTRY_OVERHEAD_BYTES = 96;
 
 export class ProducerSender {
   /**
-   * Set while the transactions complete jobs of this queue. Their records do not wait for a quota, because readers
-   * wait for an open transaction. The caller checks `isThrottled` before it begins the next one.
+   * The queue whose jobs this producer's transactions complete, if any. While it is set, records ignore quota
+   * throttling, because delaying an open transaction would also block readers. The caller instead checks
+   * `isThrottled` before it begins the next transaction.
    */
   sourceQueue: string | undefined;
   readonly #options: SenderOptions;
@@ -78,7 +84,10 @@ export class ProducerSender {
   readonly #build: BuildOptions;
   readonly #ready = new Set<PartitionQueue>();
   readonly #brokers = new Map<number, Broker>();
-  /** For the streams with in-flight batches of partitions that their broker no longer leads. */
+  /**
+   * Map from a stream to the timer that abandons it. A stream has a timer while it has batches in flight for
+   * partitions that its broker no longer leads.
+   */
   readonly #deposedTimers = new Map<Stream, Timer>();
   readonly #frames: BufferPool;
   #nextCorrelationId = 1;
@@ -172,7 +181,8 @@ export class ProducerSender {
     // `wake` is called when the producer id arrives.
     if (identity !== undefined && id === undefined) return;
     const now = clock.monotonicMs();
-    // Smaller batches must not keep taking the room for which a large one waits.
+    // Streams whose send window had no room for a batch. They take nothing more in this pass, so that small
+    // batches cannot starve a large batch.
     const full = new Set<Stream>();
     let progress = true;
     while (progress) {

@@ -61,8 +61,9 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
   /** Fails batches that do not fit the partitions of a recreated topic. See `PartitionsChanged` and `MissingPartitions`. @internal */
   readonly checksPartitions?: boolean | undefined;
   /**
-   * A topic or partition that accepts nothing does not delay the others, because it gets only a share of `buffer.memory` and streams of its own.
-   * Without it, records wait for memory in one line, as in Kafka. @internal
+   * Gives each partition only a share of `buffer.memory`, and each busy topic its own streams, so that a
+   * blocked topic or partition does not delay the rest. Without this option, all records wait for memory in a
+   * single queue, as in Kafka. @internal
    */
   readonly isolatesTopics?: boolean | undefined;
   /** A batch fails after the leader has refused it this often with THROTTLING_QUOTA_EXCEEDED. Default: no limit. @internal */
@@ -70,8 +71,9 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
   /** The session timeout for a `transactional.id` that no other producer will use. See `TransactionSession`. @internal */
   readonly transactionSessionMs?: number | undefined;
   /**
-   * Decides about prepared transactions whose producer has failed: an earlier one with the same `transactional.id` or, with
-   * `transactional.id.prefix`, any producer of the application. See `prepareTransaction`.
+   * Decides whether to commit or abort a prepared transaction that a failed producer has left behind. It is
+   * called for an earlier producer with the same `transactional.id` and, with `transactional.id.prefix`, for
+   * any producer whose ID has that prefix. See `prepareTransaction`.
    */
   readonly onPreparedTransaction?: OutcomeCallback | undefined;
   /** Receives errors that no call can report: failed one-way records, and errors thrown by callbacks and interceptors. */
@@ -126,7 +128,8 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#clock = clock;
     this.#recordClock = new RecordClock(clock);
     this.#codecs = nodeCodecs();
-    // Batches are compressed in the background, where no caller would get the error.
+    // Check now that the compression codec can be loaded. Batches are compressed in the background, where no
+    // caller would receive the error.
     const noCodec =
       settings.compression === 'none' ? undefined : this.#codecs[settings.compression].loadFailure?.();
     if (noCodec !== undefined) this.#rejectionReason = () => TidemarkError.from(noCodec);
@@ -252,7 +255,8 @@ export class Producer<K = Bytes, V = Bytes> {
         else resolve(given!);
       });
     });
-    // The commit reports the error, too, so the application need not await each record.
+    // Avoid an unhandled rejection. In a transaction the application need not await each record, because the
+    // commit reports the error too.
     if (this.#transactions !== undefined) receipt.catch(() => undefined);
     return receipt;
   }
@@ -267,8 +271,8 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Requests everything at once that the first record would wait for in turn: connections, a producer ID, and the
-   * metadata of `topic`. Only the first call has an effect. @internal
+   * Starts to fetch, in parallel, what the first record would otherwise wait for in sequence: connections, a
+   * producer ID and the metadata of `topic`. Only the first call has an effect. @internal
    */
   prepare(topic?: string): void {
     if (this.#isPrepared) return;
@@ -487,7 +491,8 @@ export class Producer<K = Bytes, V = Bytes> {
       return false;
     }
     if (present.delayMs !== undefined || present.deliverAtMs !== undefined) {
-      // The broker would reject the whole batch.
+      // Validate the delivery time here, because one invalid record would make the broker reject the whole
+      // batch.
       const delivery = requestedDelivery(given, this.#recordClock.wallMs());
       if (!delivery.ok) {
         const text = `a record for topic "${topic}" cannot be scheduled: ${delivery.message}`;

@@ -10,7 +10,10 @@ export interface Receipt {
   readonly offset: number;
   /** The stored timestamp: the broker's time with LogAppendTime, otherwise the producer's. */
   readonly timestampMs: number;
-  /** The leader epoch in which the record was appended, or -1 with acks=0. Unlike the offset, it is never used again. */
+  /**
+   * The leader epoch in which the record was appended, or -1 with acks=0. An offset can be reused after a
+   * restore or an unclean election, so the epoch is needed to identify the record.
+   */
   readonly leaderEpoch: number;
   /** In-sync replicas when the leader responded. Empty with acks=0. */
   readonly inSyncReplicas: readonly number[];
@@ -37,7 +40,10 @@ export interface BatchReceipt {
   readonly inSyncReplicas: readonly number[];
   readonly onDisk: boolean;
   readonly duplicate: boolean;
-  /** By the index of a record in the batch. Undefined if the request had no duplicate jobs. */
+  /**
+   * Whether the record at this index of the batch was dropped because its job ID is taken. Undefined if the
+   * response reported no duplicate jobs.
+   */
   readonly isDuplicateJob?: ((index: number) => boolean) | undefined;
   readonly hasReplacedJob?: ((index: number) => boolean) | undefined;
 }

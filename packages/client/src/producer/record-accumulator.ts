@@ -40,7 +40,7 @@ export interface AccumulatorOptions {
   readonly isolatesTopics: boolean;
   /** Whether the broker has accepted nothing for partitioner.availability.timeout.ms. */
   readonly isUnavailable: (brokerId: number) => boolean;
-  /** A record is the first one for its topic. */
+  /** Called when a record is added for a topic that the accumulator does not track yet. */
   readonly onNewTopic: () => void;
   /** A batch was opened or split off. */
   readonly onBatch: (batch: ProducerBatch) => void;
@@ -405,7 +405,10 @@ export class RecordAccumulator {
     else if (!queue.isDue && (this.#eager > 0 || sizeBytes >= this.#batchSize)) this.#hasLingered(queue);
   }
 
-  /** Returns -1 for the sticky partition. */
+  /**
+   * Chooses a partition with the custom partitioner or the key's hash. Returns -1 if neither applies, in
+   * which case the caller uses the sticky partition.
+   */
   #choose(topic: TopicState, info: TopicInfo, key: Uint8Array | null, value: Uint8Array | null): number {
     const { partitioner } = this.#options;
     const partitionCount = info.partitions.length;
@@ -417,7 +420,11 @@ export class RecordAccumulator {
     return key === null ? -1 : partitionForKey(key, partitionCount);
   }
 
-  /** Records without a key move on after each `batch.size`, so that a growing batch does not attract them. */
+  /**
+   * Whether a record without a key stays on the current sticky partition. The partition changes after every
+   * `batch.size` bytes, even if its batch can grow further, so that a backlogged partition does not attract
+   * more records.
+   */
   #staysSticky({ open }: PartitionQueue, bytes: number): boolean {
     return open !== undefined && (open.builder.sizeBytes % this.#batchSize) + bytes <= this.#batchSize;
   }
@@ -429,7 +436,7 @@ export class RecordAccumulator {
     if (sizeBytes <= this.#batchSize) return true;
     if (sizeBytes > batchLimitBytes(queue, this.#options.settings)) return false;
     if (sizeBytes <= batch.reservedBytes) return true;
-    // The builder doubles its buffer.
+    // Reserve at least twice as much memory as before, because the builder doubles its buffer when it grows.
     const addedBytes = Math.max(batch.reservedBytes, sizeBytes - batch.reservedBytes);
     if (!this.#hasMemory(topic, queue, addedBytes)) return false;
     batch.reservedBytes += addedBytes;
@@ -473,7 +480,10 @@ export class RecordAccumulator {
     this.#options.onReady(queue);
   }
 
-  /** Sends the open batch as soon as possible. If it or a further one has to wait, it accepts records until then. */
+  /**
+   * Marks the open batch as ready to send. If it must wait behind other batches, or would take the last
+   * in-flight slot, it stays open and accepts records until it is actually sent.
+   */
   #hasLingered(queue: PartitionQueue): void {
     if (queue.waiting === 0 && queue.batchesAhead + 1 < this.#options.settings.maxBatchesInFlight) {
       this.#close(queue);
@@ -509,7 +519,8 @@ export class RecordAccumulator {
       this.#lingerTimer = undefined;
       const nowMs = clock.monotonicMs();
       for (const queue of [...this.#open]) {
-        // The same sum as above: with a difference, rounding could leave the batch open and set the timer to 0 again.
+        // Compute the due time exactly like `dueMs`. Comparing the elapsed time instead could round
+        // differently, leave the batch open and set a timer of 0 ms again.
         if (queue.open === undefined || queue.open.createdAtMs + settings.lingerMs > nowMs) break;
         this.#hasLingered(queue);
       }
@@ -517,7 +528,10 @@ export class RecordAccumulator {
     });
   }
 
-  /** `queue` is the record's partition, if that was chosen. */
+  /**
+   * Queues a record that must wait for metadata or memory. `queue` is the record's partition, or undefined if
+   * none was chosen yet.
+   */
   #wait(topic: TopicState, queue: PartitionQueue | undefined, waiting: Omit<WaitingRecord, 'cohort'>): void {
     const { settings, metrics, isolatesTopics } = this.#options;
     const { bufferMemoryBytes } = settings;
@@ -632,7 +646,10 @@ export class RecordAccumulator {
   }
 }
 
-/** Has the name of the error with which the leader refuses the partition's records, if it does. */
+/**
+ * Builds the error for a record that was never sent. If the leader is rejecting the partition's batches, the
+ * error uses the code of that rejection; otherwise it is REQUEST_TIMED_OUT.
+ */
 function notSentError(
   { topic, rejectedBy }: { readonly topic: string; readonly rejectedBy?: TidemarkError | undefined },
   why: string,

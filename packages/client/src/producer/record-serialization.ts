@@ -11,7 +11,8 @@ export function serializeOrThrow<T>(
 ): Uint8Array | null {
   if (data === undefined || data === null) return null;
   const bytes = serializer(data, topic);
-  // JavaScript callers may pass anything, and the default serializer returns what it does not know.
+  // JavaScript callers may pass anything, and the default serializer returns every value other than a string
+  // unchanged.
   if (ArrayBuffer.isView(bytes)) return bytes;
   const text = `the ${part} is of type ${typeof bytes}, not text or bytes; set \`${part}Serializer\`, for example to jsonSerializer`;
   throw new TypeError(text);

@@ -1,12 +1,16 @@
-// Keeps a partition that accepts nothing from using the memory of the others. A partition gets only a share of the memory that is still free
-// (the "dynamic threshold" of Choudhury and Hahne), so some always remains. Its further records wait in a line of their own.
+// Keeps a blocked partition from using up the producer's memory. Each partition may hold only a fraction of
+// the memory that is still free (the "dynamic threshold" of Choudhury and Hahne), so some memory always
+// remains for other partitions. Records beyond that share wait in a separate queue for each partition.
 import type { Clock } from '@tidemark/core';
 import type { PartitionQueue } from './partition-queue.ts';
 import { WaitingRecordQueue, type WaitingRecord } from './waiting-record-queue.ts';
 
 /** The `buffer.memory` of a producer with `isolatesTopics`. One partition has up to 2 MiB of it, which is enough to keep a leader busy. */
 export const ISOLATING_BUFFER_BYTES = 64 * 1024 * 1024;
-/** What a partition and a topic may hold, as multiples of the free memory. A topic therefore leaves about a quarter of it to the others. */
+/**
+ * How much memory one partition and one topic may hold, as multiples of the memory that is still free. One
+ * topic therefore leaves about a quarter of the buffer to other topics.
+ */
 const PARTITION_SHARE = 1 / 32;
 const TOPIC_SHARE = 3;
 
@@ -35,7 +39,9 @@ export class RecordsAwaitingShare {
     this.#onExpired = onExpired;
   }
 
-  /** A line can be empty until the next `advance`. */
+  /**
+   * The waiting records of each partition. An emptied queue can stay in this map until the next `advance`.
+   */
   get lines(): ReadonlyMap<PartitionQueue, WaitingRecordQueue> {
     return this.#lines;
   }

@@ -3,11 +3,17 @@
 
 import { SLOW_LINK_BYTES_PER_MS } from '@tidemark/core';
 
-/** Five batches of the default size. */
+/** The smallest window, which fits five batches of the default size. */
 const MIN_BYTES = 80 * 1024;
-/** A full window takes this share of the timeout. The rest is a margin, also for other streams on the link. */
+/**
+ * The window is sized so that sending it takes this fraction of the request timeout. The rest is a safety
+ * margin, which also covers other streams on the same link.
+ */
 const WINDOW_SHARE = 1 / 4;
-/** A response within this share of the timeout may show only the distance, so it never shrinks the window. */
+/**
+ * A response that arrives within this fraction of the timeout never shrinks the window, because its delay may
+ * be network latency rather than a lack of bandwidth.
+ */
 const FAST_SHARE = 1 / 30;
 
 export class SendWindow {
@@ -16,7 +22,7 @@ export class SendWindow {
 
   constructor(requestTimeoutMs: number) {
     this.#timeoutMs = requestTimeoutMs;
-    // Until a response says more, the link is assumed to be slow.
+    // Assume a slow link until the first response provides a measurement.
     this.#bytes = SLOW_LINK_BYTES_PER_MS * requestTimeoutMs;
   }
 
@@ -24,7 +30,10 @@ export class SendWindow {
     return Math.max(MIN_BYTES, this.#bytes);
   }
 
-  /** A single record can exceed the window. Its request gets the time that a slow link needs for the excess. */
+  /**
+   * Returns the timeout for a request. A single large record can exceed the window; its request gets the
+   * extra time that a slow link needs for the excess.
+   */
   timeoutMs(requestBytes: number): number {
     return this.#timeoutMs + Math.ceil(Math.max(0, requestBytes - this.bytes) / SLOW_LINK_BYTES_PER_MS);
   }

@@ -64,7 +64,10 @@ export class UndeliveredBatches {
     );
   }
 
-  /** Fails the waiting batches whose partition was chosen for an earlier topic than this one, if the next batch is one of them. */
+  /**
+   * Fails the waiting batches that were partitioned for an earlier incarnation of the topic. Does nothing
+   * unless the queue's next batch is outdated.
+   */
   failOutdated(queue: PartitionQueue, topic: TopicInfo): void {
     const { next } = queue;
     if (next === undefined || !isOutdated(next, topic)) return;
@@ -110,7 +113,8 @@ export class UndeliveredBatches {
     const cause = rejectedBy ?? batch.lastError ?? identity?.lastError;
     const why = cause === undefined ? '' : `; the last attempt failed: ${cause.message}`;
     const text = `${partitionName(batch.topic, batch.partition)}: not delivered within ${deliveryTimeoutMs} ms (delivery.timeout.ms) after ${batch.attempts} attempts${why}`;
-    // After a timeout, the application must assume that the records may be stored.
+    // Report the leader's rejection only if every attempt was rejected. Otherwise report a timeout, which
+    // tells the application that the records may be stored.
     const isRejected = rejectedBy !== undefined && batch.rejections === batch.attempts;
     return new TidemarkError(isRejected ? rejectedBy.error : 'REQUEST_TIMED_OUT', text, { cause });
   }

@@ -1,5 +1,5 @@
-// Rejects properties that no client class has, such as typos or those of kafkajs. Those of another class are allowed, so that several clients can
-// share one object.
+// Rejects options that no client class knows, such as typos or the options of kafkajs. Each class tolerates
+// the options of the other client classes, so that several clients can share one options object.
 import { TidemarkError } from '@tidemark/core';
 import { rejectMisplacedSettings } from './misplaced-settings.ts';
 import { createPropertyCheck } from './option-checks.ts';
@@ -62,7 +62,7 @@ const check = createPropertyCheck<typeof properties>(properties, {
   transactionTimeout: setting('transaction.timeout.ms'),
 });
 
-/** Throws INVALID_CONFIG. */
+/** Throws INVALID_CONFIG for an unknown option, or for a setting that belongs inside `config`. */
 export function requireClientProperties(options: object): void {
   rejectMisplacedSettings(options);
   const problem = check(options);

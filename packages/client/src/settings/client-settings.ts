@@ -36,11 +36,17 @@ export interface ClientOptions extends MisplacedSettings {
   readonly channel?: ChannelOptions | undefined;
   /** Replaces gRPC, together with `channel` and the `security.protocol` settings. Used by simulations. */
   readonly transport?: Transport | undefined;
-  /** Producers keep no unused buffers. A broker sets it, because it has a client for each caller. @internal */
+  /**
+   * Makes producers free unused buffers instead of pooling them. A broker sets this to save memory, because
+   * it runs a client for each caller. @internal
+   */
   readonly freesBuffers?: boolean | undefined;
-  /** The same object for all clients of one `connect()`. @internal */
+  /** Broker addresses and their health, shared by all clients that one `connect()` creates. @internal */
   readonly sharedAddresses?: SharedAddresses | undefined;
-  /** A producer creates no topics, even with `auto.create.topics.enable`. Other clients never do. Default: false. */
+  /**
+   * Prevents a producer from creating missing topics, even if the brokers have `auto.create.topics.enable`.
+   * Other kinds of clients never create topics implicitly. Default: false.
+   */
   readonly skipTopicCreation?: boolean | undefined;
 }
 
@@ -77,7 +83,10 @@ export function sharedOptions(options: ClientOptions): ClientOptions {
   };
 }
 
-/** Only a client that writes lets brokers create the topics that it asks for. */
+/**
+ * Validates the options, and creates the connections and the metadata cache of a client. Metadata requests
+ * can auto-create topics only if `writes` is true.
+ */
 export function createWiring(options: ClientOptions, { writes = false } = {}): Wiring {
   requireClientProperties(options);
   requireNonEmptyList('brokers', options.brokers, 'host:port');

@@ -39,7 +39,7 @@ export interface GroupSettings {
   readonly rack: string | undefined;
   readonly sessionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
-  /** Also limits how long a rebalance waits for the application. */
+  /** `max.poll.interval.ms`, which also limits how long a rebalance waits for the application. */
   readonly maxPollIntervalMs: number;
   /** In order of preference. */
   readonly assignors: readonly string[];

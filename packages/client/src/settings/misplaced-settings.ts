@@ -24,7 +24,10 @@ export type MisplacedSettings = {
   readonly [Name in keyof typeof misplaced]?: UnknownSetting<(typeof misplaced)[Name]>;
 };
 
-/** Throws INVALID_CONFIG. Only affects callers without type checking. */
+/**
+ * Throws INVALID_CONFIG if a setting was passed next to `config`. This run-time check is for callers without
+ * type checking.
+ */
 export function rejectMisplacedSettings(options: object): void {
   const names = Object.keys(misplaced) as (keyof typeof misplaced)[];
   const found = names.filter((name) => (options as Readonly<Record<string, unknown>>)[name] !== undefined);

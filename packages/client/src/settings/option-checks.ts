@@ -28,7 +28,10 @@ export function createPropertyCheck<T>(
   };
 }
 
-/** Throws INVALID_REQUEST. `call` names the method that has received the options. */
+/**
+ * Throws INVALID_REQUEST if `options` has an unknown property. `call` names the calling method for the error
+ * message.
+ */
 export function requireKnownProperties(call: string, check: PropertyCheck, options: object): void {
   const problem = check(options);
   if (problem !== undefined) throw new TidemarkError('INVALID_REQUEST', `${call}: ${problem}`);

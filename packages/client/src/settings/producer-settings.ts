@@ -11,7 +11,10 @@ export interface ProducerSettings {
   readonly idempotence: boolean;
   readonly lingerMs: number;
   readonly batchSizeBytes: number;
-  /** The size up to which a batch grows if a further one would have to wait; see batch-growth.ts. */
+  /**
+   * The size up to which a batch may grow beyond `batch.size` while its partition is backlogged; see
+   * batch-growth.ts.
+   */
   readonly maxBatchBytes: number;
   readonly bufferMemoryBytes: number;
   /** See `ClientOptions`. */
@@ -21,11 +24,17 @@ export interface ProducerSettings {
   readonly maxBlockMs: number;
   readonly unknownTopicTimeoutMs: number;
   readonly maxInFlight: number;
-  /** For each partition. A leader recognizes only the last five batches of an idempotent producer as duplicates. */
+  /**
+   * Maximum number of batches in flight per partition. It is limited with idempotence, because a leader can
+   * detect duplicates only among a producer's last five batches.
+   */
   readonly maxBatchesInFlight: number;
   readonly retries: number;
   readonly deliveryTimeoutMs: number;
-  /** Infinity if only `deliveryTimeoutMs` applies. */
+  /**
+   * How long a batch is retried while the leader rejects it with NOT_ENOUGH_REPLICAS. Infinity if only
+   * `deliveryTimeoutMs` applies.
+   */
   readonly notEnoughReplicasTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly maxRequestBytes: number;
@@ -33,16 +42,22 @@ export interface ProducerSettings {
   readonly reconnectBackoff: BackoffRange;
   readonly compression: CompressionType;
   readonly adaptivePartitioning: boolean;
-  /** 0 disables the check. */
+  /**
+   * How long a broker may accept nothing before records without a key avoid its partitions. 0 disables this
+   * check.
+   */
   readonly availabilityTimeoutMs: number;
   /** Empty without transactions. */
   readonly transactionalId: string;
-  /** Empty unless the producer also decides about prepared transactions of others. */
+  /**
+   * If not empty, this producer also resolves the prepared transactions that other producers with this ID
+   * prefix have left behind.
+   */
   readonly transactionalIdPrefix: string;
   readonly transactionTimeoutMs: number;
 }
 
-/** Half of the default of `max.message.bytes`. */
+/** The size up to which batches grow if `batch.size` is not set: half of the default `max.message.bytes`. */
 const GROWN_BATCH_BYTES = 512 * 1024;
 const ACKS = { all: -1, '-1': -1, '1': 1, '0': 0 } as const;
 

@@ -1,8 +1,12 @@
-// Ends prepared transactions that their producer has left behind, with the outcome that the application finds out. At the start, this is the
-// one of an earlier producer with the same transactional ID. For others, the coordinators decide when to ask, and which producer: this one
-// polls all brokers for questions.
+// Commits or aborts prepared transactions that their producer has left behind, as the application's
+// `onPreparedTransaction` callback decides. There are two sources of such transactions:
+// - At startup, the transaction of an earlier producer with the same transactional ID.
+// - With `transactional.id.prefix`, "check-backs", in which a coordinator asks for the outcome of another
+//   producer's transaction. This class polls all brokers for them; the coordinators decide when to ask, and
+//   which producer.
 //
-// Contract: an answer that comes too late is reported and has no effect, because the coordinator accepts only the first decision.
+// Contract: a decision that comes too late is reported and has no effect, because the coordinator accepts
+// only the first decision.
 import { backoffMs, sleep, unlessAborted } from '@tidemark/async';
 import { TidemarkError, withNamespaceFlag } from '@tidemark/core';
 import { throwFromDetail, transactionService } from '@tidemark/grpc';
@@ -20,9 +24,15 @@ import { describeTransaction, endTransaction } from './transaction-calls.ts';
 import { findTransactionCoordinator } from './transaction-coordinator-client.ts';
 import { PreparedTransactionEnded } from './transaction-errors.ts';
 
-/** The coordinators wait for at least as long between two questions about the same transaction. */
+/**
+ * The interval between polls. Coordinators wait at least this long before they ask about the same transaction
+ * again.
+ */
 const POLL = { firstMs: 10_000, maxMs: 10_000 };
-/** Callbacks that run at the same time, because a database accepts only so many connections. */
+/**
+ * Maximum number of concurrent `onPreparedTransaction` calls. The limit protects the application's database,
+ * which accepts only so many connections.
+ */
 const MAX_CALLBACKS = 10;
 
 interface CheckBack extends TransactionalProducer {
@@ -33,23 +43,29 @@ export interface CheckBackResponderOptions {
   readonly settings: ProducerSettings;
   readonly wiring: Wiring;
   readonly callback: OutcomeCallback | undefined;
-  /** Receives errors of the callback, and of answers to polled questions. */
+  /**
+   * Receives errors of the callback, and errors from committing or aborting a transaction in the background.
+   */
   readonly onError: (error: unknown) => void;
 }
 
 export class CheckBackResponder {
   readonly #options: CheckBackResponderOptions;
   readonly #closing = new AbortController();
-  /** The producer has its own epoch, so there is no prepared transaction of an earlier one. */
+  /**
+   * True once this producer has obtained its epoch. From then on, a prepared transaction under its ID cannot
+   * belong to an earlier producer.
+   */
   hasStarted = false;
   #ending: Promise<string | undefined> | undefined;
-  /** By token. */
+  /** Map from a transaction's token to the attempt to resolve it that is in progress. */
   readonly #responding = new Map<string, Promise<boolean>>();
 
   constructor(options: CheckBackResponderOptions) {
     this.#options = options;
     if (options.callback === undefined) return;
-    // Does not wait for the first transaction: its input may depend on offsets in the prepared one.
+    // Start at once rather than with the first transaction. The application may be unable to read its input
+    // until the offsets in the prepared transaction are committed or aborted.
     void this.#repeat(async () => (await this.#endEarlier()) === undefined);
     if (options.settings.transactionalIdPrefix !== '') void this.#repeat(() => this.#respondToOthers());
   }
@@ -72,7 +88,10 @@ export class CheckBackResponder {
     this.#closing.abort(new TidemarkError('INVALID_TXN_STATE', 'the producer is closed'));
   }
 
-  /** Never rejects. Ends when the producer is closed, or when `attempt` returns true. */
+  /**
+   * Runs `attempt` periodically until it returns true or the producer is closed. Errors go to `onError`, so
+   * this method never rejects.
+   */
   async #repeat(attempt: () => Promise<boolean>): Promise<void> {
     const { wiring, onError } = this.#options;
     const { signal } = this.#closing;
@@ -87,7 +106,10 @@ export class CheckBackResponder {
     }
   }
 
-  /** Does not wait for the answers, so that one slow callback does not delay the questions about other transactions. */
+  /**
+   * Polls for the prepared transactions of other producers and starts resolving them. It does not await the
+   * results, so that one slow callback does not delay other transactions.
+   */
   async #respondToOthers(): Promise<boolean> {
     const { signal } = this.#closing;
     for (const checkBack of await this.#checkBacks()) {
@@ -101,7 +123,10 @@ export class CheckBackResponder {
     return false;
   }
 
-  /** Returns the token of the transaction if its outcome is unknown. Concurrent calls ask the application once. */
+  /**
+   * Tries to end the prepared transaction of an earlier producer, and returns its token if the outcome is
+   * still unknown. Concurrent calls share one attempt.
+   */
   #endEarlier(): Promise<string | undefined> {
     this.#ending ??= this.#findAndEnd().finally(() => {
       this.#ending = undefined;
@@ -114,7 +139,8 @@ export class CheckBackResponder {
     const { transactionalId, maxBlockMs } = settings;
     const options = { deadlineMs: wiring.clock.monotonicMs() + maxBlockMs, signal: this.#closing.signal };
     const described = await describeTransaction(this.#callsFor(transactionalId), transactionalId, options);
-    // A transaction of this producer is decided by its caller.
+    // Once this producer has started, a prepared transaction is its own, and the caller of
+    // `prepareTransaction` decides the outcome.
     if (described?.state !== 'Prepared' || this.hasStarted) return undefined;
     const { producerId, producerEpoch, preparedTimestampMs = 0 } = described;
     const checkBack = { transactionalId, producerId, producerEpoch, preparedTimestampMs };
@@ -123,7 +149,10 @@ export class CheckBackResponder {
       : preparedTransactionToken(transactionalId, checkBack);
   }
 
-  /** Brokers that do not respond keep their questions for the next poll. */
+  /**
+   * Polls all brokers for prepared transactions that need a decision. Brokers that fail are skipped until the
+   * next poll.
+   */
   async #checkBacks(): Promise<readonly CheckBack[]> {
     const { settings, wiring } = this.#options;
     const timeoutMs = settings.requestTimeoutMs;
@@ -140,7 +169,10 @@ export class CheckBackResponder {
     return checkBacks;
   }
 
-  /** Resolves with false if the outcome is unknown. Asks only once at a time about each transaction. */
+  /**
+   * Asks the application for the outcome and ends the transaction. Resolves with false if the outcome is
+   * unknown. Concurrent calls for the same transaction share one attempt.
+   */
   #respond(checkBack: CheckBack): Promise<boolean> {
     const token = preparedTransactionToken(checkBack.transactionalId, checkBack);
     const current = this.#responding.get(token);
@@ -164,7 +196,10 @@ export class CheckBackResponder {
     return true;
   }
 
-  /** Rejects if the callback takes longer than `max.block.ms`. Its late answer is ignored, and it is asked again. */
+  /**
+   * Calls the application's callback, and rejects if it takes longer than `max.block.ms`. A late result is
+   * ignored, and a later attempt calls the callback again.
+   */
   async #lookUpOutcome(
     token: string,
     { transactionalId, preparedTimestampMs }: CheckBack,

@@ -13,7 +13,10 @@ interface StoredRecord extends TopicPartition {
   readonly offset: number;
 }
 
-/** In most cases the partitions know the outcome after a few milliseconds. */
+/**
+ * Polling starts with a short delay, because the partitions usually learn of the commit within a few
+ * milliseconds.
+ */
 const POLL_BACKOFF = { firstMs: 5, maxMs: 250 };
 
 export class CommitVisibilityWaiter {

@@ -64,7 +64,7 @@ export function groupOffsetSource(
   });
   return {
     async commitInTransaction(producer, offsets, timeoutMs) {
-      // JavaScript callers may pass a ShareConsumer, which has no such property.
+      // JavaScript callers may pass a ShareConsumer, which has no `groupId` property.
       if ((groupId as string | undefined) === undefined) {
         const text =
           'sendOffsets needs a Consumer or its groupMetadata(); the acknowledgements of a ShareConsumer cannot be part of a transaction, so accept the job after the commit';

@@ -2,7 +2,10 @@
 import type { ProducerId } from '../producer/producer-identity.ts';
 import type { CommitTransactionOptions } from './transaction.ts';
 
-/** `unknown`: ask again later, for example because the database cannot be reached. */
+/**
+ * The application's decision about a prepared transaction. Return `unknown` to be asked again later, for
+ * example if the database cannot be reached.
+ */
 export type PreparedOutcome = 'abort' | 'commit' | 'unknown';
 
 /** A prepared transaction whose producer has not ended it. */
@@ -33,8 +36,8 @@ export type OutcomeCallback = (
  */
 export class PreparedTransaction {
   /**
-   * Identifies the transaction in the cluster, also after a restart. Store it in the transaction of the database, whose commit then decides
-   * about both.
+   * Identifies the transaction in the cluster, even after a restart. Store the token as part of the database
+   * transaction. After a crash, its presence in the database shows that this transaction must be committed.
    */
   readonly token: string;
   readonly #end: (commit: boolean, options: CommitTransactionOptions) => Promise<void>;
@@ -61,7 +64,10 @@ export class PreparedTransaction {
   }
 }
 
-/** An epoch belongs to a single transaction (KIP-890), but a restored cluster uses it again. The time tells the two apart. */
+/**
+ * Identifies a prepared transaction. Each transaction has its own producer epoch (KIP-890), but a restored
+ * cluster can reuse an epoch, so the identity includes the time of preparation.
+ */
 export type PreparedIdentity = ProducerId & Pick<UndecidedTransaction, 'preparedTimestampMs'>;
 
 export const preparedTransactionToken = (

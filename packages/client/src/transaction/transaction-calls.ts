@@ -7,7 +7,7 @@ import type { TransactionalProducer } from '../producer/producer-identity.ts';
 
 const method = transactionService.DescribeTransactions;
 
-/** Undefined if the transactional ID is not in use. */
+/** Describes the latest transaction of a transactional ID. Returns undefined if the ID is not in use. */
 export async function describeTransaction(
   calls: CoordinatorCalls,
   transactionalId: string,
@@ -33,7 +33,10 @@ export async function describeTransaction(
   return described;
 }
 
-/** Returns the error if the transaction cannot end like this, for example because it has already ended. */
+/**
+ * Commits or aborts a transaction. Returns the coordinator's error if it refuses, for example because the
+ * transaction has already ended.
+ */
 export async function endTransaction(
   calls: CoordinatorCalls,
   { transactionalId, producerId, producerEpoch }: TransactionalProducer,

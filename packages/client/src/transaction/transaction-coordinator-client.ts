@@ -22,7 +22,10 @@ export const findTransactionCoordinator: FindCoordinator = async (
   return (await transport.unary(address, method, request, options)).coordinators[0];
 };
 
-/** A request with one of these errors has had no effect. After others, its records may still be committed. */
+/**
+ * Errors which prove that a request had no effect. After any other error, a commit request may still have
+ * been carried out.
+ */
 const NOT_CARRIED_OUT: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'CONCURRENT_TRANSACTIONS',
   'COORDINATOR_LOAD_IN_PROGRESS',
@@ -32,7 +35,9 @@ const NOT_CARRIED_OUT: ReadonlySet<ErrorName> = new Set<ErrorName>([
 export interface EndTxnResult {
   readonly next: ProducerId;
   readonly error: TidemarkError | undefined;
-  /** An earlier attempt may have been carried out, although it did not succeed. */
+  /**
+   * True if the request was retried after an attempt with an unknown outcome, which may have taken effect.
+   */
   readonly isRepeated: boolean;
 }
 
@@ -94,7 +99,10 @@ export class TransactionCoordinatorClient {
     return response.preparedTimestampMs;
   }
 
-  /** Rejects with a retriable error at the deadline. The outcome is then unknown, and the same call can be repeated. */
+  /**
+   * Commits or aborts the transaction. Rejects with a retriable error at the deadline; the outcome is then
+   * unknown, and the same call can be repeated.
+   */
   async end(current: ProducerId, commit: boolean): Promise<EndTxnResult> {
     const { transactionalId } = this.#settings;
     const request = { transactionalId, ...current, commit, transactionVersion: 2 };
@@ -108,13 +116,17 @@ export class TransactionCoordinatorClient {
     };
   }
 
-  /** Never rejects. If the session has ended, the next record or the commit fails. */
+  /**
+   * Renews the producer's session, or ends it if `leaving` is true. Errors are ignored: if the session has
+   * expired, the next record or the commit fails.
+   */
   async heartbeat(current: ProducerId, leaving: boolean, retryMs: number): Promise<void> {
     const { transactionalId, requestTimeoutMs } = this.#settings;
     const request = { transactionalId, ...current, leaving };
     const options = {
       deadlineMs: this.#wiring.clock.monotonicMs() + retryMs,
-      // On a slow link, a heartbeat counts although its response is late.
+      // A regular heartbeat gets the full request timeout, because on a slow link it renews the session even
+      // if its response is late.
       timeoutMs: leaving ? retryMs : requestTimeoutMs,
       signal: this.#closing.signal,
     };

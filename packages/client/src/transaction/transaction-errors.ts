@@ -61,12 +61,15 @@ export function transactionAbortedError(cause: TidemarkError | undefined): Tidem
 }
 
 /**
- * The coordinator has not confirmed a commit or abort. With REQUEST_TIMED_OUT, the next call finds out how the transaction has ended. With
- * INVALID_PRODUCER_ID_MAPPING, only its records show it.
+ * The coordinator has not confirmed a commit or abort, so the outcome is unknown. If `error` is
+ * REQUEST_TIMED_OUT, repeat the call to learn the outcome. If it is INVALID_PRODUCER_ID_MAPPING, the
+ * coordinator has forgotten the transaction, and the only way to find out is to check whether its records
+ * exist.
  *
  * @example
  * // After commitTransaction() has failed:
- * if (error instanceof TransactionOutcomeUnknown && error.error === 'REQUEST_TIMED_OUT') await producer.commitTransaction();
+ * if (error instanceof TransactionOutcomeUnknown && error.error === 'REQUEST_TIMED_OUT')
+ *   await producer.commitTransaction();
  */
 export class TransactionOutcomeUnknown extends TidemarkError {}
 

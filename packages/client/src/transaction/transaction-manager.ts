@@ -26,7 +26,10 @@ export interface TransactionRecords {
   fail(error: TidemarkError): void;
   /** Resolves when all records are stored or have failed. */
   flush(): Promise<void>;
-  /** The next records have another producer epoch. There are none now. */
+  /**
+   * Restarts the sequence numbers for a new producer epoch. Called only while no records are waiting or in
+   * flight.
+   */
   beginEpoch(): void;
 }
 
@@ -40,7 +43,7 @@ export interface TransactionManagerOptions {
 
 type State =
   | { readonly name: 'none' | 'starting' | 'open' | 'flushing' }
-  /** The application decides about the end. */
+  /** The transaction is prepared, and waits for the application to commit or abort it. */
   | { readonly name: 'prepared' }
   /** An error prevents the commit, or the application aborts. */
   | { readonly name: 'failed' | 'aborting'; readonly error: TidemarkError | undefined }
@@ -61,13 +64,19 @@ export class TransactionManager implements ProducerIdSource {
   readonly #options: TransactionManagerOptions;
   #state: State = { name: 'none' };
   #id: ProducerId | undefined;
-  /** The ID must be confirmed by the coordinator before it is used. */
+  /** False if the producer ID must be requested from the coordinator again before the next transaction. */
   #isIdValid = false;
-  /** Records may be part of the transaction. */
+  /**
+   * True if the coordinator may know the transaction, because records may have been sent or a prepare was
+   * requested.
+   */
   #hasRecords = false;
-  /** Only the application may decide about the transaction, and others may have done so in its name. */
+  /**
+   * True once the transaction is prepared. Another producer or an operator may then end it on the
+   * application's behalf.
+   */
   #isPrepared = false;
-  /** Requests with offsets that may be part of the transaction. */
+  /** The number of requests that may have added offsets to the transaction. */
   #offsetRequests = 0;
   /** Notify consumers that the offsets they have sent were not committed. */
   #onOffsetsAborted: (() => void)[] = [];
@@ -94,7 +103,10 @@ export class TransactionManager implements ProducerIdSource {
     return !this.hasFailed || (state.name === 'ending' && state.commit) ? this.#id : undefined;
   }
 
-  /** The producer ID while the outcomes of all its transactions are known. */
+  /**
+   * The producer ID if no transaction is open and the outcome of the last transaction is known; otherwise
+   * undefined.
+   */
   get idleId(): ProducerId | undefined {
     return this.#state.name === 'none' ? this.#id : undefined;
   }
@@ -184,7 +196,10 @@ export class TransactionManager implements ProducerIdSource {
     this.#state = { name: 'open' };
   }
 
-  /** Finds out how the last transaction has ended. Its caller already knows that the outcome is unknown. */
+  /**
+   * Repeats the unconfirmed commit or abort of the last transaction, so that a new transaction can begin. The
+   * result is not reported, because the application has already received `TransactionOutcomeUnknown`.
+   */
   async #decide(commit: boolean): Promise<void> {
     try {
       await this.#end(commit);
@@ -200,7 +215,8 @@ export class TransactionManager implements ProducerIdSource {
   fail(error: TidemarkError): void {
     if (this.hasFailed) return;
     this.#state = { name: 'failed', error };
-    // The caller may be in the middle of changing the queues.
+    // Fail the remaining records in a microtask, because the caller may be in the middle of changing the
+    // partition queues.
     queueMicrotask(() => {
       if (this.#state.name === 'failed') this.#options.records.fail(transactionAbortedError(error));
     });
@@ -286,7 +302,7 @@ export class TransactionManager implements ProducerIdSource {
     const { lastError } = this;
     this.#state = { name: 'aborting', error: lastError };
     this.#options.records.fail(transactionAbortedError(lastError));
-    // Requests in flight would otherwise mix with those of the next transaction.
+    // Wait for the requests in flight, so that they cannot overlap with the requests of the next transaction.
     await this.#drain();
     await this.#end(false);
   }
@@ -306,7 +322,7 @@ export class TransactionManager implements ProducerIdSource {
 
   async #end(commit: boolean): Promise<void> {
     const { coordinator, maxBlockMs } = this.#options;
-    // The coordinator does not know the transaction and would reject the commit.
+    // An empty transaction ends locally. The coordinator has never heard of it and would reject the commit.
     if (!this.#hasRecords && this.#offsetRequests === 0) {
       this.#state = { name: 'none' };
       return;
@@ -343,7 +359,10 @@ export class TransactionManager implements ProducerIdSource {
     return failed;
   }
 
-  /** An earlier attempt may have committed the transaction. */
+  /**
+   * Handles a commit that was rejected although an earlier attempt may have succeeded. Returns a
+   * `TransactionOutcomeUnknown`.
+   */
   #unknown(error: TidemarkError): TidemarkError {
     if (error.error === 'INVALID_PRODUCER_ID_MAPPING') {
       this.#forgetTransaction();
@@ -353,7 +372,11 @@ export class TransactionManager implements ProducerIdSource {
     return outcomeUnconfirmedError(true, this.#options.maxBlockMs, error);
   }
 
-  /** The next transaction gets its producer ID again. After other errors, the transaction is still prepared. */
+  /**
+   * Handles a rejected commit or abort of a prepared transaction, and throws the error. If the error shows
+   * that the transaction has already ended, the producer requests its ID again for the next transaction.
+   * Otherwise the transaction stays prepared.
+   */
   #endedByOther(error: TidemarkError): void {
     if (HAS_ENDED.has(error.error)) this.#forgetTransaction();
     else this.#state = { name: 'prepared' };
@@ -404,7 +427,10 @@ export class TransactionManager implements ProducerIdSource {
   }
 }
 
-/** Does not keep the results. */
+/**
+ * Waits for two promises. Unlike `Promise.all`, it discards their results, so a long chain of calls retains
+ * no memory.
+ */
 async function both(one: Promise<unknown>, other: Promise<unknown>): Promise<void> {
   await one;
   await other;

@@ -1,7 +1,9 @@
-// Sends the heartbeats of a producer with a generated transactional ID. Without them, the coordinator aborts its open
-// transaction long before `transaction.timeout.ms`, so readers hardly wait for a crashed or frozen process.
+// Sends heartbeats for a producer with a generated transactional ID. When the heartbeats stop, the
+// coordinator aborts the open transaction long before `transaction.timeout.ms`, so a crashed or frozen
+// process blocks readers only briefly.
 //
-// Contract: an idle producer sends none, and neither does a transaction that takes less than a quarter of the session.
+// Contract: no heartbeats are sent while the producer is idle, or for a transaction that takes less than a
+// quarter of the session timeout.
 import type { Clock, Timer } from '@tidemark/core';
 import type { TransactionCoordinatorClient } from './transaction-coordinator-client.ts';
 import type { TransactionManager } from './transaction-manager.ts';
@@ -14,9 +16,15 @@ export interface TransactionSessionOptions {
 }
 
 const HEARTBEATS_PER_SESSION = 4;
-/** A heartbeat does not wait for the previous response, because a round trip can take longer than the session. */
+/**
+ * Maximum number of heartbeats in flight. A heartbeat does not wait for the previous response, because a
+ * round trip can take longer than the session timeout.
+ */
 const MAX_IN_FLIGHT = 8;
-/** The ID also expires, so a closing producer does not wait long for its coordinator. */
+/**
+ * How long a closing producer tries to remove its transactional ID. The wait can be short, because the ID
+ * expires anyway.
+ */
 const LEAVE_MS = 500;
 
 export class TransactionSession {

@@ -7,8 +7,9 @@ import type { GroupMetadata, OffsetSource } from './group-metadata.ts';
 
 export interface CommitTransactionOptions {
   /**
-   * Also wait until consumers with `isolation.level=read_committed` can read the records, for up to `max.block.ms`; then rejects with
-   * `TransactionNotVisible`. Otherwise, that may take some more milliseconds. Default: false.
+   * Also waits until consumers with `isolation.level=read_committed` can read the records, and rejects with
+   * `TransactionNotVisible` if that takes longer than `max.block.ms`. Without this option, the records may
+   * become visible some milliseconds after the commit resolves. Default: false.
    */
   readonly waitUntilVisible?: boolean | undefined;
 }

@@ -138,13 +138,14 @@ export class Transactions {
 
   /** Waits for the end of a transaction, or aborts the open one. Never rejects. */
   async finish(): Promise<void> {
-    // A new transaction may be waiting for an answer of the application.
+    // Close the responder first, because a starting transaction may be waiting for `onPreparedTransaction`
+    // and would block `manager.finish`.
     this.#responses.close();
     await this.manager.finish();
     await this.#session?.leave();
   }
 
-  /** Resolves when the request of `start` has ended. */
+  /** Cancels all background work. Resolves once the producer ID request that `start` made has settled. */
   async close(): Promise<void> {
     this.#responses.close();
     this.#session?.stop();
@@ -158,7 +159,10 @@ export class Transactions {
     return early;
   }
 
-  /** Ends the prepared transaction of an earlier producer first. */
+  /**
+   * Requests the producer ID. If an earlier producer has left a prepared transaction, this method ends that
+   * transaction and tries again.
+   */
   async #init(current: ProducerId | undefined): Promise<ProducerId> {
     this.#responses.hasStarted = false;
     for (;;) {
@@ -194,19 +198,21 @@ export class Transactions {
     if (waitUntilVisible) await this.#visible.wait(this.#settings.maxBlockMs);
   }
 
-  /** Returns the error for the application. */
+  /** Aborts the transaction after `cause` was thrown, and returns the error to report to the application. */
   async #abortAfter(cause: unknown): Promise<unknown> {
-    // The outcome of a commit may be unknown, or the producer is fenced.
+    // An abort is impossible if the outcome of a commit is unknown or the producer is fenced.
     if (!this.manager.canAbort) return cause;
     const { lastError } = this.manager;
-    // A failed record also fails the callback, with an error that says less.
+    // If the callback failed only because an earlier record had failed, report the record's error, which is
+    // more informative.
     const first = lastError !== undefined && isConsequence(cause, lastError) ? lastError : cause;
     try {
       await this.manager.abort();
     } catch (error) {
       return error instanceof ProducerFenced && first instanceof TidemarkError ? error : first;
     }
-    // The producer is not fenced, so the coordinator has aborted the transaction.
+    // The abort succeeded, so the producer is not fenced. An error about the epoch or the state therefore
+    // means that the coordinator had timed the transaction out.
     const isTimeout = first instanceof TidemarkError && isAbortedByCoordinator(first);
     return isTimeout ? transactionTimedOutError(this.#settings.transactionTimeoutMs, first) : first;
   }
