@@ -56,7 +56,7 @@ export type ServingProcess = Pick<
   ProcessContext,
   'config' | 'clock' | 'tracing' | 'log' | 'metrics' | 'onFatal' | 'logDirSpace' | 'listenerInspector'
 > & {
-  /** Only a server without gRPC services may lack it. */
+  /** Carries gRPC calls between nodes. It may be omitted only if the server offers no gRPC services. */
   readonly peerCalls?: GatewayPeers;
 };
 
@@ -181,7 +181,7 @@ function contextOf(
   broker.internalProducer.usePolicy({ ...ownerPolicy(shared), storage: broker.namespaces.limiter });
   const activity = recordActivity(shared, broker);
   const context = { ...shared, ...broker, activity, codecs, eventReaders: new EventReaders(clock) };
-  // Each forwarded batch names its own caller.
+  // The stream is opened anonymously, because each forwarded batch carries the identity of its own caller.
   const recordWriters = new RecordWriters(context, (address) =>
     gateway
       .connect(ANONYMOUS_CALLER)

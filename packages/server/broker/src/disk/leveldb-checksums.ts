@@ -43,14 +43,19 @@ export async function verifyChecksums(disk: Disk, folder: string): Promise<void>
     const bytes = (await read(name)) ?? new Uint8Array(0);
     const { end, stoppedAt } = readLog(bytes);
     if (end < bytes.length && name !== logs.at(-1)) throw damaged(name);
-    // LevelDB drops the rest of the block by itself, which is enough for a torn last write.
+    // If the invalid record is in the last block, as after a torn last write, the log needs no truncation:
+    // LevelDB itself drops the rest of that block.
     if (bytes.length <= (Math.floor(stoppedAt / LOG_BLOCK_BYTES) + 1) * LOG_BLOCK_BYTES) continue;
     await replaceFile(disk, '.', `${name}.damaged`, bytes);
     await replaceFile(disk, '.', name, bytes.subarray(0, end));
   }
 }
 
-/** The records up to the first invalid fragment, which is at `stoppedAt`. `end` is the position after the last record. */
+/**
+ * Parses a file in LevelDB's log format and returns the records before the first invalid fragment.
+ * `stoppedAt` is the position at which parsing stopped, and `end` is the position after the last complete
+ * record.
+ */
 function readLog(bytes: Uint8Array): { records: Uint8Array[]; end: number; stoppedAt: number } {
   const view = viewOf(bytes);
   const records: Uint8Array[] = [];
@@ -73,7 +78,10 @@ function readLog(bytes: Uint8Array): { records: Uint8Array[]; end: number; stopp
   return { records, end, stoppedAt: at };
 }
 
-/** Applies the version edits of a manifest. Other tables and logs are left from a crash, and may be incomplete. */
+/**
+ * Replays the version edits of a manifest, and returns the file numbers of the live tables and of the oldest
+ * live log. Any other tables and logs are leftovers of a crash and may be incomplete.
+ */
 function liveFiles(edits: readonly Uint8Array[]): { tables: Set<number>; firstLog: number } {
   const tables = new Set<number>();
   let firstLog = Infinity;
@@ -82,7 +90,8 @@ function liveFiles(edits: readonly Uint8Array[]): { tables: Set<number>; firstLo
     const skipBytes = (): unknown => reader.bytes(reader.unsigned());
     while (reader.left > 0) {
       const tag = reader.unsigned();
-      // The length of the comparator's name, a file or sequence number, or a level.
+      // Depending on the tag, the first field is the length of the comparator's name, a file or sequence
+      // number, or a level.
       const first = reader.unsigned();
       if (tag === 1) reader.bytes(first);
       else if (tag === 2) firstLog = first;
@@ -90,7 +99,7 @@ function liveFiles(edits: readonly Uint8Array[]): { tables: Set<number>; firstLo
       else if (tag === 6) tables.delete(reader.unsigned());
       else if (tag === 7) {
         tables.add(reader.unsigned());
-        // The size, and the smallest and largest key.
+        // Skip the table's size and its smallest and largest key.
         reader.unsigned();
         skipBytes();
         skipBytes();
@@ -100,7 +109,10 @@ function liveFiles(edits: readonly Uint8Array[]): { tables: Set<number>; firstLo
   return { tables, firstLog };
 }
 
-/** The footer points to two uncompressed index blocks, whose values point to all other blocks. */
+/**
+ * Verifies the checksum of every block of a table file. The footer points to two uncompressed index blocks,
+ * whose values point to all other blocks.
+ */
 function isTableIntact(bytes: Uint8Array): boolean {
   const view = viewOf(bytes);
   const blockAt = (handle: FieldReader): Uint8Array | undefined => {

@@ -17,7 +17,8 @@ export async function restoreCurrentFile(disk: Disk, folder: string): Promise<vo
   const damaged = (why: string): DiskError =>
     new DiskError('EBADMSG', folder, 'open', { cause: new Error(why) });
   if (/^MANIFEST-\d+\n$/.test(current)) throw damaged(`${current.trim()} is missing`);
-  // There are two only after a crash in which one replaced the other. Either may be incomplete then.
+  // Two manifests exist only if the process crashed while LevelDB was replacing one with the other. Either
+  // may be incomplete, so this function cannot choose between them.
   if (manifests.length !== 1)
     throw damaged(`${CURRENT} is unreadable, and there are ${manifests.length} MANIFEST files`);
   await replaceFile(disk, '.', CURRENT, encodeUtf8(`${manifests[0]!}\n`));

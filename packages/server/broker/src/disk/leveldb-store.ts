@@ -159,7 +159,7 @@ export class LevelDbStore implements KeyValueStore {
     // Without a snapshot, the read would see writes that run at the same time on LevelDB's other threads.
     const snapshot = this.#level.snapshot();
     try {
-      // The types of the library omit that a missing key gives undefined.
+      // The library's types do not say that `get` returns undefined for a missing key.
       const value = await this.#level.get<Uint8Array, Uint8Array | undefined>(key, { snapshot });
       return value && plain(value);
     } finally {

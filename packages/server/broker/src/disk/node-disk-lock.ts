@@ -36,7 +36,10 @@ export async function acquireLock(folder: string, path: string): Promise<Directo
   return new LevelLock(level, path);
 }
 
-/** The database has no data, so a damaged one is replaced. LOCK stays, because another process may have locked it in the meantime. */
+/**
+ * Deletes the files of a damaged lock database, which is safe because the database stores no data. The LOCK
+ * file is kept, because another process may have locked it in the meantime.
+ */
 async function clear(location: string): Promise<void> {
   for (const name of await readdir(location)) {
     if (name !== 'LOCK') await rm(join(location, name), { force: true });

@@ -23,7 +23,10 @@ const openFlags = {
   create: constants.O_RDWR | constants.O_CREAT,
 } as const;
 const FILE_MODE = 0o644;
-/** A path without empty names and names that begin with a dot, except for a leading `./`. */
+/**
+ * Matches a relative path that needs no normalization: apart from a leading `./`, no component is empty or
+ * begins with a dot.
+ */
 const PLAIN_PATH = /^(?:\.\/)?((?:[^/.\0][^/\0]*\/)*[^/.\0][^/\0]*)$/;
 
 export class NodeDisk implements Disk {
@@ -83,7 +86,8 @@ export class NodeDisk implements Disk {
     const absolute = this.#absolute(path, 'removeTree');
     if (absolute === this.root) throw new DiskError('EINVAL', path, 'removeTree');
     try {
-      // `rm` removes all files of a directory at once, which would fill the thread pool.
+      // The entries are removed one at a time. A single recursive `rm` would remove them all concurrently and
+      // fill the thread pool.
       const isDirectory = (await lstat(absolute)).isDirectory();
       const entries = isDirectory ? (await readdir(absolute)).map((name) => join(absolute, name)) : [];
       for (const each of [...entries, absolute]) await rm(each, { recursive: true, force: true });
@@ -124,7 +128,8 @@ export class NodeDisk implements Disk {
   }
 
   #absolute(path: string, operation: string): string {
-    // Normalizing a path costs half as much as the system call.
+    // Fast path for paths that are already normalized, because normalizing costs half as much as the system
+    // call itself.
     const plain = PLAIN_PATH.exec(path)?.[1];
     if (plain !== undefined) return `${this.root}/${plain}`;
     if (path.startsWith('/') || path.includes('\0') || path.split('/').includes('..')) {

@@ -68,7 +68,10 @@ export class OfflineDataDirectory {
     }
   }
 
-  /** Reads the metadata of this node and then that in the `others`, which are data directories or copies of their metadata. */
+  /**
+   * Returns the metadata of this node, followed by the metadata at each path in `others`. Each path is the
+   * data directory of another node, or a copy of its metadata.
+   */
   async readCopies(others: readonly string[]): Promise<readonly DirectoryMetadataCopy[]> {
     const copies: DirectoryMetadataCopy[] = [];
     for (const directory of new Set([this.directory, ...others.map((path) => resolve(path))])) {
@@ -77,7 +80,7 @@ export class OfflineDataDirectory {
     return copies;
   }
 
-  /** `copies` is the result of `readCopies`. */
+  /** Plans a recovery of the metadata quorum from the result of `readCopies`. */
   plan([own, ...others]: readonly DirectoryMetadataCopy[]): RecoveryPlan | Failure {
     return planRecovery(own!, others, topicIdFromBytes(new NodePrng().bytes(16)), Date.now());
   }
@@ -101,7 +104,8 @@ export class OfflineDataDirectory {
     if ((await readdir(target)).length > 0) {
       throw new StartupError(`${target} is not empty`, 'name a new or empty directory');
     }
-    // Closing any descriptor of the lock's file would release the lock.
+    // The lock folder is not copied. Copying would open and close the lock file, and closing any descriptor
+    // of that file releases this process's lock.
     const filter = (path: string): boolean => basename(path) !== LOCK_NAME;
     await cp(this.directory, target, { recursive: true, mode: constants.COPYFILE_FICLONE, filter });
     for (const name of [...(await readdir(target, { recursive: true })), '.']) await sync(join(target, name));
@@ -114,7 +118,10 @@ export class OfflineDataDirectory {
   }
 }
 
-/** Works on a temporary copy, because opening a log or a store repairs it. The directory may be read-only. */
+/**
+ * Reads the metadata in `directory`, which may be read-only. The files are first copied to a temporary
+ * folder, because opening a log or a store repairs it and so may change its files.
+ */
 async function readCopy(directory: string, clusterId: string): Promise<DirectoryMetadataCopy> {
   const identity = await readMetaProperties(new NodeDisk(directory), directory);
   if (identity === undefined) {
@@ -151,7 +158,7 @@ async function readScratch(scratch: string, { nodeId, directoryId }: MetaPropert
     prng: new NodePrng(),
     codecs: nodeCodecs(),
     tailBytes: 0,
-    // The operation that met the failure rejects with it.
+    // A disk failure needs no handling here, because the operation that hit the failure also rejects.
     onOffline: () => undefined,
   });
   try {

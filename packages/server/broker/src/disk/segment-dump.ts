@@ -66,7 +66,10 @@ const INDEX_CHUNK_ENTRIES = 4_096;
 
 export const SEGMENT_FILE_EXTENSIONS = ['.log', '.index', '.timeindex', '.txnindex', '.snapshot'] as const;
 
-/** Throws the system's error if the file cannot be read, and RangeError if its extension is not one of these. */
+/**
+ * Yields the decoded entries of a file. Throws the system's error if the file cannot be read, and RangeError
+ * if its extension is not in `SEGMENT_FILE_EXTENSIONS`.
+ */
 export async function* dumpSegmentFile(
   path: string,
   options: SegmentDumpOptions,

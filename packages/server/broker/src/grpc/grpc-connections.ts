@@ -1,4 +1,5 @@
-// Adds the connections of a gRPC listener to the node's `ClientConnections`, each with its first call.
+// Registers each connection of a gRPC listener in the node's `ClientConnections` when the connection's first
+// call arrives.
 
 import type { Metadata } from '@grpc/grpc-js';
 import type { ClientConnection, ClientConnections } from '@tidemark/api';
@@ -17,7 +18,10 @@ export class GrpcConnections {
     this.#listenerName = listenerName;
   }
 
-  /** `metadata` belongs to a call on the connection. Returns undefined if the connection has no open socket. */
+  /**
+   * Returns the `ClientConnection` for `peer` and registers it on first use, with the user agent from the
+   * call's `metadata`. Returns undefined if the connection is not registered and has no open socket.
+   */
   of(peer: PeerConnection, metadata: Metadata): ClientConnection | undefined {
     const { socket, remoteAddress } = peer;
     const known = this.#known.get(peer);

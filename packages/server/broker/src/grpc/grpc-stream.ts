@@ -20,7 +20,10 @@ type Duplex = ServerDuplexStream<unknown, unknown>;
 type SingleRequestCall = ServerWritableStream<unknown, unknown>;
 export type StreamCall = Duplex | SingleRequestCall;
 
-/** A call with a single request has it from the start. */
+/**
+ * Returns whether the client streams its requests. For an RPC with a single request, grpc-js sets
+ * `call.request` before the handler runs.
+ */
 const hasRequestStream = (call: StreamCall): call is Duplex =>
   (call as { readonly request?: unknown }).request === undefined;
 
@@ -99,7 +102,10 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
     });
   }
 
-  /** grpc-js drops the callback of a write if the call ends first. `ended` then resolves the promise. */
+  /**
+   * Sends a message and resolves when it has been written or the call has ended. grpc-js drops the write
+   * callback if the call ends first, so in that case `ended` resolves the promise.
+   */
   sent(message: Sent): Promise<void> {
     if (this.isClosed) return Promise.resolve();
     return new Promise((resolve) => {
@@ -140,11 +146,12 @@ export function streamCallHandler<Context extends ProcessContext, Received, Sent
       stream.ended();
       close();
     };
-    // The lifetime of a stream is no latency, so only its failure is recorded.
+    // The lifetime of a stream says nothing about latency, so the metrics record only that a stream has
+    // failed.
     call.once('error', () => metrics.observe(0, true));
     call.once('cancelled', finish);
     call.once('close', finish);
-    // The stream may have ended while it was opened.
+    // The call may have been cancelled while `serveStream` ran, before the listeners above were attached.
     if (call.cancelled) finish();
   };
 }

@@ -113,7 +113,10 @@ type BrokerRpcs = typeof groupService &
 type OnHotPath = 'Produce' | 'Fetch' | 'ShareFetch';
 type Streams = Capitalize<keyof typeof allStreams>;
 
-/** The requests of the API with the message types of their RPCs. */
+/**
+ * Maps each unary RPC of `Rpcs`, except those in `OnHotPath`, to the type of a handler with that RPC's
+ * request and response messages.
+ */
 type RequestsFor<Rpcs, Context> = {
   readonly [
     Name in keyof Rpcs as string extends Name
@@ -129,7 +132,9 @@ type RequestsFor<Rpcs, Context> = {
     : never;
 };
 
-// Fails to compile if a request has other types than its RPC, needs a broker where there may be none, or is missing (run `make generate`).
+// Compile-time check of the handlers. It fails if a handler's types differ from those of its RPC, if a
+// handler needs the broker role although every node serves its RPC, or if a handler is missing (run `make
+// generate`).
 allRequests satisfies RequestsFor<NodeRpcs, NodeContext> &
   RequestsFor<BrokerRpcs, RecordsContext & ProcessContext> &
   RequestsFor<typeof queueService & typeof publicAdminService, ProcessContext>;

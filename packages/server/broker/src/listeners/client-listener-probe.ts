@@ -19,7 +19,10 @@ type Verdict = Pick<ProbeResult, 'outcome' | 'cause'>;
 const TIMEOUT_MS = 3_000;
 const OK: Verdict = { outcome: 'ok', cause: '' };
 
-/** Never rejects. */
+/**
+ * Checks whether a client could connect to the endpoint. Failures are reported in the result, so the promise
+ * never rejects.
+ */
 export async function probeClientListener(
   { name, host, port }: Endpoint,
   tls: ProbeTls | undefined,
@@ -27,7 +30,7 @@ export async function probeClientListener(
 ): Promise<ProbeResult> {
   const protocol = listenerKind(name) === 'KAFKA' ? 'kafka' : 'http2';
   const socket = connect({ host, port }).unref();
-  // The awaited operations report errors.
+  // This listener only prevents an unhandled 'error' event. The operations awaited below report the errors.
   socket.on('error', () => undefined);
   const deadline = clock.setTimer(TIMEOUT_MS, () => socket.destroy(new Error('no response')));
   let remoteAddress = '';

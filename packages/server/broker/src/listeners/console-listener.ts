@@ -7,7 +7,9 @@ import { failFastTransport } from '../network/fail-fast-transport.ts';
 import type { RequestServer } from '../request-server.ts';
 import type { Listeners } from './listeners.ts';
 
-/** The console closes together with `server`. */
+/**
+ * Starts the console if the node has a CONSOLE listener. The console closes when the `RequestServer` closes.
+ */
 export async function serveConsole(
   { context, security }: RequestServer,
   listeners: Listeners,
@@ -54,7 +56,8 @@ function loginWith(sasl: SaslMechanisms): ConsoleAuthentication {
           : ['PLAIN', `\0${credentials.user}\0${credentials.password}`];
       const exchange = sasl.start(mechanism, host);
       const { login } = await exchange.next(Buffer.from(message));
-      // For an invalid token, the error follows an acknowledgement (RFC 7628).
+      // OAUTHBEARER fails the exchange for an invalid token only after the client has acknowledged the
+      // rejection with the byte 1 (RFC 7628). In that case, this second step throws the error.
       return login ?? (await exchange.next(Buffer.from('\x01'))).login!;
     },
   };

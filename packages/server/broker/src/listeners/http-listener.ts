@@ -8,13 +8,18 @@ import type { AddressInfo, Socket } from 'node:net';
 const MAX_CONNECTIONS = 256;
 /** Maximum number of different metrics pages in memory, up to a few MB each. Any number of connections can read the same page. */
 export const MAX_METRICS_PAGES = 8;
-/** At the limit, a page younger than this is shared. Otherwise the oldest page is dropped and its readers are disconnected. */
+/**
+ * When `MAX_METRICS_PAGES` is reached, a new request gets the newest page if that page is younger than this.
+ * Otherwise the oldest page is dropped and its readers are disconnected.
+ */
 const SHARED_PAGE_MS = 1_000;
 /** A connection that takes longer than this to read its page is closed. */
 const READ_TIMEOUT_MS = 10_000;
 
 export type HealthCheck = '/healthz' | '/readyz';
-/** Why a check fails, by name. Empty if it passes. */
+/**
+ * Map from the name of each problem that fails a health check to its description. Empty if the check passes.
+ */
 export type HealthReasons = Readonly<Record<string, string>>;
 
 const STATUS = { '/healthz': ['ok', 'not alive'], '/readyz': ['ready', 'not ready'] } as const;

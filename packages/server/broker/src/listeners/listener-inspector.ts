@@ -34,7 +34,10 @@ export function createListenerInspector(options: InspectorOptions): ListenerInsp
   };
 }
 
-/** Assumes that the listener has the same security as the one of its name on this node. */
+/**
+ * Checks whether a listener of node `nodeId` is reachable. Assumes that the remote listener has the same
+ * security settings as this node's listener of the same name.
+ */
 async function probe(options: InspectorOptions, nodeId: number, endpoint: Endpoint): Promise<ProbeResult> {
   const { config, clock, listeners } = options;
   if (endpoint.name === 'PEER') {

@@ -46,10 +46,13 @@ import { SocketListener } from './socket-listener.ts';
 
 const NOT_ACCEPTED = 'a connection could not be accepted; check the limits for open files and memory';
 
-/** Calls other than public streams can always use about 5 % of the heap. */
+/**
+ * In addition to the streams of the public API, one open gRPC call is allowed per this many bytes of heap.
+ * This lets the other calls always use about 5 % of the heap.
+ */
 const HEAP_BYTES_PER_CALL = 128 * 1024;
 
-/** A browser opens up to six. */
+/** Connection limits of the web console. One browser opens up to six connections. */
 const MAX_CONSOLE_CONNECTIONS = { total: 512, perIp: 128 };
 
 interface Bound {
@@ -78,7 +81,10 @@ export type ListenerMemoryPools = Readonly<
 /** Returns the connection on which a call arrived; see `GrpcListener.connectionOf`. */
 export type ConnectionLookup = (peer: string) => PeerConnection | undefined;
 
-/** Connections of clients leave some file descriptors for files and other nodes. */
+/**
+ * Returns the connection limits for a listener. Clients cannot use all file descriptors, so that some remain
+ * for files and for connections between nodes.
+ */
 function connectionLimits(config: BrokerConfig, kind: 'CLIENT' | 'PEER'): ConnectionLimits {
   return {
     maxConnections: config.get('max.connections'),
@@ -97,7 +103,11 @@ function clientLimits(config: BrokerConfig): GrpcLimits {
   };
 }
 
-/** Public streams reach their own limit first, which gives their clients a status. */
+/**
+ * Returns the maximum number of open gRPC calls of clients. It exceeds the number of public streams that
+ * `record.streams.max.bytes` allows, so that streams hit their own limit first. Their clients then get an
+ * error status instead of losing the connection.
+ */
 function maxOpenCalls(config: BrokerConfig): number {
   const publicStreams =
     (config.get('record.streams.max.bytes') * STREAM_MEMORY_SHARES.streams) / STREAM_BYTES;
@@ -195,7 +205,10 @@ export class Listeners {
     );
   }
 
-  /** Applies `max.connections` and `max.connections.per.ip` to new connections of clients. PEER keeps the limits of the start. */
+  /**
+   * Applies `max.connections` and `max.connections.per.ip` to new client connections. The PEER listener keeps
+   * the limits that it had at startup.
+   */
   limitConnections(config: BrokerConfig): void {
     const counts = {
       maxConnections: config.get('max.connections'),
@@ -220,7 +233,10 @@ export class Listeners {
     }
   }
 
-  /** Passes on the connections of other nodes or of browsers, if the node has such a listener. */
+  /**
+   * Calls `onConnection` for every connection to the PEER or CONSOLE listener, if the node has a listener of
+   * that kind.
+   */
   serveSockets(
     kind: 'PEER' | 'CONSOLE',
     onConnection: (socket: Socket, connection: PeerConnection) => void,
@@ -341,7 +357,8 @@ function protocolOf(
   accepting: Pick<ConnectionAcceptorOptions, 'tls' | 'onNotAccepted'>,
 ): Partial<Pick<Bound, 'grpc' | 'kafka' | 'sockets'>> {
   if (kind === 'PEER') {
-    // For calls between nodes. Connections for messages do not use ALPN.
+    // gRPC connections between nodes negotiate `h2` with ALPN. The connections that carry node-to-node
+    // messages do not use ALPN.
     return {
       sockets: new SocketListener({ ...accepting, alpn: ['h2'], limits: connectionLimits(config, kind) }),
     };

@@ -1,4 +1,5 @@
-// A listener that passes its connections on, for PEER and CONSOLE. See `ConnectionAcceptor` for its limits and TLS.
+// A listener that hands each accepted socket to a callback. It is used for PEER and CONSOLE. See
+// `ConnectionAcceptor` for its limits and TLS.
 
 import type { Socket } from 'node:net';
 import {
@@ -34,7 +35,7 @@ export class SocketListener {
     this.#acceptor.serve(onConnection);
   }
 
-  /** Stops accepting connections and closes all. */
+  /** Stops accepting connections and destroys the open connections. */
   async close(): Promise<void> {
     if (!this.#acceptor.isListening) return;
     const closed = this.#acceptor.close();

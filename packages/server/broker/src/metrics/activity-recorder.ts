@@ -26,7 +26,10 @@ export interface ActivitySources {
 const INTERVAL_MS = 10_000;
 const MAX_SAMPLES = 360;
 const BACKLOG_TIMEOUT_MS = 3_000;
-/** Timers follow the monotonic clock, so they can be early on the wall clock. */
+/**
+ * Tolerance for assigning a sample to its interval. Timers follow the monotonic clock, so they can fire
+ * slightly before the interval ends on the wall clock.
+ */
 const EARLY_MS = 100;
 const UNKNOWN_BACKLOG: Backlog = { consumerLag: -1, waitingJobs: -1 };
 
@@ -81,12 +84,16 @@ export class ActivityRecorder implements ActivityHistory {
       () => UNKNOWN_BACKLOG,
     );
     if (this.#timer === undefined) return;
-    // The wall clock may have been set back.
+    // If the wall clock has been set back, drop the samples that are not older than the new one, to keep the
+    // timestamps ascending.
     const earlier = this.#samples.filter((sample) => sample.timestampMs! < timestampMs);
     this.#samples = [...earlier, { timestampMs, ...activity, ...backlog }].slice(-MAX_SAMPLES);
   }
 
-  /** Measurements do not pile up behind a disk that hangs. */
+  /**
+   * Measures the backlog, or reports it as unknown while the previous measurement is still running. This
+   * keeps measurements from piling up when the disk hangs.
+   */
   async #backlog(): Promise<Backlog> {
     if (this.#isMeasuringBacklog) return UNKNOWN_BACKLOG;
     this.#isMeasuringBacklog = true;

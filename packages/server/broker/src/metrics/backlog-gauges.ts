@@ -1,4 +1,4 @@
-// The share groups with a backlog limit, in the partitions that this broker leads.
+// Gauges for share groups that have a backlog limit, covering the partitions that this broker leads.
 
 import type { BrokerContext } from '@tidemark/api';
 import type { AddGauge } from './gauge.ts';

@@ -32,7 +32,10 @@ export function addDiskGauges(add: AddGauge, disk: DiskStatus, folder: string): 
   }
 }
 
-/** Makes one call at a time, so that scrapes do not fill the thread pool. */
+/**
+ * Returns a function that reads the disk's size and free space. At most one system call is in flight, so that
+ * repeated scrapes of a hanging disk do not fill the thread pool.
+ */
 function spaceReader(folder: string): () => Promise<LogDirSpace | undefined> {
   let latest: LogDirSpace | undefined;
   let waiting: Promise<unknown> | undefined;

@@ -24,7 +24,9 @@ export class LatencyHistogram {
     return this.#count;
   }
 
-  /** Not cumulative. */
+  /**
+   * The number of observations in each bucket. Unlike Prometheus buckets, these counts are not cumulative.
+   */
   get buckets(): readonly number[] {
     return [...this.#buckets];
   }

@@ -44,7 +44,10 @@ const UNWANTED = /^nodejs_(active_|eventloop_lag_)/;
 export class MetricsPage {
   readonly #sources: MetricsSources;
   readonly #eventLoop = new EventLoopDelay();
-  /** Loaded in the background. At the first scrape a disk may hang, and files could not be read any more. */
+  /**
+   * prom-client is loaded in the background at startup, not at the first scrape. By then a disk may hang, and
+   * the module's files could no longer be read.
+   */
   readonly #library = import('prom-client') as unknown as Promise<{ default: PromClient }>;
   #registry: Promise<Registry> | undefined;
   #rendering: Promise<{ readonly contentType: string; readonly text: string }> | undefined;

@@ -10,7 +10,10 @@ import { singleSample, type AddGauge } from './gauge.ts';
 import { followerLag } from './partition-metrics.ts';
 import { addStreamMemoryGauges } from './stream-memory-gauges.ts';
 
-/** Kafka's rule for PartitionsWithLateTransactionsCount: this time after `transaction.max.timeout.ms`. */
+/**
+ * A transaction counts as late when it exceeds `transaction.max.timeout.ms` by this much, as in Kafka's
+ * PartitionsWithLateTransactionsCount.
+ */
 const LATE_TRANSACTION_MS = 5 * 60_000;
 
 export interface NodeGaugeSources {

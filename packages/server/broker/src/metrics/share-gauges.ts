@@ -1,4 +1,4 @@
-// The records of share groups in the partitions that this broker leads.
+// Gauges for the records and jobs of share groups, covering the partitions that this broker leads.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
 import { addBacklogGauges } from './backlog-gauges.ts';

@@ -1,4 +1,4 @@
-// The open and prepared transactions that this broker coordinates.
+// Gauges for the open and prepared transactions that this broker coordinates.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
 import { singleSample, type AddGauge } from './gauge.ts';

@@ -1,4 +1,5 @@
-// The counter of records that no binding matches. Topics that keep such records do not look for them.
+// Reports the number of unroutable records, which are records that match no binding. Topics that are
+// configured to keep unroutable records do not check for them, so they are not counted.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
 import type { PrometheusWriter } from './prometheus-writer.ts';

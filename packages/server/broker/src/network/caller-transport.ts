@@ -7,7 +7,10 @@ import { SplitConnection } from '@tidemark/gateway';
 import { clusterService } from '@tidemark/grpc';
 import { LocalConnection, type LocalNode } from './local-connection.ts';
 
-/** GetMetadata still reaches the peer, so that a client can ask it while this node has no current metadata. */
+/**
+ * RPCs that this node serves itself even when the client addresses another node. GetMetadata is deliberately
+ * not listed, so that a client can still ask another node while this node's metadata is stale.
+ */
 const LOCAL_PATHS: ReadonlySet<string> = new Set([clusterService.WatchMetadata.path]);
 
 export function callerTransport(
@@ -15,7 +18,8 @@ export function callerTransport(
   { principal, host, clientId }: Caller,
   peers: Transport,
 ): Transport {
-  // The handler of the public call counts the traffic of the caller's connection, which the client may outlive.
+  // The caller's `connection` is left out. The handler of the public call already counts that connection's
+  // traffic, and the in-process client may outlive the connection.
   const caller = { principal, host, clientId };
   return (address) => {
     const local = new LocalConnection(node, caller);

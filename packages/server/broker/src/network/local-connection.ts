@@ -15,18 +15,21 @@ import type { ServedMethod } from '../grpc/services.ts';
 import { errorToGrpcStatus } from '../grpc/unary-call.ts';
 import { LocalStream, type LocalRoute } from './local-stream.ts';
 
-/** The same as on a gRPC channel. */
+/** Timeout of a unary call that specifies none. A gRPC `Channel` has the same default. */
 const DEFAULT_TIMEOUT_MS = 30_000;
 
 export interface LocalNode {
-  /** `host:port` of this node in the metadata of its own clients. */
+  /** The `host:port` under which in-process clients find this node in their metadata. */
   readonly address: string;
   readonly context: ProcessContext;
-  /** By their path. */
+  /** Map from gRPC path to the RPC's codec and handler. */
   readonly methods: ReadonlyMap<string, ServedMethod>;
   readonly onDenied: OnDenied;
   readonly defer: (work: () => void) => void;
-  /** Shows unary calls to the simulator's checkers, which see all others on its network. */
+  /**
+   * Reports local unary calls to the simulator's checkers, which otherwise see only the calls that cross the
+   * simulated network.
+   */
   readonly observeCall?: ((path: string, request: unknown) => (response: unknown) => void) | undefined;
 }
 
@@ -80,7 +83,7 @@ export class LocalConnection implements Connection {
         if (!this.#calls.has(call)) return;
         const observeResponse = observeCall?.(method.path, received);
         const response = await runRequest(context, definition, received, call, onDenied);
-        // The end of the call has released the bytes of the response.
+        // If the call has already ended, the buffers of the response have been released and must not be read.
         if (call.isClosed) return;
         const decoded = route.toClient(response);
         observeResponse?.(decoded);
@@ -162,7 +165,10 @@ class LocalCall implements ApiCall {
   }
 }
 
-/** Hand-written serializers return parts that only support `copy`, although their type is Buffer. */
+/**
+ * Copies a serialized message into a real Buffer. The hand-written serializers are typed as returning a
+ * Buffer, but return a list of parts whose bytes can only be read with `copy`.
+ */
 function copied(message: Buffer): Buffer {
   const bytes = Buffer.allocUnsafe(message.byteLength);
   message.copy(bytes, 0);

@@ -7,9 +7,15 @@ import type { Caller, MessageStream } from '@tidemark/api';
 import type { CallStream } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 
-/** What both sides of a local call need. The simulator provides its own `defer`. */
+/**
+ * Converts and schedules the messages between the client and the handler of a local call. The simulator
+ * provides its own `defer`.
+ */
 export interface LocalRoute<Request, Response> {
-  /** Converts a request of the client into that of the handler. Throws if the handler must not get it. */
+  /**
+   * Converts the client's request into the form that the handler expects. Throws if the server's decoder
+   * rejects the request.
+   */
   readonly toHandler: (request: Request) => unknown;
   readonly toClient: (response: unknown) => Response;
   /** Returns the error that a client on the network would get. */
@@ -20,7 +26,7 @@ export interface LocalRoute<Request, Response> {
 
 type ClientEvent = 'data' | 'end' | 'error';
 
-/** The side of the client. */
+/** The client's end of a local stream. */
 export class LocalStream<Request, Response> implements CallStream<Request, Response> {
   readonly served: ServedStream<Request, Response>;
   readonly #listeners: { readonly event: ClientEvent; readonly listener: (value: never) => void }[] = [];
@@ -53,7 +59,7 @@ export class LocalStream<Request, Response> implements CallStream<Request, Respo
   }
 }
 
-/** The side of the handler. */
+/** The handler's end of a local stream. */
 export class ServedStream<Request, Response> implements MessageStream<unknown, unknown> {
   readonly caller: Caller;
   readonly traceParent = undefined;
@@ -61,7 +67,10 @@ export class ServedStream<Request, Response> implements MessageStream<unknown, u
   readonly #route: LocalRoute<Request, Response>;
   readonly #client: LocalStream<Request, Response>;
   readonly #onClosed: () => void;
-  /** Deliveries to the handler. The client limits them by waiting for `taken` or for responses. */
+  /**
+   * Queue of pending deliveries to the handler. The queue has no limit of its own: the client bounds it by
+   * waiting for the `taken` callback or for responses.
+   */
   readonly #inbox: (() => void)[] = [];
   #onMessage: ((message: unknown) => void) | undefined;
   #onHalfClose: (() => void) | undefined;

@@ -28,7 +28,10 @@ import { callerHeaders } from '../security/forwarded-caller.ts';
 import { peerTlsOf } from './peer-network.ts';
 import { TurnQueue } from './turn-queue.ts';
 
-/** Many clients share a connection. The limits for their number are enforced by the node that they are connected to. */
+/**
+ * Maximum number of concurrent calls on a connection between nodes. The limit is high because many clients
+ * share the connection. The node that the clients are connected to enforces the limits on their number.
+ */
 const MAX_CALLS = 100_000;
 const MAX_SESSION_MB = 512;
 
@@ -36,7 +39,10 @@ export interface PeerCallsOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly listeners: Listeners;
-  /** It is called only after the node has opened. */
+  /**
+   * Returns the node's metadata. `PeerCalls` is created before the node, and calls this function only after
+   * the node has opened.
+   */
   readonly metadata: () => Pick<MetadataNode, 'addressOf' | 'image'>;
 }
 
@@ -92,8 +98,9 @@ export class PeerCalls {
   }
 
   /**
-   * Clients know the address that a broker advertises, but `controller.quorum.voters` can have another one for it.
-   * Calls take the way of all other traffic to the node, so they need no second route, and fail together with it.
+   * Translates the address that a broker advertises into the address that this node uses for all other
+   * traffic to that broker. The two can differ if the broker is listed in `controller.quorum.voters`. With
+   * the same address, calls need no second network route, and they fail whenever the other traffic fails.
    */
   #route(advertised: string): string {
     const metadata = this.#options.metadata();
@@ -116,7 +123,10 @@ export class PeerCalls {
   }
 }
 
-/** The part of one client in a connection between nodes. */
+/**
+ * One client's handle on the shared channel to another node. It adds the client's identity to each call, and
+ * `close` cancels only this client's calls.
+ */
 class SharedConnection implements Connection {
   readonly address: string;
   readonly #channel: Channel;

@@ -15,7 +15,8 @@ const FRAME_BYTES = MIB;
  */
 export function largestPeerMessageBytes(config: BrokerConfig): number {
   const name = 'socket.request.max.bytes';
-  // Other nodes may have a higher limit, and stored batches may be from before it was lowered.
+  // Never assume less than the setting's default: other nodes may have a higher limit than this node, and
+  // stored batches may predate a lowering of the limit.
   return peerMessageBytes(config, Math.max(Number(brokerConfigs.specs[name].default), config.get(name)));
 }
 

@@ -34,7 +34,8 @@ export class PeerMonitor implements ConnectionObserver {
       if (image.parts.brokers === previous.parts.brokers) return;
       const before = this.#fenced;
       this.#fenced = fencedPeers(image);
-      // A call to the fenced broker may have begun a connection attempt that hangs, so its return counts too.
+      // Reconnect both when a broker is fenced and when it is unfenced. A call made while the broker was
+      // fenced may have started a connection attempt that still hangs.
       for (const address of new Set([...before, ...this.#fenced]))
         if (before.has(address) !== this.#fenced.has(address)) reconnect(address);
       for (const connection of this.#busy) this.#abortIfFenced(connection);
@@ -54,7 +55,10 @@ export class PeerMonitor implements ConnectionObserver {
     this.#busy.delete(connection);
   }
 
-  /** The timer lets the other parts of the node apply the image before the callers look for new leaders. */
+  /**
+   * Aborts the connection's calls if its broker is fenced. The abort is deferred, so that the rest of the
+   * node applies the new metadata image before the failed callers look for new leaders.
+   */
   #abortIfFenced(connection: AbortableConnection): void {
     if (this.#fenced.has(connection.address)) this.clock.setTimer(0, () => connection.abort());
   }

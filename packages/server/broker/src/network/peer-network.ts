@@ -34,7 +34,8 @@ export interface PeerNetworkOptions {
 
 export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirectory): TcpNetwork {
   const { config, clock, log, listeners, metrics, calls } = options;
-  // One for each address, so that a node that is down does not hide the problems of others.
+  // Each address gets its own rate-limited log, so that the failures of a node that is down do not suppress
+  // those of other nodes.
   const failures = new Map<string, RejectionLog>();
   const rejections = new RejectionLog(clock, log, 'a connection to PEER was rejected', () =>
     metrics.rejectedCall('not-a-node'),

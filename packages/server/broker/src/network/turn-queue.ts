@@ -4,11 +4,11 @@
 const MAX_PER_TURN = 32;
 
 export class TurnQueue {
-  /** The next work, the oldest last. */
+  /** The front of the queue in reverse order, so that `pop` returns the oldest callback. */
   #next: (() => void)[] = [];
-  /** The work after that, the oldest first. */
+  /** The back of the queue, oldest first. It is reversed into `#next` when `#next` is empty. */
   #later: (() => void)[] = [];
-  /** Includes the work for which an immediate is set. */
+  /** Number of callbacks that have not run yet, including those for which `setImmediate` has been called. */
   #count = 0;
 
   readonly add = (work: () => void): void => {
@@ -20,7 +20,8 @@ export class TurnQueue {
   readonly #runOldest = (): void => {
     if (this.#next.length === 0) [this.#next, this.#later] = [this.#later.reverse(), this.#next];
     this.#count -= 1;
-    // An immediate that is set during another one runs in the next turn.
+    // Node runs an immediate that is scheduled from within another immediate in the next turn of the event
+    // loop. This limits each turn to `MAX_PER_TURN` callbacks.
     if (this.#count >= MAX_PER_TURN) setImmediate(this.#runOldest);
     this.#next.pop()!();
   };

@@ -6,7 +6,7 @@ import { StartupError } from '@tidemark/node';
 import { MeteredObjectStore } from '../metrics/metered-object-store.ts';
 import { secretCipher } from '../security/secret-cipher.ts';
 
-/** Undefined without `remote.backup.secret`. */
+/** Returns the cipher for backups, or undefined if `remote.backup.secret` is not set. */
 export function backupCipherOf(config: BrokerConfig): Cipher | undefined {
   const secret = config.get('remote.backup.secret');
   return secret === '' ? undefined : secretCipher(secret);

@@ -2,10 +2,13 @@
 
 import { readFileSync } from 'node:fs';
 
-/** Descriptors that clients cannot use: this part of the limit, up to a maximum. */
+/**
+ * Fraction of the open-files limit that client connections cannot use. The reserve is capped at
+ * `MAX_RESERVED` descriptors.
+ */
 const RESERVED = 0.2;
 const MAX_RESERVED = 1_000;
-/** The part of the limit that the log directory may use. */
+/** Fraction of the open-files limit that the log directory may use. */
 const LOG_FILES = 0.25;
 
 /** The maximum number of descriptors for the log directory. Undefined if the limit of the process is not known. */
@@ -15,8 +18,9 @@ export function maxLogDescriptors(limits: string): number | undefined {
 }
 
 /**
- * Returns the highest file descriptor for connections of clients. The system always assigns the lowest free one, so a higher one shows how many
- * are in use. `limits` is the content of `/proc/self/limits`.
+ * Returns the highest file descriptor number that a client connection may have. The system always assigns the
+ * lowest free number, so a socket with number N shows that at least N other descriptors are in use. `limits`
+ * is the content of `/proc/self/limits`.
  */
 export function maxClientDescriptor(limits: string): number {
   const limit = openFilesLimit(limits);

@@ -29,7 +29,10 @@ function oldObjectBytes(): number {
     .reduce((sum, space) => sum + space.space_used_size, 0);
 }
 
-/** Old and young objects together. V8 may report more, but the command keeps the young generation small. */
+/**
+ * Returns the heap limit for the old and the young generation together. V8 may report a higher limit, but the
+ * `tidemark` command keeps the young generation small.
+ */
 export const heapLimitBytes = (): number => oldSpaceLimitBytes() + YOUNG_BYTES;
 
 export function oldSpaceLimitBytes(): number {

@@ -7,7 +7,7 @@ import { memoryShareBytes } from './memory-limit.ts';
 import { memoryNeededBytes } from './memory-sizing.ts';
 
 const MIB = 1024 * 1024;
-/** Left for the kernel's buffers and the page cache. */
+/** Memory that is left free for the kernel's buffers and the page cache. */
 const MARGIN_BYTES = 64 * MIB;
 /** The number of steps from the usual default down to `smallMib`, and from there to `minMib`. */
 const STEPS = 32;
@@ -16,9 +16,15 @@ const SOURCE = { kind: 'default', where: 'memory limit' } as const;
 interface BufferSize {
   /** The default in a container of 1 GiB. */
   readonly smallMib: number;
-  /** Clients with default settings stay below the minimums for requests and batches. */
+  /**
+   * The lowest value to which the default is reduced. Requests and batches of clients with default settings
+   * still fit within these minimums.
+   */
   readonly minMib: number;
-  /** What the buffer must hold, in bytes. It may depend on the settings above it. */
+  /**
+   * Returns a lower bound in bytes, which is the size of the data that must fit into the buffer. It may
+   * depend on settings that come earlier in `buffers`, because those are scaled first.
+   */
   readonly holds?: (config: BrokerConfig) => number;
 }
 
@@ -58,7 +64,8 @@ const buffers = {
 const heapShares = {
   'job.ids.max.bytes': (heapBytes) => heapBytes / 4,
   'producer.ids.max.bytes': (heapBytes) => heapBytes / 6,
-  // Streams may use what the others leave, because new ones are refused when the heap is nearly full.
+  // Streams may use all of the heap that is otherwise unused. They need no fixed share, because new streams
+  // are refused when the heap is nearly full.
   'record.streams.max.bytes': (heapBytes) => heapBytes - YOUNG_BYTES,
 } satisfies Record<string, (heapBytes: number) => number>;
 

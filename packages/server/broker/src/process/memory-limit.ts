@@ -14,12 +14,17 @@ export function memoryLimitBytes(): number {
   return Math.min(totalmem(), constrained, cgroupLimitBytes(readIfPossible));
 }
 
-/** The part of that limit that one broker may use. The brokers of a host get equal parts. */
+/**
+ * Returns the share of `memoryLimitBytes` that one broker may use. The brokers on a host get equal shares.
+ */
 export function memoryShareBytes(config: BrokerConfig): number {
   return memoryLimitBytes() / Math.max(1, config.get('host.brokers'));
 }
 
-/** Infinity if there is no limit. `read` returns undefined for a file that cannot be read. */
+/**
+ * Returns the lowest memory limit of the process's control groups and their ancestors, or Infinity if there
+ * is none. `read` returns undefined for a file that cannot be read.
+ */
 export function cgroupLimitBytes(read: (path: string) => string | undefined): number {
   const files = (read('/proc/self/cgroup') ?? '').split('\n').flatMap((line) => {
     const [, controllers, path] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
@@ -33,7 +38,10 @@ export function cgroupLimitBytes(read: (path: string) => string | undefined): nu
   return Math.min(...files.map((file) => Number(read(file)) || Infinity));
 }
 
-/** Includes the mount point itself, which in a container is the container's group. */
+/**
+ * Returns the paths of `files` in the control group `path` and in each of its ancestors. This includes the
+ * mount point itself, which in a container is the container's group.
+ */
 function inEachGroup(mount: string, path: string, files: readonly string[]): readonly string[] {
   const names = [mount, ...path.split('/').filter((name) => name !== '')];
   return names.flatMap((_, at) => files.map((file) => [...names.slice(0, at + 1), file].join('/')));

@@ -42,12 +42,13 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     ),
     // Responses as read from the log and as sent.
     '2 x queued.max.response.bytes': 2 * config.get('queued.max.response.bytes'),
-    // The rest of it is for open streams, which are in the heap.
+    // The remainder of `record.streams.max.bytes` is for the open streams themselves, which are already
+    // counted as part of the heap.
     'record.streams.max.bytes / 8':
       config.get('record.streams.max.bytes') * (1 - STREAM_MEMORY_SHARES.streams),
     // zlib's output and the buffer into which it is joined. Node decompresses one batch at a time.
     '2 x max.inflated.batch.bytes': 2 * config.get('max.inflated.batch.bytes'),
-    // The tables are copied when they grow.
+    // Counted twice, because the log cleaner's tables are copied when they grow.
     '2 x log.cleaner.dedupe.buffer.size': 2 * config.get('log.cleaner.dedupe.buffer.size'),
     // One window in each direction for each other broker.
     [`${2 * OTHER_BROKERS} x replica.fetch.window.bytes`]:

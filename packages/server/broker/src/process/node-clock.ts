@@ -19,7 +19,10 @@ export class NodeClock implements Clock {
   readonly #heap: Entry[] = [];
   #order = 0;
   #immediate: NodeJS.Immediate | undefined;
-  /** Stays set while immediates come and go, because replacing it is expensive. */
+  /**
+   * The Node timeout that wakes the process. It is not cleared when an immediate is scheduled for an earlier
+   * timer, because replacing a timeout is expensive.
+   */
   #timeout: NodeJS.Timeout | undefined;
   #timeoutDueMs = Infinity;
   #running = false;
@@ -101,7 +104,7 @@ export class NodeClock implements Clock {
     }
   }
 
-  /** Idempotent. */
+  /** Removes a timer from the heap. Does nothing if the timer has already been removed. */
   #remove(entry: Entry): void {
     const at = entry.index;
     if (at < 0) return;

@@ -20,9 +20,11 @@ export class ProcessExit {
   now(code: number): never {
     const { stalledMs = 0, problem } = this.disk ?? {};
     if (stalledMs >= STALLED_MS || (stalledMs > 0 && problem !== undefined)) {
-      // Not `fatal`, after which pino syncs the log's file.
+      // This is logged as `error` because after a `fatal` line pino syncs the log file, which could hang on
+      // the disk.
       this.#log.error({ code }, 'the process kills itself, because an exit would wait for the disk');
-      // Process 1 of a container cannot kill itself. Its supervisor does that after the grace period.
+      // If this process is PID 1 of a container, its own SIGKILL has no effect. The container's supervisor
+      // then kills it after the grace period.
       process.kill(process.pid, 'SIGKILL');
     }
     process.exit(code);

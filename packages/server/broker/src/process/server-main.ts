@@ -22,13 +22,19 @@ import { startBroker, type BrokerOptions, type RunningBroker } from './start-bro
 export interface ServerOptions extends ConfigInputs, Pick<BrokerOptions, 'onListening'> {
   /** Print one line of JSON on stdout when the node is ready: node id, cluster id and addresses by listener. */
   readonly announce?: boolean;
-  /** A second signal does not interrupt the shutdown. systemd signals the brokers of a host as well as their supervisor, which repeats it. */
+  /**
+   * If true, a second signal does not interrupt the shutdown. A supervised broker can receive a signal twice:
+   * systemd sends it to the brokers of a host and to their supervisor, which forwards it.
+   */
   readonly isSupervised?: boolean;
 }
 
 const EXIT_REJECTED = 1;
 const EXIT_BUG = 70;
-/** After this time, functions that are called are worth optimizing. Before, compiling them only delays the start. */
+/**
+ * Delay between becoming ready and calling `optimizeSooner`. Optimizing functions any earlier would only slow
+ * down the startup.
+ */
 const STARTED_MS = 10_000;
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 

@@ -87,7 +87,10 @@ export interface RunningBroker {
 }
 
 const DEFAULT_GRACE_MS = 5_000;
-/** The part of the grace time for which a shutdown first waits for the jobs of QueueService's workers. Docker kills a process after 10 s. */
+/**
+ * Fraction of the grace period for which a shutdown first waits for QueueService workers to finish their
+ * jobs. The wait must be short, because Docker kills a process after 10 s.
+ */
 const JOB_GRACE_PART = 0.4;
 
 /** Reports the stages of the start and the state of the disk. */
@@ -239,7 +242,10 @@ const httpOptions = (
 const startBatchWorker = (clock: Clock, log: Logger): ThreadBatchWorker =>
   new ThreadBatchWorker(clock, (cause) => log.error({ err: cause }, 'the thread for large batches failed'));
 
-/** The streams of the public API end first, while the node still stores what they have received. */
+/**
+ * Shuts the node down. The streams of the public API are ended first, so that the node can still store the
+ * data that they have received.
+ */
 async function closeNode(
   node: OpenNode,
   { context }: RequestServer,

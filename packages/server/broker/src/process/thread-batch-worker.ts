@@ -8,7 +8,10 @@ import { createRequire } from 'node:module';
 import { Worker } from 'node:worker_threads';
 
 const IDLE_MS = 30_000;
-/** The thread gets copies of further batches while it has less than this, so that it does not wait for a busy event loop. */
+/**
+ * Further batches are copied to the thread as long as its unfinished batches total less than this. Sending
+ * ahead keeps the thread working while the main event loop is busy.
+ */
 const MAX_SENT_BYTES = 2 * 1024 * 1024;
 
 interface Queued {
@@ -25,7 +28,7 @@ export class ThreadBatchWorker implements BatchWorker {
   readonly inlineBytes = DEFAULT_INLINE_BYTES;
   readonly #clock: Clock;
   readonly #onError: (cause: unknown) => void;
-  /** The thread has the first `#sent` tasks. */
+  /** Unfinished tasks, oldest first. The first `#sent` tasks have been posted to the thread. */
   readonly #queue: Queued[] = [];
   #sent = 0;
   #sentBytes = 0;
@@ -90,7 +93,8 @@ export class ThreadBatchWorker implements BatchWorker {
     });
     let cause: unknown;
     thread.on('error', (error) => (cause = error));
-    // Unlike 'error', this event follows all messages of the thread.
+    // A failure is handled on 'exit' because, unlike 'error', that event is emitted after all messages from
+    // the thread.
     thread.on('exit', () => {
       if (this.#thread !== thread) return;
       void this.#stop();

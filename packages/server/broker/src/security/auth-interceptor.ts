@@ -1,4 +1,5 @@
-// Runs a gate before every RPC of a listener. The gate wraps the services when they are registered, so that no handler can bypass it.
+// Runs an authentication check (the security gate) before every RPC of a listener. The check wraps the
+// services when they are registered, so that no handler can bypass it.
 
 import type { ServerDuplexStream, ServerUnaryCall, StatusObject, UntypedHandleCall } from '@grpc/grpc-js';
 import type { TidemarkError } from '@tidemark/core';
@@ -53,8 +54,9 @@ function interceptHandler(
 }
 
 /**
- * The client is still unknown while its call waits. So the request counts against the listener's memory, and is
- * dropped as soon as the call ends.
+ * Holds a call until its authentication has been decided. Because the client is not authenticated yet, the
+ * request keeps counting against the listener's receive memory, and is dropped as soon as the call is
+ * cancelled.
  */
 function proceedLater(
   call: AnyServerCall,

@@ -1,9 +1,11 @@
-// Slows down password guessing. Responses to failed authentications are delayed, and after too many failures within a minute the pair of
-// address and user is blocked for the rest of that minute. The address alone would not work: many clients can share one address, and a
-// single client with an old password would lock out the others.
+// Slows down password guessing. Responses to failed authentications are delayed, and after too many failures
+// within a minute the pair of address and user is blocked for the rest of that minute. Blocking the address
+// alone would not work: many clients can share one address, and a single client with an old password would
+// lock out the other clients.
 //
-// If the broker sees the password, repeating it is no further guess. So a client that sends an old password with each
-// call blocks only that password, and not the other clients of its user.
+// When the broker receives the password itself (unlike with SCRAM), repeating the same password counts as
+// only one guess. A client that sends an old password with each call therefore blocks only that password, and
+// not the other clients of the same user.
 
 import { sleep } from '@tidemark/async';
 import { RecentMap, type Clock } from '@tidemark/core';
@@ -17,9 +19,12 @@ interface Window {
   readonly endsAtMs: number;
   /** The result of `credentialsOf` at the start of the window. */
   readonly credentials: readonly unknown[];
-  /** The failures whose password is unknown. */
+  /** Number of failed attempts in which the broker did not see the password, as with SCRAM. */
   failures: number;
-  /** The failures by `passwordKey`, for the passwords that are wrong or not yet checked. */
+  /**
+   * Map from `passwordKey` to the number of failed attempts with that password. It contains the passwords
+   * that are wrong or still being checked.
+   */
   readonly passwords: Map<string, number>;
 }
 

@@ -1,4 +1,4 @@
-// Finds the certificate authority whose expiry ends the connections of a listener first.
+// Finds the first certificate authority to expire among those that a listener's TLS connections depend on.
 
 import { X509Certificate } from 'node:crypto';
 
@@ -19,8 +19,9 @@ const byExpiry = (one: X509Certificate, other: X509Certificate): number =>
   Date.parse(one.validTo) - Date.parse(other.validTo);
 
 /**
- * Considers the issuers of the keystore's certificate, and the last trusted authority to expire. The other
- * ones do not count, because a truststore often keeps authorities that have been replaced.
+ * Returns the authority that expires first among the issuers of the keystore's certificate and the
+ * longest-lived authority in the truststore. The rest of the truststore is ignored, because truststores often
+ * keep authorities that have been replaced.
  */
 export function firstExpiringAuthority(
   keystore: string | undefined,

@@ -15,7 +15,7 @@ export interface CallOrigin {
   readonly isEncrypted: boolean;
 }
 
-/** Limits the work for one header. */
+/** Maximum number of entries that are examined in an x-forwarded header, to bound the work per call. */
 const MAX_PROXIES = 8;
 
 export class CallOrigins {
@@ -33,7 +33,8 @@ export class CallOrigins {
   find(call: AnyServerCall, connection: PeerConnection): CallOrigin {
     let host = normalizeIpAddress(connection.remoteAddress);
     if (!this.#isTrusted(host)) return { host, isEncrypted: this.#isTls };
-    // Each proxy appends the address of its peer. Entries before the client's own may be forged.
+    // Each proxy appends the address of its peer, so the list is read backwards up to the first address that
+    // is not a trusted proxy. That address is the client, which may have forged any earlier entries.
     for (const entry of listHeader(call, 'x-forwarded-for').reverse()) {
       const address = canonicalAddress(normalizeIpAddress(entry));
       if (address === undefined) break;

@@ -62,11 +62,13 @@ export function createCallerIdentifier(
     const clientId = clientIdOf(call);
     const of = (principal: string, session?: TokenSession): IdentifiedCaller | TidemarkError => {
       const caller = { principal, host: origin.host, clientId, connection: client };
-      // A health check or a renewed login does not make the connection anonymous.
+      // Calls that need no authentication, such as a health check or a renewed login, must not reset the
+      // connection's recorded identity to anonymous.
       if (client === undefined || isOpen) return { caller, session };
       const error = connections.identify(client, caller);
       if (error === undefined) return { caller, session };
-      // A connection that has served another user stays open, because it may belong to a proxy.
+      // The connection is closed only if it has no identified user yet. A connection that has already served
+      // another user may belong to a proxy, so it stays open.
       if (client.identity.principal === '') connections.closeRejected(client);
       return new TidemarkError('THROTTLING_QUOTA_EXCEEDED', error.message);
     };

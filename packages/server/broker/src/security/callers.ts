@@ -13,9 +13,13 @@ export function rememberCaller(call: AnyServerCall, caller: Caller): void {
 /** Returns undefined for calls that did not pass a gate. */
 export const callerOf = (call: object): Caller | undefined => callers.get(call);
 
-/** Returns an IP address as callers' addresses are written, or undefined if the text is no IP address. */
+/**
+ * Returns an IP address in the canonical notation that `Caller.host` uses, or undefined if the text is not an
+ * IP address.
+ */
 export function canonicalAddress(address: string): string | undefined {
-  // Socket addresses have no zone, and neither do addresses in URLs.
+  // An IPv6 zone such as `%eth0` is rejected, because neither socket addresses nor addresses in URLs have
+  // one.
   if (isIP(address) === 0 || address.includes('%')) return undefined;
   return isIP(address) === 4 ? address : new URL(`http://[${address}]`).hostname.slice(1, -1);
 }

@@ -4,7 +4,10 @@
 import { Semaphore } from '@tidemark/async';
 
 const MAX_RUNNING = 2;
-/** A hash takes a few milliseconds, so the last one of an address waits for some seconds. */
+/**
+ * Maximum number of pending hashes for one client address. A hash takes a few milliseconds, so the last entry
+ * of a full queue waits for several seconds.
+ */
 const MAX_HASHES_PER_ADDRESS = 1_000;
 const MAX_WAITING_CALLS = 10_000;
 

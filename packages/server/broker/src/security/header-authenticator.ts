@@ -37,7 +37,10 @@ const noJwts = loginFailure(
   'this broker accepts no JWTs: add OAUTHBEARER to sasl.enabled.mechanisms, or use a password',
 );
 
-/** Returns without a promise if the broker already knows the password or token. */
+/**
+ * Authenticates a call. The result is returned synchronously if the broker has already verified the password
+ * or token.
+ */
 export function authenticateHeader(
   options: HeaderAuthenticatorOptions,
   header: string,
@@ -52,7 +55,8 @@ export function authenticateHeader(
     return malformed;
   const [, user, password] = /^([^:]+):(.+)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
   if (user === undefined || password === undefined) return malformed;
-  // A part of a string can keep the whole in memory, and the user's name is kept for longer than the call.
+  // The user name is copied because it outlives the call. As a substring, it could keep the whole
+  // `user:password` string in memory.
   return options.passwords.login({ user: Buffer.from(user).toString(), password, host, connection });
 }
 
@@ -65,7 +69,8 @@ function authenticateToken(
   if (session !== undefined) return session;
   if (!token.includes('.')) return unknownToken;
   if (tokens === undefined) return noJwts;
-  // A JWT is verified once, and then found like other tokens.
+  // A JWT is verified only once. Later calls find its session with `sessions.find`, as for tokens that the
+  // broker has issued.
   return tokens.login(token, host).then((outcome) => {
     if (!('error' in outcome)) sessions.remember(token, outcome);
     return outcome;

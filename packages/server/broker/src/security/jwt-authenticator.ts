@@ -21,7 +21,10 @@ export class JwtAuthenticator {
     this.#options = options;
   }
 
-  /** `host` is the address of the client, `expectedUser` the one that it wants to be, or empty. */
+  /**
+   * Verifies a JWT and returns its session. `host` is the client's address. If `expectedUser` is not empty,
+   * the token must belong to that user.
+   */
   async login(token: string, host: string, expectedUser = ''): Promise<TokenSession | FailedLogin> {
     const { verify, logins, metrics } = this.#options;
     const verified = await verify(token);

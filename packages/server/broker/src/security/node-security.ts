@@ -40,9 +40,11 @@ export interface ServiceListeners {
     kind: 'CLIENT',
     servicesOf: (listener: Listener, connectionOf: ConnectionLookup) => readonly ServiceRegistration[],
   ): void;
-  /** Missing in the simulator, which has no TCP. */
+  /**
+   * Serves the Kafka protocol on all KAFKA listeners. The simulator omits this method, because it has no TCP.
+   */
   serveKafka?(serviceOf: (listener: Listener) => KafkaService): void;
-  /** Missing in the simulator, too. */
+  /** Throttles new client connections. The simulator omits this method, because it has no TCP. */
   throttleClients?(throttle: ConnectionThrottle): void;
 }
 
@@ -89,7 +91,8 @@ export class NodeSecurity {
       rejections: new RejectionLog(clock, log, 'an authentication failed'),
       metrics: metrics.security,
     });
-    // gRPC and the console check passwords even if PLAIN is disabled, but not those of a disabled SCRAM mechanism.
+    // gRPC and the console accept cleartext passwords even if PLAIN is disabled. In that case, passwords are
+    // checked only against the credentials of enabled SCRAM mechanisms.
     const enabled = config.get('sasl.enabled.mechanisms');
     const usable = scramMechanisms.filter((each) => enabled.includes('PLAIN') || enabled.includes(each));
     this.#passwords = new PasswordAuthenticator({
@@ -120,7 +123,8 @@ export class NodeSecurity {
     context: Context,
     servicesOf: (own: Context, onDenied: OnDenied) => readonly ServiceRegistration[],
   ): readonly ServiceRegistration[] {
-    // The clients run in the nodes, so they need the addresses for nodes.
+    // These calls come from clients that run inside other nodes, so responses must contain the brokers' PEER
+    // addresses.
     const own = { ...context, listenerName: 'PEER', listenerKind: 'PEER' };
     return withAuthInterceptor(servicesOf(own, this.deniedLog()), forwardedCallInterceptor);
   }

@@ -15,7 +15,9 @@ import type { TokenSession } from './token-sessions.ts';
 
 /** The maximum size of a user name with its password. SCRAM messages have the same limit. */
 export const MAX_LOGIN_BYTES = 4096;
-/** Only correct passwords are remembered, so guesses cannot displace them. */
+/**
+ * Maximum number of cached passwords. Only correct passwords are cached, so wrong guesses cannot evict them.
+ */
 const MAX_VERIFIED = 100_000;
 const MAX_LOGINS_PER_CONNECTION = 100;
 
@@ -46,12 +48,17 @@ export class PasswordAuthenticator {
   readonly #options: PasswordAuthenticatorOptions;
   readonly #digestKey = randomBytes(32);
   readonly #hashes = new HashQueue<ScramCredential | undefined>();
-  /** The credentials by the digest of their user and password. */
+  /**
+   * Cache of verified passwords: a map from the keyed digest of user and password to the matching credential.
+   */
   readonly #verified = new RecentMap<string, ScramCredential>(
     MAX_VERIFIED,
     (credential) => !this.#options.logins.sessions.accepts(credential),
   );
-  /** For each connection, the digests with which it has logged in, by `loginKey`. */
+  /**
+   * For each connection, a map from `loginKey` (address and user) to the digest of the password with which
+   * that user has logged in.
+   */
   readonly #loggedIn = new WeakMap<object, RecentMap<string, string>>();
 
   constructor(options: PasswordAuthenticatorOptions) {
@@ -59,11 +66,12 @@ export class PasswordAuthenticator {
   }
 
   /**
-   * Returns without a promise if the password needs no hashing.
+   * Checks a password. The result is returned synchronously if the password needs no hashing.
    *
-   * A block also applies to a remembered password, because a client could otherwise go on guessing until a call
-   * succeeds. Like a SCRAM session, a connection that has already logged in is exempt. Any other password ends the
-   * exemption, because a proxy may send the calls of a guessing client over the same connection.
+   * While the throttle blocks an address and user, even a cached correct password is refused. Otherwise an
+   * attacker could keep guessing until a call succeeds. A connection that has already logged in with that
+   * password is exempt, as a SCRAM session is. The exemption ends when a different password for the user
+   * arrives on the connection, because a proxy may send an attacker's calls over the same connection.
    */
   login(login: PasswordLogin): Outcome | Promise<Outcome> {
     const { limit, logins } = this.#options;

@@ -36,14 +36,20 @@ export class ReloadingTls {
     return this.#material;
   }
 
-  /** The certificates whose expiry would end new connections. */
+  /**
+   * The node's certificate and the authority that expires first. New connections fail once either has
+   * expired.
+   */
   get certificates(): Readonly<Record<'node' | 'authority', X509Certificate | undefined>> {
     const { certificate, pem } = this.#material;
     this.#authority ??= firstExpiringAuthority(pem.cert, pem.ca);
     return { node: certificate, authority: this.#authority };
   }
 
-  /** Why the current files are not in use. Empty if they are. */
+  /**
+   * The error of the latest attempt to reload the certificate files, or an empty string if there was no
+   * error.
+   */
   get reloadError(): string {
     return this.#lastFailure;
   }

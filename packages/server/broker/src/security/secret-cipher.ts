@@ -7,7 +7,10 @@ import type { Cipher } from '@tidemark/core';
 const VERSION = 1;
 const ALGORITHM = 'aes-256-gcm';
 const [SALT_END, NONCE_END, TAG_END] = [17, 29, 45];
-/** 16 MiB of memory, in the thread pool. These are part of the format. */
+/**
+ * scrypt parameters. Deriving a key takes 16 MiB of memory and runs in the thread pool. The parameters are
+ * part of the format: changing them makes existing data undecryptable.
+ */
 const SCRYPT = { N: 2 ** 14, r: 8, p: 5 };
 
 export function secretCipher(secret: string): Cipher {
@@ -30,7 +33,7 @@ export function secretCipher(secret: string): Cipher {
       decipher.setAuthTag(bytes.subarray(NONCE_END, TAG_END));
       const plaintext = decipher.update(bytes.subarray(TAG_END));
       try {
-        // A plain array, whose slices are copies.
+        // Return a plain Uint8Array, because its `slice` copies, whereas a Buffer's `slice` shares memory.
         return new Uint8Array(Buffer.concat([plaintext, decipher.final()]));
       } catch {
         return undefined;

@@ -14,7 +14,10 @@ export interface VerifiedToken {
 }
 
 export interface InvalidToken {
-  /** May be shown to the client, which knows the content of its token. */
+  /**
+   * Why the token was rejected. The text may be shown to the client, which already knows the content of its
+   * own token.
+   */
   readonly cause: string;
 }
 
