@@ -4,7 +4,7 @@ import { type BrokerContext, type Caller, allowedOperations } from '@tidemark/ap
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { aclOperations, type AclOperation, type AclResourceType } from '@tidemark/core';
 
-/** Means that the client did not request it. */
+/** The value of an authorized-operations field when the client has not requested the operations. */
 export const AUTHORIZED_OPERATIONS_OMITTED = -2147483648;
 
 /** Kafka's number of an operation. 0 stands for unknown and 1 for any. */

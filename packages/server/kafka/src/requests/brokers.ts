@@ -20,8 +20,9 @@ export const brokersOf = ({ brokers = [] }: Cluster) =>
     }));
 
 /**
- * Clients send requests that change the cluster to this broker. Every broker forwards them, so if clients cannot reach the active controller,
- * any other broker will do.
+ * Returns the broker to report as the controller, to which clients send requests that change the cluster.
+ * Every broker forwards these requests, so any live broker is returned if clients cannot reach the active
+ * controller.
  */
 export function controllerFor(cluster: Cluster): number {
   const known = brokersOf(cluster).filter(({ isFenced }) => !isFenced);

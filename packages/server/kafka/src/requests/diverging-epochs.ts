@@ -7,12 +7,18 @@ import type { FetchPartitionResponse, FetchPartitionOutput } from '@tidemark/mes
 import type { FetchedPartition, FetchResult } from '../server/fetch-session.ts';
 import type { KafkaCall } from '../server/handler.ts';
 
-/** A fetch from here fails at once with OFFSET_OUT_OF_RANGE, after all other checks, and reports the offsets of the partition. */
+/**
+ * A fetch offset beyond the end of any log. A fetch at this offset goes through all other checks, then fails
+ * immediately with OFFSET_OUT_OF_RANGE, and still reports the partition's offsets.
+ */
 export const OUT_OF_RANGE_OFFSET = Number.MAX_SAFE_INTEGER;
 
 export interface CheckedFetch {
   readonly partitions: readonly FetchPartitionOutput[];
-  /** Takes the results for `partitions`, in the same order. */
+  /**
+   * Takes the fetch results for `partitions`, in the same order, and reports the diverging epoch for each
+   * partition where the client has diverged from the log.
+   */
   complete(results: readonly FetchPartitionResponse[]): readonly FetchResult[];
 }
 
@@ -36,7 +42,9 @@ export async function checkDivergingEpochs(
   const mismatches = new Map(
     checked.flatMap((wanted, at) => {
       const { error, leaderEpoch: epoch = -1, endOffset = -1 } = results[at]!;
-      // A follower compares the epochs during the read. If it becomes the leader before that, it rejects `currentLeaderEpoch`.
+      // If this broker is a follower, the fetch can proceed, because a follower compares the epochs during
+      // the read itself. Should the broker become the leader before the read, it rejects the client's
+      // outdated `currentLeaderEpoch`.
       const isFollower = error?.code === errorTable.NOT_LEADER_OR_FOLLOWER.code;
       if (isFollower && (wanted.currentLeaderEpoch ?? -1) >= 0) return [];
       const isMatch = error == null && epoch >= wanted.lastFetchedEpoch! && endOffset >= wanted.fetchOffset;
@@ -53,7 +61,8 @@ export async function checkDivergingEpochs(
         const mismatch = mismatches.get(wanted);
         const { error, ...offsets } = result;
         if (mismatch === undefined || error?.code !== errorTable.OFFSET_OUT_OF_RANGE.code) return result;
-        // This broker has become the leader between the two requests. The client tries again.
+        // The epoch lookup failed, but this broker became the leader before the fetch ran. Return the
+        // lookup's error, so that the client retries.
         if (mismatch.error != null) return { ...result, error: { ...error, ...mismatch.error } };
         const { epoch, endOffset } = mismatch;
         const isUnknown = endOffset < 0 || wanted.fetchOffset < result.logStartOffset;

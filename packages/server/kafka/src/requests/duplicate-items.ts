@@ -1,4 +1,5 @@
-// Kafka accepts most requests that name a partition or group twice, and `api` rejects them. So handlers pass on each of them once.
+// Kafka accepts most requests that name a partition or group twice, but the `api` package rejects duplicates.
+// Handlers use these helpers to pass each item to `api` only once.
 
 /** A response has at most this many repeated results. Without a limit, a small request could ask for the same large result again and again. */
 const MAX_REPEATS = 16;
@@ -20,7 +21,10 @@ export interface DedupedItems<Item> {
   repeat<Result>(results: readonly Result[]): Result[];
 }
 
-/** For APIs in which Kafka returns a result each time that the request has the key. */
+/**
+ * Removes duplicates from a request and remembers their positions. Used for APIs in which Kafka returns one
+ * result for every occurrence of an item.
+ */
 export function dedupeItems<Item>(
   requested: readonly Item[],
   itemKey: (item: Item) => string,

@@ -95,21 +95,23 @@ export const fetch = defineApi({
 });
 
 /**
- * The partition has no leader yet, or the broker is shutting down. The Java consumer would throw an exception. It handles
- * NOT_LEADER_OR_FOLLOWER by looking for the leader again.
+ * Replaces the errors for a partition that has no leader yet and for a broker that is shutting down, because
+ * the Java consumer would throw an exception for them. After NOT_LEADER_OR_FOLLOWER, it looks up the leader
+ * again.
  */
 const codeOf = errorCodeReplacing(['LEADER_NOT_AVAILABLE', 'REQUEST_TIMED_OUT'], 'NOT_LEADER_OR_FOLLOWER');
 
 /**
- * Clients expect a list for committed data, and null for uncommitted data. kafkajs 2.2.4 expects the list in the order of first offsets, and
- * otherwise delivers records of aborted transactions. The log has them in the order of their ends.
+ * Returns the aborted transactions sorted by first offset. The log orders them by their last offset, but with
+ * that order kafkajs 2.2.4 delivers records of aborted transactions. Clients expect this list for
+ * read_committed fetches, and null for read_uncommitted fetches.
  */
 const abortedResponse = ({ abortedTransactions }: FetchPartitionResponse) =>
   abortedTransactions.toSorted((one, other) => one.firstOffset - other.firstOffset);
 
 function errorCodeOf(result: FetchPartitionResponse, version: number): number {
   const code = codeOf(partitionError(result, version >= 13));
-  // Clients know this error from version 6 on.
+  // Clients understand KAFKA_STORAGE_ERROR only from version 6 on.
   const isUnknown = code === errorTable.KAFKA_STORAGE_ERROR.code && version < 6;
   return isUnknown ? errorTable.NOT_LEADER_OR_FOLLOWER.code : code;
 }
@@ -142,7 +144,8 @@ function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
         topicId,
         partition,
         currentLeaderEpoch: Math.max(-1, currentLeaderEpoch),
-        // Clients reset their position after OFFSET_OUT_OF_RANGE.
+        // A negative offset is made to fail with OFFSET_OUT_OF_RANGE, after which clients reset their
+        // position.
         fetchOffset: fetchOffset < 0 ? OUT_OF_RANGE_OFFSET : fetchOffset,
         lastFetchedEpoch: Math.max(-1, lastFetchedEpoch),
         partitionMaxBytes: Math.max(1, partitionMaxBytes),
@@ -179,7 +182,8 @@ export const fetchHandler = defineHandler(fetch, {
       ? await checkDivergingEpochs({ run }, fetching.partitions)
       : undefined;
     const requested: FetchRequestOutput = {
-      // In Kafka, clients that request at least 0 bytes do not wait. In `defineApi`, 0 stands for the default.
+      // In Kafka, a fetch with `minBytes` 0 returns immediately. In the `api` package, `minBytes` 0 selects
+      // the default, so the wait is disabled explicitly.
       maxWaitMs: minBytes <= 0 ? 0 : Math.max(0, maxWaitMs),
       minBytes: Math.max(0, minBytes),
       maxBytes: Math.max(1, maxBytes),

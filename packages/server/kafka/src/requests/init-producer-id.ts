@@ -44,7 +44,10 @@ const codeOf = (
   version: number,
 ): number => (transactionalId === null ? idempotentError(error) : transactionError(error, version, 4));
 
-/** The first producer of a cluster arrives while its coordinator starts. librdkafka would log a warning about that. */
+/**
+ * How long a request waits for a coordinator that is still loading. The first producer of a cluster arrives
+ * while its coordinator starts, and librdkafka would log a warning if it got an error.
+ */
 const LOADING_WAIT_MS = 500;
 
 const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };

@@ -3,7 +3,10 @@
 import { errorDetail, type FetchPartitionResponse, type FetchRequestOutput } from '@tidemark/messages';
 import type { KafkaCall } from '../server/handler.ts';
 
-/** The consumer may request the metadata from any broker, so all of them need time to apply the change. */
+/**
+ * Delay before a consumer is told to refresh its metadata. The consumer may ask any broker, so all brokers
+ * need time to learn of the new broker.
+ */
 const PROPAGATION_MS = 200;
 
 const NEW_BROKER = errorDetail(
@@ -11,11 +14,18 @@ const NEW_BROKER = errorDetail(
   'a broker has joined the cluster: refresh the metadata',
 );
 
-/** The clients that send leader epochs look up unknown brokers themselves. */
+/**
+ * Returns whether the consumer must be told about new brokers. This applies if it has a rack, so that it can
+ * be redirected to a follower, and sends no leader epochs. Clients that send leader epochs look up unknown
+ * brokers themselves.
+ */
 export const needsNewBrokerNotice = ({ rackId = '', partitions }: FetchRequestOutput): boolean =>
   rackId !== '' && partitions.every(({ currentLeaderEpoch = -1 }) => currentLeaderEpoch < 0);
 
-/** Replaces the results by errors if the consumer may not know a broker. */
+/**
+ * If a broker with a rack has become available since this connection's previous fetch, replaces the results
+ * with errors that make the consumer refresh its metadata.
+ */
 export async function withNewBrokerNotice(
   { context, knownBrokers }: Pick<KafkaCall, 'context' | 'knownBrokers'>,
   results: readonly FetchPartitionResponse[],

@@ -46,7 +46,8 @@ export const offsetForLeaderEpochHandler = defineHandler(offsetForLeaderEpoch, {
       partitions: wanted.items.map((each) => ({
         ...each,
         currentLeaderEpoch: Math.max(-1, each.currentLeaderEpoch),
-        // An undefined epoch has no end offset, but the partition and its leader are checked.
+        // A negative (undefined) epoch has no end offset. Epoch 0 is queried instead so that the partition
+        // and its leader are still checked, and the resulting offset is discarded below.
         leaderEpoch: Math.max(0, each.leaderEpoch),
       })),
     });

@@ -30,7 +30,10 @@ function* batchesOf(part: Uint8Array): Iterable<Uint8Array> {
   for (let at = 0; at < part.length;) yield part.subarray(at, (at += batchSizeBytes(part, at)));
 }
 
-/** Returns undefined if no record is left. Coordinators do not compress their batches. */
+/**
+ * Returns the batch without the records that only Tidemark understands, or undefined if no record is left. No
+ * codecs are needed, because coordinators do not compress their batches.
+ */
 function withKafkaRecords(batch: Uint8Array): Uint8Array | undefined {
   const seen = { lastOffset: -1, hasOwn: false };
   const isKept = ({ bytes, keyAt, keyLength, offset }: CompactedRecord): boolean => {
@@ -47,8 +50,9 @@ function withKafkaRecords(batch: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * A marker at the last offset of the batch, where Kafka has the end of a transaction. It names no producer, and all clients skip it. After an
- * empty or shortened batch, kafkajs 2.2.4 would request the same offset again and again.
+ * Returns a commit marker at the last offset of `batch`, which moves readers past the removed records. The
+ * marker names no producer, and all clients skip it like the end of a transaction. An empty or shortened
+ * batch alone would make kafkajs 2.2.4 request the same offset forever.
  */
 function endOfGap(batch: Uint8Array): Uint8Array {
   const { lastOffset, partitionLeaderEpoch, maxTimestamp } = readBatchHeader(batch);

@@ -1,5 +1,6 @@
-// Errors of partitions in Kafka's responses. `api` rejects a partition that cannot exist as invalid, for example one with a negative index.
-// For Kafka it is unknown like any other, and that is the error which its clients handle.
+// Translates partition errors for Kafka's responses. The `api` package rejects a partition that cannot exist,
+// such as one with a negative index, as invalid. Kafka reports it as an unknown partition, and that is the
+// error which Kafka's clients handle.
 
 import { errorTable, isTopicName } from '@tidemark/core';
 import { groupByTopic, errorCode } from '../server/handler.ts';

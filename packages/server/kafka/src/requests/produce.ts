@@ -109,15 +109,19 @@ export function produceRequest(request: RequestOf<typeof produce>, version: numb
 }
 
 /**
- * The disk is too slow, or the log is being truncated. Many producers, such as librdkafka, would drop the records. All of them know that
- * NOT_ENOUGH_REPLICAS means that nothing was written, and try again.
+ * Replaces the errors for a disk that is too slow and for a log that is being truncated, because many
+ * producers, such as librdkafka, would drop the records after them. All producers retry after
+ * NOT_ENOUGH_REPLICAS, which means that nothing was written.
  */
 const codeOf = errorCodeReplacing(
   ['REPLICA_NOT_AVAILABLE', 'THROTTLING_QUOTA_EXCEEDED'],
   'NOT_ENOUGH_REPLICAS',
 );
 
-/** Errors that clients know only from a version on, and what Kafka returns to older ones. */
+/**
+ * Errors that clients understand only from request version `since` on, with the error that Kafka returns to
+ * older clients instead.
+ */
 const NEWER_ERRORS = [
   { since: 4, error: errorTable.KAFKA_STORAGE_ERROR, instead: errorTable.NOT_LEADER_OR_FOLLOWER },
   { since: 11, error: errorTable.TRANSACTION_ABORTABLE, instead: errorTable.INVALID_TXN_STATE },

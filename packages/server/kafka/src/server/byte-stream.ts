@@ -4,7 +4,10 @@
 import type { ChunkReceiver } from '@tidemark/net';
 
 export interface OutgoingMessage {
-  /** At least one. The stream may keep them until it has sent them or has closed. */
+  /**
+   * The bytes of the message, in at least one part. The stream may keep references to the parts until it has
+   * sent them or has closed.
+   */
   readonly parts: readonly Uint8Array[];
   /** Called when the operating system has taken the last part, but not if the stream closes before. */
   readonly taken?: (() => void) | undefined;

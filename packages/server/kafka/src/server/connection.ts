@@ -42,9 +42,15 @@ const PRODUCE = produce.key;
 const API_VERSIONS = apiVersions.key;
 /** Frequent requests that are pointless when the client has disconnected. */
 const ONLY_READ: ReadonlySet<number> = new Set([apiVersions.key, fetch.key, metadata.key]);
-/** Smaller requests are handled at once, and their decoded form is not counted. Records stay encoded. */
+/**
+ * Requests up to this size bypass the `LargeRequestScheduler`, and their decoded form does not count against
+ * the receive memory. Record batches always stay encoded.
+ */
 const USUAL_REQUEST_BYTES = 64 * 1024;
-/** Most responses fit, without their large batches. Not for Produce, because many of its responses can be unread. */
+/**
+ * Size of the pooled buffer for a response, which fits most responses apart from their large batches. Produce
+ * responses do not use this buffer, because many of them can be waiting for a client to read them.
+ */
 const RESPONSE_BUFFER_BYTES = 16 * 1024;
 /** Maximum length of a client id in characters. Longer ids are truncated. */
 const MAX_CLIENT_ID = 255;
@@ -66,13 +72,13 @@ export interface ConnectionOptions {
   readonly fetchSessions: FetchSessionCache;
   /** Shared by all connections. */
   readonly shareSessions: ShareSessionCache;
-  /** Undefined if the listener has no SASL. The client then is `caller`. */
+  /** Undefined if the listener does not use SASL. In that case, `caller` is the client's final identity. */
   readonly sasl: SaslSession | undefined;
   readonly caller: Caller;
   readonly onDenied: OnDenied;
   /** The client sent a message that the broker cannot respond to. The connection is closed. */
   readonly onMalformed: (cause: string) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected error, which indicates a bug. The process must then exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
@@ -82,7 +88,9 @@ interface Header {
   readonly correlationId: number;
 }
 
-/** A response that has to wait for earlier ones. */
+/**
+ * A position in the queue of responses, reserved in request order. `parts` is set when the response is ready.
+ */
 interface Slot {
   parts?: readonly Uint8Array[];
   /** Called when the operating system has taken the response, but not if the connection ends before. */
@@ -109,7 +117,7 @@ export class Connection implements ReceiveAllocation {
   #caller: Caller;
   /** A request other than Produce is being handled, or its response is being sent. */
   #isBusy = false;
-  /** The next request is large, and waits for those of other connections. */
+  /** True while the next request, a large one, waits for its turn in the `LargeRequestScheduler`. */
   #isQueued = false;
   /** The producer stream does not accept requests. */
   #isPaused = false;
@@ -117,7 +125,7 @@ export class Connection implements ReceiveAllocation {
   #isClosed = false;
   /** Memory of the decoded request that is being handled. */
   #decodedBytes = 0;
-  /** On the monotonic clock. */
+  /** Time of the connection's latest activity, on the monotonic clock. */
   #activeAtMs: number;
 
   constructor(options: ConnectionOptions) {
@@ -170,7 +178,10 @@ export class Connection implements ReceiveAllocation {
     this.#stream.destroy();
   }
 
-  /** The memory for requests is full, and this connection uses the most. */
+  /**
+   * Called by `ReceiveMemory` when the memory for requests is full and this connection uses the most. Closes
+   * the connection.
+   */
   abandon(): void {
     this.#options.onMalformed(
       'the node has no memory for more incoming requests, and this client uses the most',
@@ -189,7 +200,10 @@ export class Connection implements ReceiveAllocation {
     queueMicrotask(() => this.#proceed());
   }
 
-  /** Returns false if it has closed the connection, because the user may not open another one. */
+  /**
+   * Registers the current caller as this connection's user. If that user may not open another connection,
+   * closes this one and returns false.
+   */
   #identify(): boolean {
     const { caller } = this;
     const error = caller.connection && this.#options.context.connections.identify(caller.connection, caller);
@@ -201,7 +215,10 @@ export class Connection implements ReceiveAllocation {
     return this.#isClosed || this.#isPaused || this.#isBusy || this.#isQueued || this.#isDraining;
   }
 
-  /** Reads on while a request is handled until there is more to handle. Most clients wait for the response anyway. */
+  /**
+   * Pauses or resumes reading from the client. While a request is being handled, reading is paused only once
+   * further data has arrived. That is rare, because most clients wait for the response before they send more.
+   */
   #flow(): void {
     const isMoreWaiting = this.#frames.heldBytes > 0 || this.#isDraining;
     if (this.#isBusy && isMoreWaiting) this.#handled?.nextArrived();
@@ -234,7 +251,10 @@ export class Connection implements ReceiveAllocation {
     });
   }
 
-  /** Counts what has been received and has no response yet. */
+  /**
+   * Reports this connection's memory use to `ReceiveMemory`: the buffered input and the decoded request that
+   * is being handled.
+   */
   #hold(): void {
     const bytes = this.#isClosed ? 0 : this.#frames.heldBytes + this.#decodedBytes;
     this.#options.received.hold(this, bytes);
@@ -289,7 +309,8 @@ export class Connection implements ReceiveAllocation {
       this.#sendResponse(this.#busySlot(), handler, header, rejected);
     } else if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
     else {
-      // Handlers may keep the fields that are bytes. A fetch has none.
+      // Byte fields are views of the message, and handlers may keep them, so the buffer must not return to
+      // the pool. A Fetch request has no byte fields.
       if (header.apiKey !== fetch.key) unpoolBytes(message);
       this.#decodedBytes = decodedBytes(Math.max(0, message.length - USUAL_REQUEST_BYTES), reader);
       void this.#handle(header, handler, request);
@@ -321,14 +342,18 @@ export class Connection implements ReceiveAllocation {
       this.#activeAtMs = this.#options.context.clock.monotonicMs();
       if (this.#options.sasl?.isRejected === true) this.#stream.end();
       else if (this.#frames.heldBytes === 0) this.#proceed();
-      // Clients that send requests without waiting must not keep the event loop from others.
+      // Yield before the next buffered request, so that a client that pipelines requests cannot monopolize
+      // the event loop.
       else this.#options.context.clock.setTimer(0, () => this.#proceed());
       this.#maybeEnd();
     };
     return slot;
   }
 
-  /** Responds to a bare SASL message with another one. There is none for errors, so the connection is closed. */
+  /**
+   * Handles a bare SASL message, which has no request header, and responds in the same form. This form cannot
+   * express an error, so a failure closes the connection.
+   */
   async #authenticate(sasl: SaslSession, message: Buffer): Promise<void> {
     const slot = this.#busySlot();
     try {
@@ -489,7 +514,7 @@ function frameWriter(buffer?: Buffer): WireWriter {
   return writer;
 }
 
-/** Throws errors that are bugs. */
+/** Converts an expected error for a response. Any other error is a bug and is rethrown. */
 function detailOf(thrown: unknown): ErrorDetail {
   if (thrown instanceof TidemarkError) return errorDetailFromThrown(thrown);
   if (thrown instanceof MalformedRequest) return errorDetail('INVALID_REQUEST', thrown.message);

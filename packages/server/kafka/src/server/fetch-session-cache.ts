@@ -36,7 +36,7 @@ export interface SessionResponse {
   readonly results: readonly FetchPartitionResponse[];
 }
 
-/** A request whose partitions are known. */
+/** A fetch request after its session has been resolved to the full list of partitions. */
 export interface SessionFetch {
   /** The partitions to read. */
   readonly partitions: readonly FetchPartitionOutput[];

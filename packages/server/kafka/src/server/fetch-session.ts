@@ -17,7 +17,10 @@ const partitionKey = ({ topic, topicId, partition }: PartitionReference): string
   `${topicId === '' ? topic : topicId}/${partition}`;
 
 export interface FetchedPartition extends FetchPartitionOutput {
-  /** -1 or missing: not checked. */
+  /**
+   * Leader epoch of the last record that the client has read. If it is -1 or missing, the fetch is not
+   * checked for divergence.
+   */
   readonly lastFetchedEpoch?: number;
 }
 
@@ -95,8 +98,9 @@ const newPartition = (
 });
 
 /**
- * Returns the results that are news to the client: records, errors, redirects and changed offsets. Remembers what it then knows. There is one result for
- * each partition, in the same order.
+ * Returns only the results that the client needs: those with records, an error, a redirect, a diverging epoch
+ * or changed offsets. Also stores the reported offsets in `partitions` for the next comparison. `results` has
+ * one entry for each partition, in the same order.
  */
 export function changedFetchResults(
   partitions: readonly SessionPartition[],
@@ -106,7 +110,8 @@ export function changedFetchResults(
     const known = partitions[at]!;
     const { highWatermark, logStartOffset, error, sizeBytes } = result;
     const isMoved = highWatermark !== known.highWatermark || logStartOffset !== known.logStartOffset;
-    // After an error, the next result is news even if the offsets are the same.
+    // An error resets the stored high watermark, so that the next result is sent even if the offsets have not
+    // changed.
     known.highWatermark = error === undefined ? highWatermark : -1;
     known.logStartOffset = logStartOffset;
     if (result.preferredReadReplica !== undefined) return true;

@@ -18,10 +18,16 @@ export class FrameDecoder {
   readonly #buffers: BufferPool;
   readonly #length = new LengthPrefix();
   #message: FrameAssembler | undefined;
-  /** Copies of the chunks whose turn has not come. Empty while `#message` is incomplete. */
+  /**
+   * Copies of received chunks that have not been assembled into a message yet. Empty while `#message` is
+   * incomplete.
+   */
   readonly #backlog: Uint8Array[] = [];
   #backlogBytes = 0;
-  /** The longest message so far. A client gets memory in advance only in proportion to what it has really sent. */
+  /**
+   * Length of the longest complete message so far. It limits how much buffer space is allocated ahead, so
+   * that a client gets memory only in proportion to what it has actually sent.
+   */
   #longestBytes = 0;
 
   /** Longer messages are rejected before they are received. */
@@ -30,7 +36,11 @@ export class FrameDecoder {
     this.#buffers = buffers;
   }
 
-  /** Does not keep `chunk`. With `isWaiting`, no message is begun: it would reserve memory for bytes that the connection does not read yet. */
+  /**
+   * Adds received data without keeping a reference to `chunk`. If `isWaiting` is set, the start of a new
+   * message goes to the backlog, because assembling it would reserve memory for bytes that the connection is
+   * not reading yet.
+   */
   add(chunk: Uint8Array, isWaiting = false): void {
     const isDeferred = this.#backlog.length > 0 || (isWaiting && this.#message === undefined);
     const at = isDeferred ? 0 : this.#assemble(chunk);
@@ -75,7 +85,10 @@ export class FrameDecoder {
     return this.#message.isComplete ? length : undefined;
   }
 
-  /** Returns the next complete message with one reference, or undefined. Throws `ProtocolError`. */
+  /**
+   * Returns the next complete message, or undefined. The caller must release the pooled buffer with
+   * `releaseBytes`. Throws `ProtocolError`.
+   */
   next(): Buffer | undefined {
     if (this.nextBytes() === undefined) return undefined;
     const message = this.#message!.finish();

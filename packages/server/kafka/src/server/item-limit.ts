@@ -4,11 +4,15 @@
 import { MAX_ITEMS, type ItemLimit } from '@tidemark/codec';
 import { offsetFetch } from '../requests/groups/offset-fetch.ts';
 
-/** A reassignment has the most elements: the topic, the partition and its replicas. */
+/**
+ * Array elements allowed per partition of the cluster. The value is sized for a reassignment, which needs the
+ * most: the topic, the partition and its replicas.
+ */
 const ITEMS_PER_PARTITION = 8;
 /**
- * Lag monitors request the partitions of all groups at once. The handler works through the partition numbers in slices, so they take a
- * fraction of the memory of a topic or a group.
+ * A partition number in OffsetFetch counts as only this fraction of an element, because lag monitors request
+ * the partitions of all groups at once. The handler processes the numbers in slices, so each needs far less
+ * memory than a topic or a group.
  */
 const OFFSET_FETCH_PARTITION_WEIGHT = 1 / 5;
 

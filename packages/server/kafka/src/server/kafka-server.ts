@@ -32,16 +32,22 @@ export interface KafkaService {
   readonly principalOf: (peer: PeerConnection) => string | undefined;
   /** Undefined if the listener has no SASL. */
   readonly sasl: SaslMechanisms | undefined;
-  /** Why new connections are closed at present, if they are. Clients retry that, but not a rejected login. */
+  /**
+   * Returns a reason if new connections must currently be refused. They are closed at once, because clients
+   * retry after a closed connection but not after a rejected login.
+   */
   readonly unavailableCause?: () => string | undefined;
   readonly onDenied: OnDenied;
   /** A connection was refused, or closed because of what the client sent. */
   readonly onClosed: (remoteAddress: string, cause: string) => void;
-  /** A bug. The process must end. */
+  /** Called with an unexpected error, which indicates a bug. The process must then exit. */
   readonly onFatal: (cause: unknown) => void;
 }
 
-/** How often idle connections are looked for, as a fraction of the idle time, and at most in ms. */
+/**
+ * The server checks for idle connections this many times per idle timeout, and at least every
+ * `MAX_IDLE_CHECK_MS`.
+ */
 const IDLE_CHECKS = 4;
 const MAX_IDLE_CHECK_MS = 10_000;
 

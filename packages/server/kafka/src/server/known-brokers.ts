@@ -1,5 +1,7 @@
-// The live brokers at a connection's previous fetch. kafkajs 2.2.4 and aiokafka 0.15 request no metadata when they are redirected to a broker that
-// was down at their last refresh: for up to 5 minutes, the first stops reading, and the second stays with the leader. An error makes both refresh.
+// Remembers which brokers were live at a connection's previous fetch, to detect that a broker has joined or
+// returned. kafkajs 2.2.4 and aiokafka 0.15 do not refresh their metadata when they are redirected to a
+// broker that was down at their last refresh. For up to 5 minutes, kafkajs then stops reading and aiokafka
+// keeps reading from the leader. A fetch error makes both refresh.
 
 interface Broker {
   readonly id: number;

@@ -12,7 +12,8 @@ export class LargeRequestScheduler {
   readonly #next = (): void => {
     const startedMs = performance.now();
     this.#waiting[0]!();
-    // The rest of the work is done in microtasks, before the next turn of the event loop.
+    // The request's handler continues in microtasks, so its duration is measured in the next turn of the
+    // event loop. The next large request then waits equally long.
     setImmediate(() => {
       this.#waiting.shift();
       if (this.#waiting.length === 0) return;

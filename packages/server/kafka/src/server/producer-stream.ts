@@ -57,7 +57,7 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
   }
 
   onHalfClose(): void {
-    // A connection is closed in both directions.
+    // A Kafka connection is never half-closed, so there is no event to listen for.
   }
 
   pause(): void {
@@ -71,7 +71,8 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
   send({ correlationId, response }: ProduceStreamResponseData, taken: () => void = () => undefined): void {
     const onResponse = this.#responded.get(correlationId);
     this.#responded.delete(correlationId);
-    // A message that is not a response to a request updates the throttle time. The Kafka protocol has none.
+    // A message that answers no request only updates the throttle time. The Kafka protocol has no equivalent,
+    // so the message is dropped.
     if (onResponse === undefined) taken();
     else onResponse(response, taken);
   }
@@ -80,7 +81,10 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
     return new Promise((resolve) => this.send(message, resolve));
   }
 
-  /** As in Kafka, the client then looks up the new leader instead of losing records until its metadata expires. */
+  /**
+   * Closes the connection after a request with acks=0 was rejected. As in Kafka, this makes the client look
+   * up the new leader instead of losing records until its metadata expires.
+   */
   onRejected(): void {
     this.#connection.destroy();
   }

@@ -54,7 +54,10 @@ export class SaslSession {
     return this.#login?.principal;
   }
 
-  /** Undefined if the usual limit applies. */
+  /**
+   * The size limit for requests until the client has authenticated. Afterwards it is undefined, and the
+   * normal limit applies.
+   */
   get receiveLimit(): FrameLimit | undefined {
     if (this.#login !== undefined) return undefined;
     return { bytes: this.mechanisms.maxReceiveBytes, setting: 'sasl.server.max.receive.size' };

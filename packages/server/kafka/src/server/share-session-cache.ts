@@ -21,7 +21,7 @@ export interface ShareMember {
 }
 
 interface ShareSession extends ShareMember {
-  /** Others cannot use the session. */
+  /** The user that opened the session. No other user can use the session. */
   readonly principal: string;
   readonly namespace: string | undefined;
   connection: object;
@@ -53,7 +53,10 @@ export interface ResolvedShareRequest {
 
 export class ShareSessionCache {
   readonly #sessions = new Map<string, ShareSession>();
-  /** By connection. May contain sessions that have moved to another one. */
+  /**
+   * Map from a connection to the sessions that it has used, which may since have ended or moved to another
+   * connection.
+   */
   readonly #used = new WeakMap<object, Set<ShareSession>>();
   readonly #sessionSlots = new SharedCapacity(MAX_SESSIONS);
   readonly #partitionSlots: SharedCapacity;
@@ -66,7 +69,10 @@ export class ShareSessionCache {
     return this.#sessions.size;
   }
 
-  /** For ShareFetch. The caller has checked the client that begins a session. Returns the name of the error if it has to begin a new one. */
+  /**
+   * Resolves the session of a ShareFetch request. For a request that opens a session, the caller must already
+   * have authorized the client. Returns an error name if the client has to open a new session.
+   */
   fetch(connection: object, request: ShareSessionRequest): ResolvedShareRequest | ErrorName {
     const session =
       request.epoch === INITIAL_EPOCH ? this.#open(connection, request) : this.#use(connection, request);
@@ -85,7 +91,7 @@ export class ShareSessionCache {
     return { partitions: [...session.partitions.values()], isFinal, isNew: request.epoch === INITIAL_EPOCH };
   }
 
-  /** For ShareAcknowledge, which cannot begin a session. */
+  /** Resolves the session of a ShareAcknowledge request, which cannot open a session. */
   acknowledge(connection: object, request: EpochRequest): ResolvedShareRequest | ErrorName {
     if (request.epoch === INITIAL_EPOCH) return 'INVALID_SHARE_SESSION_EPOCH';
     const session = this.#use(connection, request);
@@ -128,14 +134,17 @@ export class ShareSessionCache {
     return session;
   }
 
-  /** `heldSlots` is for a session that got no slots for its latest partitions. */
+  /**
+   * Removes a session and releases its capacity. `heldSlots` overrides the number of partition slots to
+   * release, for a session that failed to acquire slots for its latest partitions.
+   */
   #remove(key: string, heldSlots?: number): void {
     const session = this.#sessions.get(key);
     if (session === undefined) return;
     const { namespace, partitions } = session;
     this.#sessionSlots.release(namespace);
     this.#partitionSlots.release(namespace, heldSlots ?? partitions.size);
-    // The connection may still refer to the session.
+    // `#used` may still refer to the session, so the memory of its partitions is freed here.
     partitions.clear();
     this.#sessions.delete(key);
   }

@@ -1,8 +1,10 @@
-// What a node does with requests while it is withdrawn because its disk hangs. Its metadata is frozen, so it must not describe the cluster.
-// It closes the connection instead, after which clients use another broker.
+// Decides how a node treats Kafka requests while it has withdrawn from the cluster because its disk hangs.
+// Its metadata is frozen, so it must not describe the cluster. It closes the connection instead, after which
+// clients use another broker.
 //
-// Members of groups get NOT_COORDINATOR. After a closed connection, kafkajs keeps its coordinator until its retries are used up. It then joins
-// as a new member, and the group waits until the session of the former one has expired.
+// Requests of group members are the exception and get NOT_COORDINATOR. After a closed connection, kafkajs
+// would keep trying the same coordinator until its retries are used up. It would then join as a new member,
+// and the group would wait for the old member's session to expire.
 
 import { apiVersions } from '../requests/api-versions.ts';
 import { consumerGroupHeartbeat } from '../requests/groups/consumer-group-heartbeat.ts';

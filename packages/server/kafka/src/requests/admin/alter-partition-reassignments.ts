@@ -42,7 +42,11 @@ export const alterPartitionReassignments = defineApi({
   },
 });
 
-/** Null cancels a reassignment. `defineApi` uses an empty list for that, so Kafka's empty list, which is an error, must not get there. */
+/**
+ * Converts Kafka's target replicas for the `api` package. Kafka cancels a reassignment with null and treats
+ * an empty list as an error, whereas `api` cancels with an empty list. An empty list must therefore be
+ * rejected here.
+ */
 function brokersOf(topic: string, partition: number, replicas: readonly number[] | null): number[] {
   if (replicas?.length !== 0) return [...(replicas ?? [])];
   throw new TidemarkError(

@@ -31,7 +31,10 @@ export const alterReplicaLogDirs = defineApi({
 
 type CodeOf = (path: string, topic: string, partition: number) => number;
 
-/** `codeOf` returns the error code for a replica that should be in a directory. */
+/**
+ * Builds the response's results. `codeOf` returns the error code for moving one replica to the directory
+ * `path`.
+ */
 const resultsOf = ({ dirs }: RequestOf<typeof alterReplicaLogDirs>, codeOf: CodeOf) =>
   groupByTopic(
     dedupeKeepingLast(

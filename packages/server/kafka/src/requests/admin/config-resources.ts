@@ -10,7 +10,7 @@ export const BROKER_RESOURCE = 4;
 export const BROKER_LOGGER_RESOURCE = 8;
 export const GROUP_RESOURCE = 32;
 
-/** Why Kafka's other resources have no configs here. */
+/** Map from the Kafka resource types that Tidemark does not support to the error message for the client. */
 const UNSUPPORTED: ReadonlyMap<number, string> = new Map([
   [
     BROKER_LOGGER_RESOURCE,
@@ -30,7 +30,10 @@ const RESOURCES: ReadonlyMap<number, ConfigResourceOutput['type']> = new Map([
   [GROUP_RESOURCE, 'CONFIG_RESOURCE_TYPE_GROUP'],
 ]);
 
-/** `api` rejects other types with INVALID_REQUEST. */
+/**
+ * Converts a Kafka config resource. An unsupported type becomes UNSPECIFIED, which the `api` package rejects
+ * with INVALID_REQUEST.
+ */
 export const configResource = ({ resourceType, resourceName }: Resource): ConfigResourceOutput => ({
   type: RESOURCES.get(resourceType) ?? 'CONFIG_RESOURCE_TYPE_UNSPECIFIED',
   name: resourceName,
@@ -38,7 +41,10 @@ export const configResource = ({ resourceType, resourceName }: Resource): Config
 
 type Problem = Partial<ResponseError> | null | undefined;
 
-/** Returns the reason if `api` does not know the type of the resource. */
+/**
+ * Returns a specific message if `error` is the rejection of a resource type in `UNSUPPORTED`, and otherwise
+ * undefined.
+ */
 export const unsupportedResourceMessage = ({ resourceType }: Resource, error: Problem): string | undefined =>
   error?.code === errorTable.INVALID_REQUEST.code ? UNSUPPORTED.get(resourceType) : undefined;
 
@@ -60,7 +66,10 @@ const SOURCES: Readonly<Record<string, number>> = {
 
 const DYNAMIC_DEFAULT_BROKER = 3;
 
-/** Kafka has no type for enums. */
+/**
+ * Map from Tidemark's setting types to Kafka's type codes. Kafka has no enum type, so enums are reported as
+ * strings.
+ */
 const TYPES: Readonly<Record<string, number>> = {
   boolean: 1,
   string: 2,
@@ -84,8 +93,9 @@ function isOwnSetting(resourceType: number, name: string): boolean {
 }
 
 /**
- * An entry as CreateTopics and DescribeConfigs return it. Sensitive values are null. Settings that Kafka does not have are marked as read-only,
- * although they can be altered. MirrorMaker copies all others, and Kafka rejects a topic with a setting that it does not know.
+ * Converts a config entry for CreateTopics and DescribeConfigs responses. Sensitive values become null.
+ * Settings that exist only in Tidemark are reported as read-only although they can be altered: MirrorMaker
+ * copies every setting that is not read-only, and Kafka rejects a topic with a setting that it does not know.
  */
 export const configEntry = (
   resourceType: number,

@@ -37,7 +37,8 @@ export const createPartitionsHandler = defineHandler(createPartitions, {
       timeoutMs,
       validateOnly,
       topics: topics.map(({ name, count, assignments }) => {
-        // Kafka's assignments have no partition numbers: they are those of the new partitions.
+        // Kafka's assignments carry no partition numbers. They apply to the new partitions in order, so
+        // numbering starts at the current partition count.
         const first = image.topicByName(name)?.partitions.length ?? 0;
         return {
           name,

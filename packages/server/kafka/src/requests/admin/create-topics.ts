@@ -59,7 +59,10 @@ export const createTopics = defineApi({
 
 type NewTopic = RequestOf<typeof createTopics>['topics'][number];
 
-/** In Kafka, -1 stands for the default and 0 is invalid. In `defineApi`, 0 stands for the default and negative numbers are invalid. */
+/**
+ * Converts a partition count or replication factor. In Kafka, -1 selects the default and 0 is invalid. In the
+ * `api` package, 0 selects the default and negative numbers are invalid.
+ */
 const countOf = (count: number): number => (count === -1 ? 0 : count === 0 ? -1 : count);
 
 function configsOf({ name: topic, configs }: NewTopic): Record<string, string> {

@@ -72,13 +72,15 @@ export const describeConfigsHandler = defineHandler(describeConfigs, {
       results: mentions.repeat(mentions.items).map((resource) => {
         const { error, entries = [] } = described.get(resourceKey(resource))!;
         const keys = new Set(resource.configurationKeys);
-        // Tools describe client metrics. There are none, which is no error.
+        // Kafka's tools also request the configs of client metrics. Tidemark has no client metrics, and
+        // returns an empty result instead of an error.
         const isEmpty =
           unsupportedResourceMessage(resource, error) !== undefined &&
           resource.resourceType !== BROKER_LOGGER_RESOURCE;
         return {
           ...resourceResult(resource, isEmpty ? undefined : error),
-          // Each resource has its own keys. Unknown ones are ignored, and none means all.
+          // Each resource in the request lists the keys that it wants. Unknown keys are ignored, and an empty
+          // list selects all keys.
           configs: entries
             .filter(({ name = '' }) => keys.size === 0 || keys.has(name))
             .map((entry) => {

@@ -57,7 +57,8 @@ export const describeProducersHandler = defineHandler(describeProducers, {
         ({ topic = '' }) => topic,
         ({ topic = '', partition = 0, error, producers = [] }) => ({
           partitionIndex: partition,
-          // Only here, Kafka distinguishes invalid names from unknown ones.
+          // Unlike in its other APIs, Kafka reports an invalid topic name here as invalid and not as unknown.
+          // So only the error for a negative partition is translated.
           ...errorFields(partition < 0 ? partitionError({ topic, partition, error }) : error),
           activeProducers: producers.map((producer) => ({
             producerId: producer.producerId ?? -1,

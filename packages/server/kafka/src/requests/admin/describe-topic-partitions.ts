@@ -65,7 +65,7 @@ const partitionResponse = ({ partition = 0, leaderId = -1, leaderEpoch = -1, ...
   offlineReplicas: rest.offlineReplicas ?? [],
 });
 
-/** Throws INVALID_REQUEST if the cursor is not one that a response of this request could have had. */
+/** Throws INVALID_REQUEST if the cursor has a negative partition or names a topic that was not requested. */
 function checkCursor({ topics, cursor }: RequestOf<typeof describeTopicPartitions>): void {
   if (cursor === null) return;
   const isNamed = topics.length === 0 || topics.some(({ name }) => name === cursor.topicName);

@@ -50,7 +50,8 @@ export const electLeadersHandler = defineHandler(electLeaders, {
   async handle({ run }, request) {
     const wanted = dedupeItems(partitionsOf(request), partitionKey);
     const partitions = wanted.items;
-    // Without partitions, `defineApi` elects the leaders of all.
+    // In Kafka, an empty list selects no partitions. It must not reach the `api` package, where it would
+    // elect leaders for all partitions.
     if (request.topicPartitions !== null && partitions.length === 0) {
       return { errorCode: 0, replicaElectionResults: [] };
     }
@@ -65,7 +66,7 @@ export const electLeadersHandler = defineHandler(electLeaders, {
       replicaElectionResults: resultsOf(partitions.length === 0 ? failed : wanted.repeat(failed)),
     };
   },
-  // Version 0 has errors only for partitions.
+  // Version 0 has no top-level error code, so the error is also repeated for each partition.
   errorResponse: (request, error) => ({
     errorCode: errorCode(error),
     replicaElectionResults: resultsOf(partitionsOf(request).map((each) => ({ ...each, error }))),

@@ -37,7 +37,10 @@ export const incrementalAlterConfigs = defineApi({
 type Change = RequestOf<typeof incrementalAlterConfigs>['resources'][number]['configs'][number];
 
 const DELETE = 1;
-/** By Kafka's numbers: SET, DELETE, APPEND and SUBTRACT. */
+/**
+ * Tidemark's operations, indexed by Kafka's codes for SET, DELETE, APPEND and SUBTRACT. SET and DELETE differ
+ * only in whether the change has a value.
+ */
 const OPERATIONS = [
   'CONFIG_OPERATION_UNSPECIFIED',
   'CONFIG_OPERATION_UNSPECIFIED',

@@ -42,7 +42,8 @@ export const listPartitionReassignmentsHandler = defineHandler(listPartitionReas
     const partitions = (topics ?? []).flatMap(({ name, partitionIndexes }) =>
       partitionIndexes.map((partition) => ({ topic: name, partition })),
     );
-    // Without partitions, `defineApi` lists all reassignments.
+    // In Kafka, an empty list selects no partitions. It must not reach the `api` package, where it would list
+    // all reassignments.
     if (topics !== null && partitions.length === 0) return { ...errorFields(undefined), topics: [] };
     const { error, reassignments = [] } = await run(requests.listPartitionReassignments, {
       partitions,

@@ -4,7 +4,8 @@ import { errorTable } from '@tidemark/core';
 import { errorCode } from '../../server/handler.ts';
 
 /**
- * Clients know THROTTLING_QUOTA_EXCEEDED only from the version on in which KIP-599 added it. Earlier ones get another retriable error.
+ * Returns the error fields for a response. `knowsQuota` says whether the request's version supports
+ * THROTTLING_QUOTA_EXCEEDED (KIP-599). Older clients get REQUEST_TIMED_OUT instead, which is also retriable.
  */
 export function mutationError(
   error: { readonly code?: number; readonly message?: string } | null | undefined,

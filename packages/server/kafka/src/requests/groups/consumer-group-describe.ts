@@ -82,7 +82,7 @@ export function assignmentResponse(partitions: readonly GroupPartition[] = []) {
 function memberResponse({ memberId = '', clientId = '', clientHost = '', ...member }: DescribedMember) {
   const { memberEpoch = 0, rackId, subscribedTopics, subscribedPattern, classic } = member.consumer ?? {};
   return {
-    // Kafka has a slash before the address, which tools remove.
+    // Kafka prefixes `clientHost` with a slash, which tools strip.
     memberId,
     memberEpoch,
     clientId,
@@ -111,7 +111,10 @@ function groupResponse({ groupId = '', error, ...group }: GroupDescription) {
   };
 }
 
-/** Clients describe each type of group with another request, and try the next one after this error. */
+/**
+ * Replaces the description of a group that is not of the `wanted` type with GROUP_ID_NOT_FOUND. Each group
+ * type has its own describe request, and after this error clients try the request for the next type.
+ */
 export const requireGroupType =
   (wanted: 'classic' | 'consumer' | 'share') =>
   (group: GroupDescription): GroupDescription => {

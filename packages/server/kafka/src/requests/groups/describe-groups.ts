@@ -63,7 +63,7 @@ function descriptionResponse({ groupId = '', error, ...group }: GroupDescription
     protocolType,
     protocolData: isStable ? protocolName : '',
     members: members.map(({ memberId = '', groupInstanceId, clientId = '', clientHost = '', ...member }) => ({
-      // Kafka has a slash before the address, which tools remove.
+      // Kafka prefixes `clientHost` with a slash, which tools strip.
       memberId,
       clientId,
       clientHost: `/${clientHost}`,

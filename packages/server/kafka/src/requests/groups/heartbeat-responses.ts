@@ -3,21 +3,28 @@
 import type { ConsumerGroupHeartbeatResponse, ResponseError } from '@tidemark/messages';
 import { groupByTopic, errorCode } from '../../server/handler.ts';
 
-/** How long responses to this client can wait, and how soon its next heartbeat should come at the earliest, in ms. */
+/**
+ * How long the broker may hold a heartbeat response while it waits for a new assignment, and the shortest
+ * heartbeat interval that it gives to the client. Both are in ms.
+ */
 export interface HeartbeatTiming {
   readonly maxWaitMs: number;
   readonly minIntervalMs: number;
 }
 
 /**
- * The interval of the client starts when it sends the heartbeat. After that, Java's client checks again and again whether the next one is due, which
- * takes a whole core until the response arrives.
+ * The Java client must get its response within the heartbeat interval, which starts when it sends the
+ * heartbeat. Once the interval has passed, the client busy-polls for its next heartbeat and uses a whole core
+ * until the response arrives.
  */
 const JAVA: HeartbeatTiming = { maxWaitMs: 1_400, minIntervalMs: 1_500 };
 /** librdkafka abandons a heartbeat after the heartbeat interval, so the response must come well before. */
 const OTHERS: HeartbeatTiming = { maxWaitMs: 1_000, minIntervalMs: 1_500 };
 
-/** With a longer `intervalMs`, members learn of changes only with their next heartbeat, as on Kafka. */
+/**
+ * Returns the timing for a client library. If the configured `intervalMs` is longer than the library's
+ * minimum, members learn of changes only with their next heartbeat, as on Kafka.
+ */
 export function heartbeatTimingFor(softwareName: string | undefined, intervalMs = 0): HeartbeatTiming {
   const { maxWaitMs, minIntervalMs } = softwareName === 'apache-kafka-java' ? JAVA : OTHERS;
   return { maxWaitMs, minIntervalMs: Math.max(minIntervalMs, intervalMs) };

@@ -34,7 +34,8 @@ export const heartbeatHandler = defineHandler(heartbeat, {
       groupInstanceId: groupInstanceId ?? '',
     });
     const code = errorCode(error);
-    // Clients do not expect this error here. Sessions start when the coordinator has loaded the group.
+    // Clients do not expect COORDINATOR_LOAD_IN_PROGRESS for a heartbeat, so success is reported. This is
+    // safe because session timeouts start only when the coordinator has loaded the group.
     return { errorCode: code === errorTable.COORDINATOR_LOAD_IN_PROGRESS.code ? 0 : code };
   },
   errorResponse: (_request, error) => ({ errorCode: errorCode(error) }),

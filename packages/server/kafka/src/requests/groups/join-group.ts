@@ -53,7 +53,8 @@ export const joinGroupHandler = defineHandler(joinGroup, {
         reason: request.reason ?? '',
       });
     let joined = await join(request.memberId);
-    // Before version 4, clients do not know this error (KIP-394).
+    // Before version 4, clients do not understand MEMBER_ID_REQUIRED (KIP-394), so the broker repeats the
+    // join for them with the assigned member ID.
     if (version < 4 && joined.error?.name === 'MEMBER_ID_REQUIRED')
       joined = await join(joined.memberId ?? '');
     const { error, members = [], skipAssignment = false } = joined;

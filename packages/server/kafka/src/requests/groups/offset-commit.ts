@@ -66,7 +66,8 @@ export const offsetCommitHandler = defineHandler(offsetCommit, {
       generationId: generationIdOrMemberEpoch,
       memberId,
       groupInstanceId: groupInstanceId ?? '',
-      // These versions cannot report STALE_MEMBER_EPOCH.
+      // Versions before 9 cannot report STALE_MEMBER_EPOCH, so they are limited to the classic group
+      // protocol.
       isClassicOnly: version < 9,
       ...(retentionTimeMs === DEFAULT_RETENTION ? {} : { retentionMs: retentionTimeMs }),
       offsets: topics.flatMap(({ name, topicId, partitions }) =>

@@ -78,7 +78,10 @@ export const offsetFetch = defineApi({
 
 const { COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, TOPIC_AUTHORIZATION_FAILED } = errorTable;
 
-/** Other requests get a turn after this many offsets. */
+/**
+ * The handler yields to the event loop after this many offsets, so that a large request does not delay other
+ * requests.
+ */
 const OFFSETS_PER_TURN = 10_000;
 
 type Request = RequestOf<typeof offsetFetch>;
@@ -129,7 +132,8 @@ async function fetchGroup(
   if (response.error?.code !== TOPIC_AUTHORIZATION_FAILED.code) {
     return { ...response, offsets: wanted.repeat(response.offsets ?? []) };
   }
-  // In this protocol, each topic has its own error.
+  // The `api` package rejects the whole request if one topic is not authorized, but Kafka reports that error
+  // per topic. So each topic is fetched separately.
   if (topics.length === 1) return { offsets: rejectedOffsets(group, response.error) };
   const offsets: CommittedOffset[] = [];
   for (const topic of topics) {
@@ -141,7 +145,7 @@ async function fetchGroup(
 }
 
 function groupResponse(group: Group, { error, offsets = [] }: FetchOffsetsResponse, version: number) {
-  // Version 1 has errors of partitions only.
+  // Version 1 has no group-level error code, so the error is repeated for each partition.
   const found = error != null && version < 2 ? rejectedOffsets(group, error) : offsets;
   const topics = groupByTopic(
     // As in Kafka, topics with an error follow the others.
@@ -149,7 +153,8 @@ function groupResponse(group: Group, { error, offsets = [] }: FetchOffsetsRespon
     ({ topic = '', topicId = '' }) => (version >= 10 ? topicId : topic),
     ({ partition = 0, offset = -1, leaderEpoch = -1, metadata = '', error, ...rest }) => ({
       partitionIndex: partition,
-      // This protocol has no other way to start a group at the beginning.
+      // Reporting a committed offset of 0 is the only way in which the Kafka protocol can make a group start
+      // at the beginning.
       committedOffset: rest.startsAtBeginning === true ? 0 : offset,
       committedLeaderEpoch: leaderEpoch,
       metadata,
@@ -169,7 +174,10 @@ function groupResponse(group: Group, { error, offsets = [] }: FetchOffsetsRespon
 
 type GroupResponse = ReturnType<typeof groupResponse>;
 
-/** Divides the partitions of a group into requests that fit into a turn. There is at least one. */
+/**
+ * Splits the requested partitions of a group into slices that are small enough for one turn of the event loop
+ * (see `OFFSETS_PER_TURN`). Yields at least one slice.
+ */
 function* slicesOf(group: Group): Iterable<Group> {
   let topics: Topic[] = [];
   let count = 0;
@@ -197,11 +205,15 @@ function joined(parts: readonly GroupResponse[]): GroupResponse {
     const before = topics.get(key)?.partitions;
     topics.set(key, before === undefined ? topic : { ...topic, partitions: before.concat(topic.partitions) });
   }
-  // Only version 1 has topics in spite of an error, each partition with that error.
+  // A failed slice contains topics only in version 1, where each partition carries the error. In later
+  // versions, the failed slice is the whole response for the group.
   return failed?.topics.length === 0 ? failed : { ...(failed ?? parts[0]!), topics: [...topics.values()] };
 }
 
-/** Clients do not expect COORDINATOR_NOT_AVAILABLE here. With both errors they look up the coordinator again. */
+/**
+ * Returns the error code, with NOT_COORDINATOR in place of COORDINATOR_NOT_AVAILABLE, which clients do not
+ * expect from OffsetFetch. Both errors mean that the client must look up the coordinator again.
+ */
 function codeOf(error: CommittedOffset['error']): number {
   const code = errorCode(error);
   return code === COORDINATOR_NOT_AVAILABLE.code ? NOT_COORDINATOR.code : code;

@@ -1,4 +1,5 @@
-// The results of requests that change offsets. Those of `api` are in the order of the requested partitions.
+// Builds the responses to requests that change offsets. It relies on the `api` package returning its results
+// in the order of the requested partitions.
 
 import type { ResponseError } from '@tidemark/messages';
 import { errorCode } from '../../server/handler.ts';

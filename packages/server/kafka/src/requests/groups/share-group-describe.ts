@@ -50,7 +50,7 @@ export const shareGroupDescribe = defineApi({
 function memberResponse({ memberId = '', clientId = '', clientHost = '', consumer }: DescribedMember) {
   const { memberEpoch = 0, rackId, subscribedTopics = [], assigned } = consumer ?? {};
   return {
-    // Kafka has a slash before the address, which tools remove.
+    // Kafka prefixes `clientHost` with a slash, which tools strip.
     memberId,
     memberEpoch,
     clientId,

@@ -52,7 +52,8 @@ export const syncGroupHandler = defineHandler(syncGroup, {
     });
     const code = errorCode(synced.error);
     return {
-      // Clients do not expect this error here. The new coordinator does not know the rebalance, so the member has to join again.
+      // Clients do not expect COORDINATOR_LOAD_IN_PROGRESS from SyncGroup. The new coordinator knows nothing
+      // of the rebalance, so REBALANCE_IN_PROGRESS tells the member to join again.
       errorCode: code === COORDINATOR_LOAD_IN_PROGRESS.code ? REBALANCE_IN_PROGRESS.code : code,
       protocolType: synced.protocolType ?? null,
       protocolName: synced.protocolName ?? null,

@@ -46,7 +46,10 @@ interface FilterCodes {
 
 export interface AclSelection {
   readonly filter: AclOutput;
-  /** Only if `api` cannot express Kafka's filter: which of the ACLs that `filter` finds are meant. */
+  /**
+   * An additional predicate for the ACLs that `filter` finds. It is set only if the `api` package cannot
+   * express Kafka's filter exactly.
+   */
   readonly matches?: (acl: Acl) => boolean;
 }
 
@@ -60,7 +63,8 @@ export function aclSelectionOf(wire: FilterCodes): AclSelection {
     operation: wire.operation,
     permissionType: wire.permissionType,
   });
-  // No ACL has an empty field, whereas in `api` an empty field matches all of them.
+  // A Kafka filter with an empty string or an unsupported type matches no ACL. It cannot be passed on,
+  // because in the `api` package an empty field matches every ACL.
   const isImpossible =
     [wire.resourceNameFilter, wire.principalFilter, wire.hostFilter].includes('') ||
     OTHER_RESOURCE_TYPES.includes(filter.resourceType) ||
@@ -69,7 +73,8 @@ export function aclSelectionOf(wire: FilterCodes): AclSelection {
     return { filter: { ...filter, resourceType: '', patternType: '', operation: '' }, matches: () => false };
   }
   if (filter.patternType !== 'match') return { filter };
-  // All ACLs that apply to the resource (KIP-290).
+  // The pattern type MATCH selects every ACL that applies to the named resource, whether literal, wildcard or
+  // prefixed (KIP-290).
   const name = filter.resourceName;
   return {
     filter: { ...filter, resourceName: '', patternType: '' },

@@ -54,7 +54,10 @@ export const deleteAcls = defineApi({
   },
 });
 
-/** The filters of `defineApi` that delete the selected ACLs. */
+/**
+ * Returns the `api` filters that delete the selected ACLs. If the selection has a `matches` predicate, the
+ * ACLs are looked up first, and each gets its own exact filter.
+ */
 async function filtersFor(run: KafkaCall['run'], { filter, matches }: AclSelection): Promise<AclOutput[]> {
   if (matches === undefined) return [filter];
   const { error, acls = [] } = await run(requests.describeAcls, { filter });

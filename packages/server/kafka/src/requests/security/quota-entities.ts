@@ -1,4 +1,5 @@
-// Kafka's names for the entities of client quotas. A null name stands for all without their own quota.
+// Converts the entities of client quotas to and from Kafka's format. In Kafka, a null name denotes the
+// default for all users, client IDs or addresses that have no quota of their own.
 
 import { errorDetail, type QuotaEntity, type ResponseError } from '@tidemark/messages';
 
@@ -13,7 +14,10 @@ interface Component {
   readonly entityName: string | null;
 }
 
-/** `api` uses the empty name for null, so Kafka's empty name, which is an error, must not get there. */
+/**
+ * Returns an error if the entity is invalid. An empty name is an error in Kafka and must be rejected here,
+ * because the `api` package would take it for the default entity (Kafka's null).
+ */
 export function validateQuotaEntity(components: readonly Component[]): ResponseError | undefined {
   const types = components.map(({ entityType }) => entityType);
   const unknown = types.find((type) => quotaEntityField(type) === undefined);

@@ -13,7 +13,10 @@ import type { KafkaCall } from '../../server/handler.ts';
 import type { ShareMember } from '../../server/share-session-cache.ts';
 import { dedupeKeepingLast, partitionKey } from '../duplicate-items.ts';
 
-/** Kafka's protocol has no results and no reports. */
+/**
+ * Empty values for a job's result and progress reports, which acknowledgements in Kafka's protocol cannot
+ * carry.
+ */
 const NO_CONTENT = {
   result: new Uint8Array(0),
   stack: '',
@@ -22,7 +25,10 @@ const NO_CONTENT = {
   successorIds: [],
 };
 
-/** Kafka's codes. A release counts as an attempt there. */
+/**
+ * Acknowledgement types, indexed by Kafka's codes. Kafka's RELEASE maps to FAIL, because in Kafka a release
+ * counts as a delivery attempt.
+ */
 const TYPES: readonly ShareAcknowledgeTypeOutput[] = [
   'SHARE_ACKNOWLEDGE_TYPE_GAP',
   'SHARE_ACKNOWLEDGE_TYPE_ACCEPT',
@@ -71,13 +77,13 @@ export function acknowledgedPartitions({
         ({ firstOffset, lastOffset, acknowledgeTypes }): ShareAcknowledgementOutput => ({
           firstOffset,
           lastOffset,
-          // Kafka's protocol does not specify which delivery is meant.
+          // Kafka's acknowledgements do not say which delivery attempt of the record they refer to.
           deliveryCount: 0,
           reason: '',
           lockDurationMs: 0,
           hasSucceeded: false,
           ...NO_CONTENT,
-          // Without a type, the acknowledgement is malformed.
+          // Invalid batches are passed on without types, so that the `api` package rejects them as malformed.
           types: isValid ? acknowledgeTypes.map((code) => TYPES[code]!) : [],
         }),
       );
@@ -118,7 +124,10 @@ export async function acknowledge(
   );
 }
 
-/** Throws if the client is not a member of the group or may not read it. Sessions of other members must not be replaced then. */
+/**
+ * Throws if the client is not a member of the group or may not read it. The check runs before a session is
+ * opened, so that an unauthorized client cannot replace a member's session.
+ */
 export async function checkMember({ run }: Pick<KafkaCall, 'run'>, member: ShareMember): Promise<void> {
   const { groupId, memberId } = member;
   resultsOrThrow(
@@ -145,6 +154,9 @@ export function resultsOrThrow<Result>({
   return results;
 }
 
-/** Clients ignore it if the leader is unknown. */
+/**
+ * Returns the current leader for a response. If the leader is unknown, both fields are -1, which clients
+ * ignore.
+ */
 export const leaderOf = ({ currentLeader }: ShareAcknowledgePartitionResponse) =>
   currentLeader ?? { leaderId: -1, leaderEpoch: -1 };

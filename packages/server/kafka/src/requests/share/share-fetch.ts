@@ -94,7 +94,10 @@ export const shareFetch = defineApi({
 /** `share.acquire.mode=record_limit` */
 const RECORD_LIMIT = 1;
 
-/** The Java consumer throws an exception for other errors. It handles this one by looking for the leader again. */
+/**
+ * Replaces errors for which the Java consumer would throw an exception. After NOT_LEADER_OR_FOLLOWER, it
+ * looks up the leader again.
+ */
 const fetchError = errorCodeReplacing(
   [
     'COORDINATOR_LOAD_IN_PROGRESS',
@@ -147,7 +150,8 @@ export const shareFetchHandler = defineHandler(shareFetch, {
       ),
     });
     if (typeof begun === 'string') return errorOf(begun);
-    // The acknowledgements are applied before the records are chosen. Both are stored together.
+    // `acknowledge` is started first, so the acknowledgements are applied before the fetch chooses records.
+    // The calls overlap so that their changes are persisted together.
     const [acknowledged, fetched] = await Promise.all([
       acknowledge(call, member, acknowledgements),
       fetch(call, member, request, begun),
@@ -196,7 +200,8 @@ async function fetch(
     maxRecords,
     minBytes: Math.max(0, request.minBytes),
     exact: request.shareAcquireMode === RECORD_LIMIT,
-    // Kafka's clients discard what they have received from an earlier leader.
+    // Locks that a previous leader granted to this member can end, because Kafka's clients discard the
+    // records that they received from that leader.
     endsFormerLocks: true,
     withMarkers: true,
     reportsStarts: false,
@@ -207,7 +212,10 @@ interface Result extends ShareFetchPartitionResponse {
   readonly acknowledgeError?: ShareAcknowledgePartitionResponse['error'];
 }
 
-/** One result for each partition with news: records, errors or acknowledgements. A new session gets all. */
+/**
+ * Merges the acknowledgement and fetch results by partition. Partitions without records, errors or
+ * acknowledgements are omitted, except in the first response of a session.
+ */
 function resultsOf(
   acknowledged: readonly ShareAcknowledgePartitionResponse[],
   fetched: readonly ShareFetchPartitionResponse[],

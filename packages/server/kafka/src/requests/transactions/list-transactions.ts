@@ -35,7 +35,7 @@ export const listTransactions = defineApi({
 export const kafkaTransactionState = (state: string): string => (state === 'Prepared' ? 'Ongoing' : state);
 
 const isState = (name: string): boolean => (transactionStates as readonly string[]).includes(name);
-/** A state of Kafka that no listed transaction has. */
+/** Kafka accepts this state in a filter, so it is not reported as unknown. It matches no transaction. */
 const DEAD = 'Dead';
 
 export const listTransactionsHandler = defineHandler(listTransactions, {

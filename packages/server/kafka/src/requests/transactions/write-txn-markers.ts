@@ -41,7 +41,10 @@ export const writeTxnMarkers = defineApi({
 
 type Marker = RequestOf<typeof writeTxnMarkers>['markers'][number];
 
-/** The client repeats its request only after errors about the leader of the partition. */
+/**
+ * Reports transient errors as BROKER_NOT_AVAILABLE, because the Admin client retries only after errors that
+ * concern the partition's leader.
+ */
 const codeOf = errorCodeReplacing(
   [
     'CONCURRENT_TRANSACTIONS',
