@@ -4,21 +4,30 @@
 import type { IncomingMessage } from 'node:http';
 import { MessageChannel } from 'node:worker_threads';
 
-/** Smaller chunks can share a buffer, and are not worth the call. */
+/**
+ * Chunks below this size are left to the garbage collector. They may share a buffer with other data, and
+ * freeing them is not worth the cost.
+ */
 const MIN_BYTES = 8 * 1024 + 1;
 
 export class ChunkDisposer {
-  /** A closed port detaches what is transferred to it, and drops it. Node 20 lacks `ArrayBuffer.prototype.transfer`. */
+  /**
+   * Transferring an ArrayBuffer to this closed port detaches the buffer and frees its memory. This stands in
+   * for `ArrayBuffer.prototype.transfer`, which Node 20 lacks.
+   */
   readonly #port = new MessageChannel().port1;
 
   constructor() {
     this.#port.close();
   }
 
-  /** Empties each chunk after the listeners that the response has now. They must copy it. */
+  /**
+   * Frees each chunk of the response after the 'data' listeners that are already registered have run. Those
+   * listeners must copy any data that they keep.
+   */
   follow(response: IncomingMessage): void {
     const { socket } = response;
-    // The parser copies the body out of the chunks of the socket.
+    // The socket's own chunks can be freed too, because the HTTP parser has copied the body out of them.
     const onParsed = (chunk: Buffer): void => {
       if (response.complete) socket.off('data', onParsed);
       else this.#dispose(chunk);

@@ -1,12 +1,13 @@
-// Limits what all downloads together receive in one turn of the event loop. libuv reads up to 2 MiB from each socket before it serves the
-// next one, and a replicated write, which takes many turns, would wait for that in each of them.
+// Limits how many bytes all downloads together receive in one turn of the event loop. Otherwise libuv reads
+// up to 2 MiB from each socket before it serves the next socket. A replicated write takes many turns, and
+// would be delayed by those reads in every turn.
 
 import type { Readable } from 'node:stream';
 
 const TURN_BYTES = 256 * 1024;
 
 export class DownloadTurns {
-  /** In the order in which they continue. */
+  /** Paused downloads, in the order in which they will be resumed. */
   readonly #paused = new Set<Readable>();
   #receivedBytes = 0;
   #isScheduled = false;

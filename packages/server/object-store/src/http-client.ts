@@ -21,9 +21,12 @@ export interface HttpRequest {
   readonly url: URL;
   readonly headers?: OutgoingHttpHeaders;
   readonly body?: readonly Uint8Array[];
-  /** The limit of a successful response. Default, and limit of errors: 64 KiB. */
+  /**
+   * Maximum body size of a successful response. Default: 64 KiB, which is also the fixed limit for error
+   * responses.
+   */
   readonly maxResponseBytes?: number;
-  /** Receives a successful response. It has `maxResponseBytes`. */
+  /** Buffer that receives the body of a successful response. It must be `maxResponseBytes` long. */
   readonly into?: Uint8Array | undefined;
 }
 
@@ -35,9 +38,13 @@ export interface HttpResponse {
 }
 
 const SMALL_RESPONSE_BYTES = 64 * 1024;
-/** Firewalls and load balancers drop idle connections without notice. */
+/**
+ * Idle connections are closed after this time, because firewalls and load balancers drop them without notice.
+ */
 const IDLE_MS = 15_000;
-/** Some proxies never send `100 Continue`. */
+/**
+ * How long to wait for `100 Continue` before sending the body anyway. Some proxies never send that response.
+ */
 const CONTINUE_WAIT_MS = 1_000;
 
 export const isSuccess = (status: number): boolean => status >= 200 && status < 300;
@@ -54,7 +61,8 @@ export class HttpClient {
     this.#plain = new http.Agent(options);
     this.#secure = new https.Agent({
       ...options,
-      // With `ca`, each connection would parse all certificates again.
+      // All connections share one secure context. With the `ca` option, each connection would parse all
+      // certificates again.
       ...(authorities !== undefined && {
         secureContext: createSecureContext({ ca: [...rootCertificates, authorities] }),
       }),
@@ -65,7 +73,8 @@ export class HttpClient {
     const { url, method, body = [], maxResponseBytes = SMALL_RESPONSE_BYTES } = request;
     const [protocol, agent] = url.protocol === 'https:' ? [https, this.#secure] : [http, this.#plain];
     const sizeBytes = totalByteLength(body);
-    // A server that rejects a request during its upload resets the connection, and the reason is lost.
+    // Large uploads wait for `100 Continue`. A server that rejects a request in the middle of the upload
+    // resets the connection, and its error response would be lost.
     const expectsContinue = sizeBytes > PROGRESS_BYTES;
     const headers = {
       ...request.headers,
@@ -96,7 +105,8 @@ export class HttpClient {
       } catch (error) {
         outgoing.destroy();
         const { code = '', message } = error as NodeJS.ErrnoException;
-        // The server has closed an idle connection. Each attempt uses up one, so the loop ends.
+        // Retry if the request was sent on a kept-alive connection that the server had already closed. Each
+        // attempt discards one such connection, so the loop ends.
         const isStale =
           incoming === undefined && outgoing.reusedSocket && ['ECONNRESET', 'EPIPE'].includes(code);
         if (!isStale) throw transportFailure(url, code, message);

@@ -9,7 +9,10 @@ import type { Credentials, CredentialSource } from './credentials.ts';
 const LOAD_TIMEOUT_MS = 5_000;
 /** The shortest time between two refreshes in the background. */
 const BACKOFF_MS = 10_000;
-/** Credentials must still be valid when the request arrives. */
+/**
+ * Credentials count as expired this long before their expiry, so that they are still valid when a request
+ * reaches the store.
+ */
 const EXPIRY_MARGIN_MS = 60_000;
 
 export class CredentialCache {
@@ -32,7 +35,8 @@ export class CredentialCache {
     const nowMs = this.#wallMs();
     const current = this.#current;
     if (current !== undefined && nowMs < (current.expiresAtMs ?? Infinity) - EXPIRY_MARGIN_MS) {
-      // A failure that lasts is reported when the credentials expire.
+      // A failed background refresh is ignored. If the failure persists, callers get the error once the
+      // current credentials expire.
       if (nowMs >= Math.max(this.#refreshAtMs, this.#attemptedAtMs + BACKOFF_MS)) void this.#refresh();
       return current;
     }

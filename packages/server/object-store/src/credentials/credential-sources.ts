@@ -10,7 +10,10 @@ import { withoutSecrets, type Credentials, type CredentialSource } from './crede
 
 const ECS_AGENT = 'http://169.254.170.2';
 const INSTANCE_METADATA = 'http://169.254.169.254';
-/** Loopback, and the agents of ECS and EKS. */
+/**
+ * Hosts from which container credentials may be fetched over plain HTTP: loopback, and the credential agents
+ * of ECS and EKS.
+ */
 const LOCAL_HOST = /^(localhost|127(\.\d+){3}|\[::1\]|169\.254\.170\.23?|\[fd00:ec2::23\])$/;
 const SET_KEYS = 'set remote.log.storage.s3.access.key.id and remote.log.storage.s3.secret.access.key';
 

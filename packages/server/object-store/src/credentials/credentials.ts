@@ -4,14 +4,14 @@ export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
-  /** Since the Unix epoch. Undefined for static keys. */
+  /** Expiry time in ms since the Unix epoch. Undefined for static keys. */
   readonly expiresAtMs?: number;
 }
 
 export type Send = (request: HttpRequest) => Promise<HttpResponse>;
 
 export interface CredentialSource {
-  /** For errors: "no credentials from NAME". */
+  /** Name of the source in error messages, as in "no credentials from NAME". */
   readonly name: string;
   /** The operator's next step if `load` fails. */
   readonly remedy: string;
@@ -20,7 +20,10 @@ export interface CredentialSource {
 
 const MAX_QUOTED_CHARACTERS = 500;
 
-/** Prepares a server's text for an error message. Servers sometimes quote the request. */
+/**
+ * Redacts the secrets in a server's text and truncates it for use in an error message. Servers sometimes
+ * quote the request, including its credentials.
+ */
 export function withoutSecrets(text: string, secrets: readonly (string | undefined)[]): string {
   return secrets
     .reduce<string>((rest, secret = '') => (secret === '' ? rest : rest.replaceAll(secret, '[hidden]')), text)

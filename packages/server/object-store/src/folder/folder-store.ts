@@ -11,14 +11,20 @@ import { StoreFailure } from '../store-failure.ts';
 import { FolderTree, hasCode, isDenied, unless } from './folder-tree.ts';
 
 export interface FolderStoreOptions {
-  /** Never created, because a file system that is not mounted would then look like an empty store. */
+  /**
+   * Path of the store's folder. The store never creates this folder, because an unmounted file system would
+   * then look like an empty store.
+   */
   readonly root: string;
   readonly timeoutMs: number;
-  /** Default: 1,000. */
+  /** Maximum number of entries in one page of a listing. Default: 1,000. */
   readonly pageEntries?: number;
 }
 
-/** Node has four threads for files. A network file system that hangs must leave some for the local logs. */
+/**
+ * Maximum number of concurrent operations. Node has four threads for file I/O, and some must stay free for
+ * the local logs if a network file system hangs.
+ */
 const MAX_THREADS = 2;
 
 export class FolderStore implements ObjectStore {
@@ -39,7 +45,8 @@ export class FolderStore implements ObjectStore {
       try {
         const file = await open(temporary, 'wx');
         await writeAndSync(file, parts, call).finally(() => file.close());
-        // After a timeout, the caller may have changed the parts while they were written.
+        // Do not publish the file after a timeout: the caller may have reused the buffers in `parts` while
+        // they were being written.
         call.signal.throwIfAborted();
         await this.#tree.publish(temporary, path);
       } catch (error) {
@@ -115,7 +122,7 @@ export class FolderStore implements ObjectStore {
 async function writeAndSync(file: FileHandle, parts: readonly Uint8Array[], call: Call): Promise<void> {
   for (const slice of slicesOf(parts, PROGRESS_BYTES)) {
     call.signal.throwIfAborted();
-    // libuv continues after a short write, unless the rest fails.
+    // libuv retries short writes itself, so a short result means that writing the remainder has failed.
     const { bytesWritten } = await file.writev(slice);
     if (bytesWritten < totalByteLength(slice))
       throw new Error('a write was incomplete; check the free space');

@@ -1,13 +1,17 @@
-// The names below the root of a FolderStore. Other processes create and remove the same folders at the same time, without locks.
+// Manages the files and folders below the root of a FolderStore. Other processes create and remove the same
+// folders concurrently, without locks.
 
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { StoreFailure } from '../store-failure.ts';
 
-/** No key contains `~`. */
+/** Prefix of temporary files. It cannot collide with an object, because valid keys contain no `~`. */
 const TEMPORARY_PREFIX = '~upload-';
-/** A temporary file that has not changed for so long belongs to a dead process. If not, removing it only fails that upload. */
+/**
+ * A temporary file that has not changed for this long is assumed to belong to a dead process. If the process
+ * is in fact alive, removing the file only fails its upload.
+ */
 const STALE_MS = 600_000;
 const MAX_RENAME_ATTEMPTS = 100;
 const READ_ONLY_CODES = ['EACCES', 'EPERM', 'EROFS'];
@@ -48,7 +52,10 @@ export class FolderTree {
     }
   }
 
-  /** Without the root, a missing file does not prove that an object is gone. */
+  /**
+   * Throws if the root folder is missing, for example because it is not mounted. In that case a missing file
+   * does not prove that the object is gone.
+   */
   async requireRoot(): Promise<void> {
     if ((await unless(['ENOENT'], stat(this.root))) === undefined)
       throw new StoreFailure(
@@ -74,12 +81,15 @@ export class FolderTree {
       } catch (error) {
         if (!hasCode(error, ['ENOENT']) || attempt === MAX_RENAME_ATTEMPTS) throw error;
       }
-      // If the file is there, the folder is new, or a deletion has just pruned it.
+      // ENOENT can refer to either path, and this call throws if the temporary file is missing. Otherwise the
+      // target folder is missing, because it is new or a concurrent deletion has just pruned it.
       await stat(temporary);
-      // Node reports ENOTDIR if a parent disappears meanwhile. A file in the way fails the rename.
+      // ENOTDIR is ignored because Node also reports it when a parent folder is removed concurrently. If a
+      // file really blocks the path, the next rename fails.
       await unless(['ENOENT', 'ENOTDIR'], mkdir(dirname(path), { recursive: true }));
     }
-    // Another process may have created a parent without having synced it yet.
+    // All folders up to the root are synced, because another process may have created one of them without
+    // syncing it yet.
     await syncParents(path, this.root);
   }
 

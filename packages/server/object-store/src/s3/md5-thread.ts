@@ -21,14 +21,14 @@ export class Md5Thread {
   readonly #turn = new Semaphore(1);
   #thread: { readonly worker: Worker; readonly shared: Buffer } | undefined;
 
-  /** In base64. */
+  /** Returns the MD5 digest of the concatenated parts, in base64. */
   async digest(parts: readonly Uint8Array[], signal: AbortSignal): Promise<string> {
     if (totalByteLength(parts) <= MAX_INLINE_BYTES)
       return parts.reduce((hash, part) => hash.update(part), createHash('md5')).digest('base64');
     return this.#turn.run(() => this.#digestInThread(parts, signal), { signal });
   }
 
-  /** The next digest starts another thread. */
+  /** Terminates the worker thread. A later `digest` call starts a new thread if it needs one. */
   stop(): void {
     void this.#thread?.worker.terminate();
     this.#thread = undefined;
@@ -41,7 +41,7 @@ export class Md5Thread {
       for (const slice of slicesOf(parts, SLICE_BYTES)) {
         let length = 0;
         for (const view of slice) {
-          // `set` copies unaligned views to shared memory byte by byte.
+          // `fill` is used for speed: `set` copies unaligned views to shared memory byte by byte.
           shared.fill(view, length, length + view.length);
           length += view.length;
         }
@@ -50,7 +50,7 @@ export class Md5Thread {
       }
       return digest;
     } catch (error) {
-      // The next digest must not get the pending response.
+      // Stop the thread, so that the next digest does not mistake the outstanding response for its own.
       this.stop();
       throw error;
     }

@@ -14,7 +14,10 @@ export interface SignedFor {
 }
 
 const RETRIABLE_STATUSES = [408, 409, 416, 429, 499];
-/** Garage reports a damaged body as InvalidDigest. */
+/**
+ * S3 error codes after which a retry can succeed. InvalidDigest is included because Garage, an S3-compatible
+ * store, uses it for a damaged body.
+ */
 const RETRIABLE_CODES = [
   'RequestTimeout',
   'BadDigest',
@@ -24,7 +27,7 @@ const RETRIABLE_CODES = [
   'KMS.ThrottlingException',
 ];
 const TOKEN_CODES = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired'];
-/** The limit of Amazon S3. */
+/** The largest difference between the clocks of client and server that Amazon S3 accepts. */
 const MAX_SKEW_MS = 900_000;
 
 export function s3Failure(response: HttpResponse, signed: SignedFor): StoreFailure {
@@ -34,7 +37,8 @@ export function s3Failure(response: HttpResponse, signed: SignedFor): StoreFailu
   const code = textAt(error, 'Code');
   const reason = code === '' ? '' : ` ${code} (${textAt(error, 'Message')})`;
   const cause = `${signed.bucketUrl} responded with ${status}${withoutSecrets(reason, [sessionToken, secretAccessKey, accessKeyId])}`;
-  // Any other 404 may come from a proxy or a wrong endpoint, and says nothing about the object.
+  // Only NoSuchKey proves that the object is missing. Any other 404 may come from a proxy or a wrong
+  // endpoint.
   if (status === 404 && code === 'NoSuchKey') return new StoreFailure('not_found', cause);
   const isRetriable =
     (status >= 500 && status !== 501) ||

@@ -4,7 +4,10 @@ import type { ObjectPage } from '@tidemark/core';
 import { isValidFolder, isValidKey } from '../store-calls.ts';
 import { childrenOf, textAt, xmlRoot } from '../xml.ts';
 
-/** Removes `prefix` from all names. Skips names that the port does not allow, such as the folder markers of other programs. */
+/**
+ * Parses one page of a listing and removes `prefix` from all names. Skips names that are not valid
+ * `ObjectStore` keys or folders, such as the folder markers of other programs.
+ */
 export function parseListing(body: Buffer, prefix: string, folder: string): ObjectPage {
   const root = xmlRoot(body);
   if (root?.name !== 'ListBucketResult')

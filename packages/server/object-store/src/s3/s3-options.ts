@@ -42,7 +42,8 @@ export async function s3Options(config: BrokerConfig, variables: NodeJS.ProcessE
 }
 
 function bucketUrl({ protocol, host, hostname, pathname }: URL, bucket: string, pathStyle: string): string {
-  // Amazon's wildcard certificates do not cover a bucket name with dots. Other stores often have no DNS names for buckets.
+  // By default, the bucket goes into the host name only on Amazon, and only if its name has no dots, which
+  // Amazon's wildcard certificates do not cover. Other stores often have no DNS names for buckets.
   const prefersHost = /\.amazonaws\.com(\.cn)?$/.test(hostname) && /^[a-z\d-]+$/.test(bucket);
   const isAddress = isIP(hostname) !== 0 || hostname.startsWith('[');
   const isInHost = pathStyle === 'auto' ? prefersHost : pathStyle === 'false' && !isAddress;

@@ -15,20 +15,23 @@ import { s3Failure } from './s3-errors.ts';
 import { parseListing } from './s3-listing.ts';
 
 export interface S3Options {
-  /** Has the bucket in its host or path, and no final `/`. */
+  /** URL of the bucket, with the bucket's name in the host or the path, and without a trailing `/`. */
   readonly bucketUrl: string;
-  /** Empty, or ends with `/`. */
+  /** Prefix of all keys in the bucket. It is empty or ends with `/`. */
   readonly prefix: string;
   readonly region: string;
   readonly credentials: CredentialSource;
   /** PEM certificates of private CAs. */
   readonly authorities: string | undefined;
   readonly timeoutMs: number;
-  /** Default: 1,000. */
+  /** Maximum number of entries in one page of a listing. Default: 1,000. */
   readonly pageEntries?: number;
 }
 
-/** A key has at most 1 KiB, and its attributes less. */
+/**
+ * Size limit of a listing response. Each entry is allowed 1 KiB for the key, which is the maximum, and 1 KiB
+ * for its attributes.
+ */
 const MAX_LISTING_BYTES = MAX_PAGE_ENTRIES * 2_048;
 
 export class S3Store implements ObjectStore {
@@ -52,7 +55,8 @@ export class S3Store implements ObjectStore {
         'Content-Type': 'application/octet-stream',
       };
       const response = await this.#send({ method: 'PUT', url: this.#urlOf(key), headers, body }, call);
-      // Some web servers respond with 200 to any request, and the caller would then delete its only copy.
+      // Check that the response really comes from an S3 API. Some web servers respond with 200 to any
+      // request, and the caller would then delete its only copy of the data.
       if (response.headers.etag === undefined || response.body.includes('<html'))
         throw new StoreFailure(
           'rejected',
@@ -74,7 +78,8 @@ export class S3Store implements ObjectStore {
         },
         call,
       );
-      // The status is no evidence: some stores send a range with 200.
+      // The range is verified by Content-Range and length instead of status 206, because some stores send a
+      // range with status 200.
       const start = Number(/^bytes (\d+)-/.exec(headers['content-range'] ?? '')?.[1] ?? 0);
       if (start !== position || body.length !== length)
         throw new Error(
