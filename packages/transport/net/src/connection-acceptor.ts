@@ -62,7 +62,7 @@ export class ConnectionAcceptor {
   readonly #sockets = new Set<Socket>();
   readonly #perAddress = new Map<string, number>();
   readonly #tls: TlsAcceptor | undefined;
-  /** Accepted before `serve`. */
+  /** Connections that were accepted before `serve` was called and are waiting for it. */
   readonly #early = new Map<Socket, PeerConnection>();
   #onConnection: OnConnection | undefined;
   #throttle: ConnectionThrottle | undefined;
@@ -181,7 +181,7 @@ export class ConnectionAcceptor {
 
   #hasDescriptors(socket: Socket): boolean {
     const { limits, onNotAccepted } = this.#options;
-    // Node has no public name for it. -1 on Windows.
+    // Node has no public API for a socket's file descriptor. On Windows, the value is -1.
     const { fd } = (socket as unknown as { readonly _handle: { readonly fd: number } })._handle;
     if (fd <= limits.maxDescriptor) return true;
     onNotAccepted(
@@ -213,7 +213,10 @@ export class ConnectionAcceptor {
     socket.once('close', () => clearTimeout(early));
   }
 
-  /** Clients that are disconnected at once often try again at once. */
+  /**
+   * Closes a throttled connection after a delay, because clients that are disconnected immediately often
+   * reconnect immediately.
+   */
   #closeAfter(socket: Socket, delayMs: number): void {
     const end = setTimeout(() => socket.destroy(), delayMs);
     socket.once('close', () => clearTimeout(end));

@@ -3,10 +3,16 @@
 
 import { occupiedBytesOf, releaseBytes, unpoolBytes, type BufferPool } from '@tidemark/core';
 
-/** A buffer has up to this multiple of the received bytes, so that a typical message is not moved. Above the size, it only doubles. */
+/**
+ * The buffer grows to up to this multiple of the bytes received so far, so that a typical message needs no
+ * reallocation. Above `MAX_FAST_GROWTH_BYTES`, the buffer only doubles.
+ */
 const FAST_GROWTH = 64;
 const MAX_FAST_GROWTH_BYTES = 4 * 1024 * 1024;
-/** A shorter rest is read together with the next messages and copied, which saves a system call. */
+/**
+ * A socket reads directly into the message's buffer only if at least this much space is left. A shorter
+ * remainder is read together with the following messages and copied, which saves a system call.
+ */
 const MIN_DIRECT_BYTES = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
@@ -36,7 +42,7 @@ export class LengthPrefix {
 }
 
 export class FrameAssembler {
-  /** In bytes. */
+  /** Length of the complete message, in bytes. */
   readonly length: number;
   readonly #buffers: BufferPool;
   readonly #maxBytes: number;
@@ -67,7 +73,7 @@ export class FrameAssembler {
     return this.#bytes[0];
   }
 
-  /** Includes the unused end of a pooled buffer. */
+  /** The memory that the message occupies so far, including the unused end of a pooled buffer. */
   get occupiedBytes(): number {
     return occupiedBytesOf(this.#bytes);
   }
@@ -92,12 +98,18 @@ export class FrameAssembler {
     return count;
   }
 
-  /** Returns the complete message with one reference. The assembler must not be used afterwards. */
+  /**
+   * Returns the complete message, which the caller must release with `releaseBytes`. The assembler must not
+   * be used afterwards.
+   */
   finish(): Buffer {
     return Buffer.from(this.#bytes.buffer, this.#bytes.byteOffset, this.length);
   }
 
-  /** Instead of `finish`. The buffer is not reused, because a socket may still read into it. */
+  /**
+   * Abandons the message, as an alternative to `finish`. The buffer is not returned to the pool, because a
+   * socket may still read into it.
+   */
   discard(): void {
     unpoolBytes(this.#bytes);
     releaseBytes(this.#bytes);
@@ -107,7 +119,8 @@ export class FrameAssembler {
     if (bytes <= this.#bytes.length) return;
     const generous = Math.max(2 * bytes - 1, Math.min(FAST_GROWTH * bytes, this.#maxFastGrowthBytes));
     const size = Math.min(this.length, generous);
-    // A pooled buffer can be twice as large as requested, and the receiver's memory may be just enough for `maxBytes`.
+    // Sizes close to the limit bypass the pool. A pooled buffer can be twice as large as requested, and the
+    // receiver's memory may be just enough for `maxBytes`.
     const larger = 2 * size <= this.#maxBytes ? this.#buffers.acquire(size) : new Uint8Array(size);
     if (this.#filled > 0) {
       larger.set(this.#bytes.subarray(0, this.#filled));

@@ -39,7 +39,10 @@ class Holder<Key> {
 const ALL = (): boolean => true;
 
 export class ReceiveMemory {
-  /** Where the messages are assembled. gRPC responses are framed there too. */
+  /**
+   * The pool of buffers in which incoming messages are assembled. The frames of gRPC responses use the same
+   * pool.
+   */
   readonly buffers: BufferPool;
   /** The flow control windows of gRPC connections, which share a quarter of the limit. */
   readonly windows: ReceiveWindows;

@@ -1,6 +1,7 @@
-// Sizes the flow control windows of incoming connections. A sender needs a window of one round trip's data, but a
-// paused call must keep a whole window in memory. So only busy connections get large ones, from a shared budget.
-// This keeps cooperating senders below the limit of `ReceiveMemory`, which ends the calls of the others.
+// Sizes the HTTP/2 flow control windows of incoming connections. For full throughput, a sender needs a window
+// that covers one round trip's data, but a paused call may have to buffer a whole window. So only busy
+// connections get large windows, from a shared budget. This keeps well-behaved senders below the limit of
+// `ReceiveMemory`, which ends the calls of senders that exceed it.
 
 /** The window with which HTTP/2 begins (RFC 9113, section 6.9.2). */
 export const MIN_WINDOW_BYTES = 65_535;
@@ -13,7 +14,7 @@ const BUSY_MS = 1_000;
 /** A connection that has not been busy for this time gives up its window when another one needs it. */
 const IDLE_MS = 3_000;
 
-/** The window that each call of one connection has. */
+/** The flow control window of one connection. Every call on the connection gets a window of this size. */
 export interface ReceiveWindow {
   /** A call has read these bytes. `nowMs` is monotonic. */
   read(bytes: number, nowMs: number): void;
@@ -26,7 +27,7 @@ interface WindowState {
   readonly announce: (sizeBytes: number) => void;
   sizeBytes: number;
   unreadBytes: number;
-  /** What the calls have read since `sinceMs`. */
+  /** Number of bytes that the connection's calls have read since `sinceMs`. */
   readBytes: number;
   sinceMs: number;
   busyAtMs: number;
@@ -36,7 +37,7 @@ interface WindowState {
 export class ReceiveWindows {
   readonly #budgetBytes: number;
   readonly #enlarged = new Set<WindowState>();
-  /** The sum of what the windows have above the minimum. */
+  /** The used part of the budget: the sum of the amounts by which the windows exceed `MIN_WINDOW_BYTES`. */
   #grantedBytes = 0;
   #unreadBytes = 0;
 
@@ -44,7 +45,7 @@ export class ReceiveWindows {
     this.#budgetBytes = budgetBytes;
   }
 
-  /** `announce` tells the sender a new size. */
+  /** Creates the window for a new connection. `announce` is called to tell the sender about each new size. */
   open(announce: (sizeBytes: number) => void): ReceiveWindow {
     const window: WindowState = {
       announce,
@@ -60,7 +61,8 @@ export class ReceiveWindows {
       addUnread: (bytes) => {
         window.unreadBytes += bytes;
         this.#unreadBytes += bytes;
-        // The budget covers one window for each connection, but several of its calls are filling theirs.
+        // The budget accounts for one window per connection. Much more unread data means that several paused
+        // calls are each filling a window, so the window shrinks to the minimum.
         if (bytes > 0 && window.unreadBytes > 1.5 * window.sizeBytes) this.#resize(window, MIN_WINDOW_BYTES);
       },
       close: () => {
@@ -79,13 +81,17 @@ export class ReceiveWindows {
     if (window.readBytes < window.sizeBytes) return;
     window.sinceMs = -Infinity;
     window.busyAtMs = nowMs;
-    // If much data waits, then the node is the bottleneck, and not the link.
+    // If much received data is still unread, the bottleneck is this node and not the link, so a larger window
+    // would not help.
     const isBehind = window.unreadBytes > window.sizeBytes / 2 || this.#unreadBytes > this.#budgetBytes / 2;
     if (isBehind || window.isClosed || window.sizeBytes === MAX_WINDOW_BYTES) return;
     if (this.#makeRoom(window.sizeBytes, nowMs)) this.#resize(window, 2 * window.sizeBytes);
   }
 
-  /** Returns whether a window of this size can double, if necessary at the cost of idle or much larger ones. */
+  /**
+   * Tries to free enough budget for a window of `sizeBytes` to double, by shrinking windows that are idle or
+   * more than twice as large. Returns whether there is enough.
+   */
   #makeRoom(sizeBytes: number, nowMs: number): boolean {
     const hasRoom = (): boolean => this.#grantedBytes + sizeBytes <= this.#budgetBytes;
     for (const other of this.#enlarged) {

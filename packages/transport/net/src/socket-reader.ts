@@ -22,7 +22,8 @@ const scratch = Buffer.allocUnsafeSlow(64 * 1024);
 export function readSocket(socket: Socket, receiver: ChunkReceiver): void {
   socket.on('data', (chunk: Buffer) => {
     receiver.receive(chunk);
-    // Data that the stream has buffered comes first.
+    // Switch to direct reads only when the stream has emitted all the data that it has buffered, to keep the
+    // bytes in order.
     if (socket.readableLength === 0 && !('encrypted' in socket)) readDirectly(socket, receiver);
   });
 }
@@ -41,6 +42,7 @@ function readDirectly(socket: Socket, receiver: ChunkReceiver): void {
   };
   internals[nextBuffer] = (): Uint8Array => receiver.target?.() ?? scratch;
   internals._handle.useUserBuffer(scratch);
-  // From now on, a pause must stop the reads, because the stream no longer buffers them.
+  // If the socket is already paused, pause it again: in direct mode, `pause` also stops the reads, which the
+  // stream would no longer buffer.
   if (socket.isPaused()) socket.pause();
 }

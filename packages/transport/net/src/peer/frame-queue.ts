@@ -12,10 +12,16 @@ const NO_BLOCK = Buffer.alloc(0);
 
 export class FrameQueue {
   #parts: Uint8Array[] = [];
-  /** The references to large parts, before and during their write. */
+  /**
+   * These leases keep the pooled buffers of large parts from being reused: `#waiting` while the parts are
+   * queued, and `#writing` while they are being written.
+   */
   #waiting = new BufferLease();
   #writing = new BufferLease();
-  /** Small messages are added to this block at `#at`. Everything before `#from` belongs to a part. */
+  /**
+   * Small messages are copied into this block at `#at`. The bytes before `#from` have already been added to
+   * `#parts`.
+   */
   #block = NO_BLOCK;
   #from = 0;
   #at = 0;
@@ -24,7 +30,10 @@ export class FrameQueue {
     return this.#parts.length === 0 && this.#at === this.#from;
   }
 
-  /** Adds the message that consists of `parts`. If `isOwned`, they do not change while they are retained. */
+  /**
+   * Queues the message that consists of `parts`. With `isOwned`, the caller promises not to change the parts
+   * while the queue retains them, so large parts are not copied.
+   */
   add(parts: readonly Uint8Array[], isOwned: boolean): void {
     this.#need(LENGTH_PREFIX_BYTES);
     this.#at = this.#block.writeUInt32BE(totalByteLength(parts), this.#at);
@@ -54,7 +63,7 @@ export class FrameQueue {
   written(): void {
     this.#writing.clear();
     if (!this.isEmpty) return;
-    // A block for a large message is not kept.
+    // Drop a block that was enlarged for a large message, to free its memory.
     if (this.#block.length > BLOCK_BYTES) this.clear();
     this.#at = 0;
     this.#from = 0;
@@ -62,7 +71,7 @@ export class FrameQueue {
 
   clear(): void {
     this.#parts = [];
-    // These parts and the old block may still be in use by a write.
+    // A write in flight may still read the parts in `#writing` and the old block, so neither is reused.
     this.#writing.abandon();
     this.#waiting.clear();
     this.#block = NO_BLOCK;

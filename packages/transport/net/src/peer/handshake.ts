@@ -52,7 +52,10 @@ export class HandshakeReader {
     };
   }
 
-  /** Describes the other side if it uses another protocol. */
+  /**
+   * A description of the other side's protocol if the received bytes are not a Tidemark handshake, and
+   * otherwise undefined.
+   */
   get stranger(): string | undefined {
     const length = Math.min(this.#length, MAGIC.length);
     if (this.#bytes.compare(MAGIC, 0, length, 0, length) === 0) return undefined;

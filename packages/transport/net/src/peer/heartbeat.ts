@@ -18,7 +18,7 @@ export interface HeartbeatOptions {
 export class PeerHeartbeat {
   readonly #options: HeartbeatOptions;
   #timer: Timer;
-  /** Intervals since data arrived. */
+  /** Number of heartbeat intervals since data last arrived. */
   #silent = 0;
 
   constructor(options: HeartbeatOptions) {

@@ -7,14 +7,20 @@ import type { Clock } from '@tidemark/core';
 
 export type ResolveHost = (host: string) => Promise<readonly LookupAddress[]>;
 
-/** After this time, a caller gets the previous addresses of the name if there are any, in ms. */
+/**
+ * If a lookup takes longer than this, in ms, the caller gets the previously resolved addresses of the name,
+ * if there are any.
+ */
 export const DNS_STALE_AFTER_MS = 250;
 
 export class HostResolver {
   readonly #clock: Clock;
   readonly #resolve: ResolveHost;
   readonly #running = new Map<string, Promise<readonly LookupAddress[]>>();
-  /** Possibly outdated. That is safe, because the handshake checks which node has responded. */
+  /**
+   * Map from host name to its last resolved addresses. Using an outdated address is safe, because the
+   * handshake checks which node has responded.
+   */
   readonly #previous = new Map<string, readonly LookupAddress[]>();
 
   /** `resolve` defaults to the system's resolver. */

@@ -6,7 +6,7 @@ import type { NodeId, Timer, PeerEndpoint } from '@tidemark/core';
 import { ANY_NODE, encodeHandshake, HandshakeReader, PROTOCOL_VERSION } from './handshake.ts';
 import type { TcpNetworkOptions } from './tcp-network.ts';
 
-/** Starts after the DNS lookup, in ms. */
+/** Time limit for the query in ms, not counting the DNS lookup. */
 const TIMEOUT_MS = 10_000;
 
 /** Resolves with the ID, or with the reason why it is unknown. Never rejects. */
@@ -23,7 +23,7 @@ export async function identifyPeer(
   };
   if (isIP(host) === 0) plain.once('lookup', startDeadline);
   else startDeadline();
-  // The awaited operations report errors.
+  // This listener only prevents an unhandled 'error' event. The operations awaited below report the errors.
   plain.on('error', () => undefined);
   try {
     await once(plain, 'connect');

@@ -38,7 +38,10 @@ export interface IncomingConnectionOptions {
 }
 
 const beat = Buffer.alloc(1);
-/** The first bytes of HTTP/2. A client sends them together. */
+/**
+ * The start of the HTTP/2 connection preface. Clients send these bytes together, so they can be matched
+ * within a single chunk.
+ */
 const HTTP2 = Buffer.from('PRI * HTTP/2');
 
 export class IncomingConnection implements ReceiveAllocation {
@@ -75,7 +78,10 @@ export class IncomingConnection implements ReceiveAllocation {
     this.#options.socket.destroy();
   }
 
-  /** The memory for messages is full, and this connection uses the most. */
+  /**
+   * Called by `ReceiveMemory` when the memory for messages is full and this connection uses the most. Closes
+   * the connection.
+   */
   abandon(): void {
     this.#refuse('this node has no memory for more messages, and this connection uses the most');
   }
@@ -100,7 +106,8 @@ export class IncomingConnection implements ReceiveAllocation {
       return;
     }
     if (hello === undefined) return;
-    // The other node needs this to report a wrong address or version. It gets the response even if this node closes the connection.
+    // Respond before validating the handshake. Even if this node then closes the connection, the other node
+    // needs the response to report a wrong address or version.
     socket.write(encodeHandshake({ version: PROTOCOL_VERSION, from: self, to: hello.from }));
     if (hello.to === ANY_NODE) {
       this.close();

@@ -110,7 +110,10 @@ export class OutgoingConnection {
     this.#socket.end();
   }
 
-  /** With `autoSelectFamily`, Node always requests all addresses. */
+  /**
+   * Resolves the host through the shared `HostResolver`. It always returns a list, because with
+   * `autoSelectFamily` Node always requests all addresses.
+   */
   readonly #lookup: LookupFunction = (host, _options, callback) => {
     this.#options.hosts.addressesOf(host).then(
       (addresses) => {

@@ -152,7 +152,8 @@ export class PeerLink {
 
   #ended(end: DisconnectReason): void {
     const { clock, onRefused } = this.#options;
-    // Connections that break soon after the handshake are not replaced at once, or this could repeat without a backoff.
+    // Reconnect immediately only if the connection had lasted a while. Otherwise a connection that keeps
+    // breaking right after the handshake would be retried without any backoff.
     const wasSteady = this.#isOpen && clock.monotonicMs() - this.#attemptedAtMs >= RECONNECT_BACKOFF_MS;
     this.#reset();
     if (end === 'refused') {

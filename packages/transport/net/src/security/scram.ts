@@ -207,7 +207,8 @@ export function finishScramExchange<Verifier extends ScramVerifier>(
   const proof = base64(proofText);
   // `y,,` in base64: the client supports channel binding and assumes that the server does not, which is correct.
   const isBound = binding === CHANNEL_BINDING || binding === 'eSws';
-  // librdkafka before 2.6.1 repeats its own nonce, and so does kcat in Debian 12. The proof covers it and the server's nonce all the same.
+  // librdkafka before 2.6.1, and so kcat in Debian 12, prepends its own nonce to the combined nonce.
+  // Accepting this is safe, because the proof still covers both the client's and the server's nonce.
   const [, own = ''] = attributes(clientFirstBare, ['n', 'r']);
   const isSame = theirs === nonce || theirs === own + nonce;
   if (!isBound || !isSame || proof.length !== scramKeyBytes[mechanism])

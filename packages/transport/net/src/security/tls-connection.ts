@@ -57,7 +57,7 @@ export function secureConnection(
       reject(cause);
     };
     secured.once('error', failed);
-    // No effect after the handshake.
+    // After a successful handshake, the promise is already resolved, so this listener has no effect.
     secured.once('close', () => failed(new Error('the connection was closed during the TLS handshake')));
     secured.once('secureConnect', () => {
       clearTimeout(deadline);
