@@ -49,7 +49,8 @@ function decodeDetails(bytes: Uint8Array): readonly Detail[] {
   try {
     return (Status.decode(bytes) as unknown as { readonly details: readonly Detail[] }).details;
   } catch {
-    // A proxy can send details of other types. The status code then decides.
+    // A proxy can send details of other types, which may fail to decode. The error is then derived from the
+    // status code alone.
     return [];
   }
 }

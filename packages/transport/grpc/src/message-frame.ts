@@ -5,7 +5,7 @@ import type { CopiedMessage } from './grpc-internals/copied-message.ts';
 
 export const FRAME_PREFIX_BYTES = 5;
 
-/** Returns an uncompressed frame with one reference. */
+/** Returns an uncompressed frame in a pooled buffer, which the caller must release with `releaseBytes`. */
 export function frameOf(message: CopiedMessage, buffers: BufferPool): Buffer {
   const { buffer, byteOffset, length } = buffers.acquire(FRAME_PREFIX_BYTES + message.byteLength);
   const frame = Buffer.from(buffer, byteOffset, length);

@@ -44,7 +44,10 @@ function writeVarint(target: Uint8Array, at: number, value: number): number {
   return at + 1;
 }
 
-/** Bytes of a message that stay where they are until the message is copied. */
+/**
+ * The content of a `bytes` field, which is kept by reference until the whole message is copied into its
+ * frame.
+ */
 interface Reference {
   /** The position among the other fields at which the bytes belong. */
   at: number;

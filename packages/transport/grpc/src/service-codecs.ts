@@ -62,7 +62,10 @@ export class ServiceCodecs {
     }));
   }
 
-  /** Of a method of a service that was created. */
+  /**
+   * Returns the fields of the request of the method at `path`. The method's service must already have been
+   * created with `service`.
+   */
   requestShape(path: string): MessageShape {
     return shapeOf(this.#methods.get(path)![0].resolvedRequestType!);
   }
@@ -101,7 +104,10 @@ function methodOf(serviceName: string, method: protobuf.Method): MethodDefinitio
 /** Tells whether a method belongs to the stable API. `path` is `/package.Service/Method`. */
 export const isPublicPath = (path: string): boolean => path.startsWith('/tidemark.v1.');
 
-/** A handler would mistake an unknown enum value for another one, and ignore the second field of a oneof. */
+/**
+ * Returns a decoder that rejects unknown enum values and a oneof with several fields set. Otherwise a handler
+ * would mistake the unknown value for a known one, or ignore the second field.
+ */
 function strictDecoder(type: protobuf.Type): (bytes: Buffer) => object {
   return (bytes) => {
     const message = type.decode(bytes);

@@ -72,7 +72,10 @@ export function probeAddress(address: string, options: ProbeOptions = {}): Promi
 
 const SILENT: AddressFinding = { state: 'silent', cause: 'accepts connections, but does not respond' };
 
-/** A node closes all connections until it can serve them, so a client must keep trying. */
+/**
+ * The cause for a server that closes connections without responding. A node does this until it is ready to
+ * serve, so the client must keep retrying.
+ */
 const STARTING =
   'closes connections without a response: the node may be starting or waiting for the other voters, see its log';
 
@@ -107,7 +110,8 @@ class Probe {
       return mismatch('expects TLS: set security.protocol to SSL or SASL_SSL');
     }
     const socket = await this.#open();
-    // The first connection reached a server that was just stopping, which says nothing about its protocol.
+    // If the second connection fails, the first one reached a server that was just stopping. Its behavior
+    // then says nothing about its protocol.
     if (!(socket instanceof Socket)) return socket;
     const asKafka = await greet(this.#clock, socket, KAFKA_REQUEST, kafkaResponse);
     if (greeted === 'closed' && asKafka === 'closed') return { state: 'unreachable', cause: STARTING };
@@ -134,7 +138,8 @@ class Probe {
     if (greeted !== 'other' && greeted !== 'closed')
       return mismatch(`speaks ${greeted} over TLS, not gRPC: ${WRONG_LISTENER_HINT}`);
     if (!speaksHttp2) return mismatch(`speaks another protocol than gRPC over TLS: ${WRONG_LISTENER_HINT}`);
-    // A missing client certificate causes an alert, but one from an unknown authority does not.
+    // A close without a TLS alert is ambiguous. The server sends an alert for a missing client certificate,
+    // but not for a certificate from an unknown authority.
     if (greeted === 'closed') {
       return { state: 'unreachable', cause: `${STARTING}; or it does not trust the client certificate` };
     }

@@ -9,10 +9,16 @@ export type TokenProvider = () => string | Promise<string>;
 
 /** A token is renewed after this part of its lifetime, so that it does not expire during a call. */
 export const RENEW_AFTER = 0.8;
-/** A provider that fails, or that returns the same token until it expires, is not asked for every call. */
+/**
+ * Minimum time between two requests to the provider. Without it, a provider that fails, or that returns the
+ * same token until it expires, would be asked on every call.
+ */
 const MIN_RENEWAL_INTERVAL_MS = 1_000;
 const PROVIDER_TIMEOUT_MS = 10_000;
-/** If a broker rejects a token within this time, the provider has no better one. */
+/**
+ * If a broker rejects a token that was obtained less than this long ago, the rejection is treated as final,
+ * because the provider is unlikely to have a better token.
+ */
 const FRESH_MS = 5_000;
 
 /** All times are on the monotonic clock. */
@@ -41,7 +47,8 @@ export class BearerTokens {
     if (nowMs >= this.#renewAtMs || this.#pending === undefined) {
       this.#renewAtMs = Infinity;
       this.#pending = this.#obtain();
-      // Only calls without a valid token wait for the result.
+      // A failed renewal is retried later. Only calls that have no valid token wait for the renewal and see
+      // its error.
       this.#pending.catch(() => {
         this.#renewAtMs = this.#clock.monotonicMs() + MIN_RENEWAL_INTERVAL_MS;
       });

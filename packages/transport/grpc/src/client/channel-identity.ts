@@ -76,7 +76,8 @@ export class ChannelIdentity {
     let end: (code: status, details: string) => void = () => undefined;
     return new InterceptingCall(call, {
       start: (metadata, listener, next) => {
-        // A call that has not been started has no lower layer that could report its end.
+        // While the call waits for its token, grpc-js has not started it and cannot report a status. This
+        // function reports the status to the listener directly.
         end = (code, details) => {
           if (state !== 'waiting') return;
           state = 'over';
@@ -113,7 +114,8 @@ export class ChannelIdentity {
         }
         if (this.#token === token) this.#token = undefined;
         const details = `the session has ended, for example with a restart of the broker; the next request logs in again (${received.details})`;
-        // The broker's trailers would still name the final error.
+        // The broker's trailers are dropped, because they name the original error, which the client would not
+        // retry.
         next({ code: status.UNAVAILABLE, details, metadata: new Metadata() });
       })
       .build();

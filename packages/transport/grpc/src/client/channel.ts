@@ -85,7 +85,8 @@ function grpcOptions(options: ChannelOptions): Record<string, number | string> {
     'grpc.keepalive_timeout_ms': MAX_TIMER_MS,
     'grpc.initial_reconnect_backoff_ms': Math.min(50, maxReconnectBackoffMs),
     'grpc.max_reconnect_backoff_ms': maxReconnectBackoffMs,
-    // A fetch limits its own response, but must get the first batch, however large the brokers allow it to be.
+    // Responses have no size limit. A fetch limits its own response, but must always be able to receive its
+    // first batch, however large the brokers allow a batch to be.
     'grpc.max_receive_message_length': 2 ** 31 - 1,
     'grpc.max_send_message_length': -1,
     'grpc-node.flow_control_window': options.flowControlWindowBytes ?? MIB,
@@ -109,7 +110,7 @@ export class Channel {
   readonly #clock: Clock;
   /** Pending unary calls and open streams. */
   readonly #calls = new Set<{ cancel(): void }>();
-  /** Calls that were cancelled with the connection attempt that they waited for. */
+  /** Calls that were cancelled because the connection attempt that they were waiting for was abandoned. */
   readonly #abandoned = new WeakSet<object>();
   readonly #identity: ChannelIdentity;
   #client: Client;
@@ -217,8 +218,9 @@ export class Channel {
   }
 
   /**
-   * Connects for calls that may follow. grpc-js cannot cancel a TCP handshake, so one with a dead host would keep the
-   * process alive for minutes after `close`. Therefore it connects only after the host has accepted another socket.
+   * Opens the connection ahead of the first call. grpc-js cannot cancel a TCP handshake, so a handshake with
+   * a dead host would keep the process alive for minutes after `close`. This method therefore tries the host
+   * with a plain socket first, and lets grpc-js connect only if that succeeds.
    */
   preconnect(): void {
     const { host = '', port = 0 } = experimental.splitHostPort(this.address) ?? {};
@@ -228,7 +230,7 @@ export class Channel {
       socket.destroy();
       this.#client.getChannel().getConnectivityState(true);
     });
-    // A call that needs this address reports the error.
+    // Errors are ignored here. If a later call needs this address, that call reports the error.
     this.#trialSocket = socket.on('error', () => undefined);
   }
 
@@ -283,8 +285,9 @@ export class Channel {
   }
 
   /**
-   * Called before each call. A failing channel may hang at an address that the server no longer has, so it starts anew, as often as the backoff
-   * allows. Any attempt is checked once, after the timeout.
+   * Guards against stuck connection attempts, and is called before each call. A channel in TRANSIENT_FAILURE
+   * may be stuck on an address that the server no longer has, so it is recreated, at most once per backoff
+   * period. In addition, a timer replaces the attempt if it has not succeeded within the connect timeout.
    */
   #watch(): void {
     const state = this.#state();
@@ -300,7 +303,9 @@ export class Channel {
     const client = this.#client;
     this.#watchdog = this.#clock.setTimer(this.#connectTimeoutMs, () => {
       const host = hostNameOf(this.address);
-      // grpc-js does not report whether the attempt still waits for DNS. So it gets as much more time as a lookup takes.
+      // DNS must not count towards the timeout, but grpc-js does not report whether the attempt is still
+      // waiting for DNS. So the attempt gets extra time until a separate lookup of the same name has
+      // finished.
       if (host === undefined || !this.#isConnecting()) this.#replaceAttempt();
       else
         void Promise.allSettled([lookup(host)]).then(() => client === this.#client && this.#replaceAttempt());

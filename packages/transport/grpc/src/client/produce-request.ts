@@ -46,7 +46,10 @@ export class ProduceStreamMessage implements FramingMessage {
     return copied;
   }
 
-  /** Acquires the frame from this pool. Without `releaseFrame`, it is left to the garbage collector. */
+  /**
+   * Makes `frame` take its buffer from this pool. If `releaseFrame` is never called, the buffer is left to
+   * the garbage collector.
+   */
   useFrames(frames: BufferPool): void {
     this.#frames = frames;
   }
@@ -56,7 +59,10 @@ export class ProduceStreamMessage implements FramingMessage {
     return this.#frame;
   }
 
-  /** Only a response proves that the frame was sent: grpc-js calls the callback of a write while it still buffers the frame. */
+  /**
+   * Returns the frame's buffer to the pool. Call this only after a response has proved that the frame was
+   * sent: grpc-js calls the write callback while it still buffers the frame.
+   */
   releaseFrame(): void {
     if (this.#frame !== undefined) releaseBytes(this.#frame);
     this.#frame = undefined;

@@ -1,9 +1,13 @@
-// Closes the connection to a server that has gone. Contract: any byte from the server is a sign of life. grpc-js
-// accepts only the response to its ping, and on a slow link both wait behind large messages.
+// Closes the connection to a server that has stopped responding. Any byte from the server counts as a sign of
+// life. The keepalive of grpc-js accepts only the response to its ping, and on a slow link both the ping and
+// the response can be stuck behind large messages.
 
 import type { Socket } from 'node:net';
 
-/** Time is counted in checks, so that a pause of this process does not count against the server. */
+/**
+ * Number of checks per `silenceMs`. Silence is measured in checks instead of elapsed time, so that a pause of
+ * this process does not make the server look silent.
+ */
 const CHECKS = 15;
 
 /** The channel must send pings, so that a healthy server is never silent for `silenceMs`. */

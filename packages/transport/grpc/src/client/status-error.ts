@@ -6,7 +6,10 @@ import type { ErrorName, Failure } from '@tidemark/core';
 import type { ErrorDetailOutput } from '@tidemark/messages';
 import { errorNameInTrailers } from '../error-info.ts';
 
-/** The errors for statuses that do not name one, because they come from gRPC itself or from a proxy. */
+/**
+ * Map from gRPC status code to error name. It is used for statuses that carry no Tidemark error name, because
+ * they come from gRPC itself or from a proxy.
+ */
 const names = new Map<number, ErrorName>([
   [status.UNAVAILABLE, 'NETWORK_EXCEPTION'],
   // A connection that breaks during a call can result in any of these three statuses.
@@ -17,7 +20,8 @@ const names = new Map<number, ErrorName>([
   [status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
   [status.OUT_OF_RANGE, 'INVALID_REQUEST'],
   [status.FAILED_PRECONDITION, 'INVALID_REQUEST'],
-  // A proxy without a route responds with HTTP 404, and one whose broker has just stopped may respond with 500.
+  // These statuses are retriable because proxies cause them: a proxy without a route responds with HTTP 404
+  // (UNIMPLEMENTED), and a proxy whose broker has just stopped may respond with 500 (UNKNOWN).
   [status.UNIMPLEMENTED, 'NETWORK_EXCEPTION'],
   [status.UNKNOWN, 'NETWORK_EXCEPTION'],
   // A quota, or a broker without free memory. Both are temporary.
@@ -68,7 +72,10 @@ export function errorFromStatus(error: unknown, address: string): TidemarkError 
   return new TidemarkError(name, text, { cause: error });
 }
 
-/** The gRPC status of a failed call, from an error of `errorFromStatus` or one that it has caused. */
+/**
+ * Returns the gRPC status behind an error by following its chain of causes, or undefined if the error does
+ * not stem from a failed call.
+ */
 export function grpcStatusOf(error: unknown): keyof typeof status | undefined {
   if (isStatusLike(error)) return status[error.code] as keyof typeof status | undefined;
   return error instanceof TidemarkError ? grpcStatusOf(error.cause) : undefined;

@@ -1,4 +1,5 @@
-// The TCP connections of a grpc-js channel, which only its credentials get to see. See README.md.
+// Exposes the TCP sockets of a grpc-js channel by hooking its credentials, the only place to which grpc-js
+// passes them. See README.md.
 
 import type { Socket } from 'node:net';
 import type { ChannelCredentials } from '@grpc/grpc-js';

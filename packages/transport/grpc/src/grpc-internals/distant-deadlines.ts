@@ -1,5 +1,6 @@
-// grpc-js converts the timeout of a call to 32 bits of milliseconds, so a deadline in 30 days has passed at once.
-// Such a call is served without a deadline instead. Its client still cancels it in time. See README.md.
+// grpc-js converts the timeout of a call to a 32-bit number of milliseconds, so a timeout of 30 days
+// overflows and expires immediately. Calls with a timeout that would overflow are served without a deadline
+// instead. The client still cancels the call when its deadline passes. See README.md.
 
 import type { IncomingHttpHeaders, ServerHttp2Session } from 'node:http2';
 

@@ -23,18 +23,26 @@ export interface RequestSource {
   /** Both are idempotent. A paused call reads nothing from its client. */
   pause(): void;
   resume(): void;
-  /** While a call waits for its handler, all of its single request counts against the listener's memory. Can end the call. */
+  /**
+   * Marks a call with a single request as waiting for its handler. While it waits, the whole request counts
+   * against the listener's memory, which can end the call if that memory is full.
+   */
   setWaiting(isWaiting: boolean): void;
 }
 
 /**
- * The messages of a call, without the Node stream that grpc-js gives to the handler. That stream reads 16 requests ahead, which no limit
- * covers, and writes one response per turn of the event loop. A handler uses one or the other for its messages, and ends the call as usual.
+ * Gives access to the messages of a call without the Node stream that grpc-js passes to the handler. That
+ * stream reads 16 requests ahead, outside any memory limit, and writes only one response per turn of the
+ * event loop. A handler must use either this interface or the Node stream for its messages. It ends the call
+ * as usual in both cases.
  */
 export interface DirectCall {
   /** Set by `CallServer`. */
   requests: RequestSource;
-  /** Serializes the message at once. `written` follows the callback of the HTTP/2 write, in order, unless that reports an error. */
+  /**
+   * Serializes and sends the message immediately. `written` is called when the HTTP/2 write has completed, in
+   * the order of the messages. It is not called if the write fails.
+   */
   sendMessage(message: unknown, written: () => void): void;
 }
 

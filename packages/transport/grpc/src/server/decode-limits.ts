@@ -10,7 +10,10 @@ import type { MessageShape } from '../service-codecs.ts';
 
 /** Maximum size of a request other than a produce request, in bytes. Enough for about 10,000 partitions. */
 export const MAX_CONTROL_REQUEST_BYTES = 1024 * 1024;
-/** Maximum size of a request with the results, data or IDs of jobs. The lower limit applies to all but its strings and bytes. */
+/**
+ * Maximum size of a request that carries the results, data or IDs of jobs. Without its string and bytes
+ * fields, the request must still fit into `MAX_CONTROL_REQUEST_BYTES`.
+ */
 const MAX_CONTENT_REQUEST_BYTES = 4 * 1024 * 1024;
 
 /** Replaces a request that could not be decoded. */

@@ -31,8 +31,11 @@ const UNLIMITED_WINDOW_BYTES = 2 ** 31 - 1;
 const MIN_BACKLOG_BYTES = 1024;
 
 /**
- * nginx has no flow control towards the broker. While its client is behind, it stops reading the connection, so it
- * sees no ping, and on a stream without requests it sends nothing. Such a peer gets `maxIdleMs` to catch up.
+ * Pings the peer periodically, and destroys the session if the peer stays silent.
+ *
+ * A peer that does not use flow control and may still have data to read gets the longer `maxIdleMs` to
+ * respond. nginx is such a peer. While its own client is slow, nginx stops reading from the broker, so it
+ * does not see the ping, and on a stream without requests it sends nothing.
  */
 export function keepAlive(
   clock: Clock,
@@ -42,11 +45,15 @@ export function keepAlive(
 ): void {
   const { keepaliveMs, keepaliveTimeoutMs, maxIdleMs } = limits;
   let { bytesRead } = socket;
-  // Time is counted in checks, so that a pause of this process does not count against the peer.
+  // Silence is measured in checks instead of elapsed time, so that a pause of this process does not make the
+  // peer look silent.
   let silentMs = 0;
   let sincePingMs = 0;
   let isPingPending = false;
-  /** What the peer must have read to answer the last ping that it has answered. */
+  /**
+   * Number of bytes written before the latest answered ping. The peer is known to have read at least this
+   * much.
+   */
   let confirmedBytes = 0;
 
   const ping = (): void => {

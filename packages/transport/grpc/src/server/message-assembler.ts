@@ -16,7 +16,7 @@ const MAX_SMALL_CHUNKS = 1_000;
 const SMALL_CHUNK_BYTES = 256;
 
 export interface AssembledMessage {
-  /** Without the prefix. Has one reference. */
+  /** The message without its frame prefix. The receiver must release it with `releaseBytes`. */
   readonly bytes: Buffer;
   /** The memory of its buffer, in bytes. */
   readonly occupiedBytes: number;
@@ -24,7 +24,10 @@ export interface AssembledMessage {
 }
 
 export class MessageAssembler {
-  /** Set by a receiver that releases its messages. */
+  /**
+   * The pool for message buffers. It is set only if the receiver does not keep the messages, so that their
+   * buffers can be reused.
+   */
   pool: BufferPool | undefined;
   readonly #unpooled: BufferPool;
   readonly #maxBytes: number;

@@ -7,7 +7,10 @@ import { ReceiveMemory, type ReceiveAllocation } from '@tidemark/net';
 import { abortSession } from './abort-session.ts';
 
 export class OpenCalls {
-  /** This budget counts streams instead of bytes, and leaves out the streams of aborted connections. */
+  /**
+   * `ReceiveMemory` is reused here to choose the connection to close, with streams as the unit instead of
+   * bytes. Streams of aborted connections are not counted.
+   */
   readonly #live: ReceiveMemory;
   readonly #maxCount: number;
   #count = 0;
@@ -52,7 +55,9 @@ export class OpenCalls {
     session.on('stream', (stream) => {
       stream.on('close', onClose);
       add(1);
-      // Aborted streams are freed only after this turn, in which many more connections may be read.
+      // The streams of aborted connections are freed only after this turn of the event loop, during which
+      // many more connections may open streams. So while the real total is above the limit, a connection is
+      // also aborted if it has more than a quarter of its equal share.
       const exceedsShare =
         this.#count > this.#maxCount && count > this.#maxCount / (4 * this.#connectionCount);
       if (exceedsShare && !isAborted) allocation.abandon();

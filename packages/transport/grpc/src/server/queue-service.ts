@@ -8,7 +8,7 @@ import { MessageReader } from '../protobuf-wire.ts';
 import { withDecodeLimits } from './decode-limits.ts';
 import { MAX_PRODUCE_ITEMS } from './produce-codec.ts';
 
-/** Also what gRPC clients accept by default. */
+/** Maximum size of an AddJobs request. It equals the default message size limit of gRPC clients. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
 const MAX_JOBS = 10_000;
 /** The numbers of the fields `AddJobsRequest.jobs` and `NewJob.headers`. */

@@ -15,15 +15,21 @@ interface RecordSource {
 
 type Headers = readonly { readonly key: string; readonly value: Uint8Array | null }[];
 
-/** A response with this field is sent as it is. */
+/**
+ * A response that is already serialized. If `encoded` is set, those bytes are sent and all other fields are
+ * ignored.
+ */
 export interface EncodedResponse {
   readonly encoded?: GatheredMessage;
 }
 
-/** Both responses have their records in this field. */
+/** Field number of `records` in the responses of both ReadRecords and ConsumeRecords. */
 const RECORDS_FIELD = 2;
 const RESUME_TOKEN_FIELD = 7;
-/** These cover the numbers, the delivery ID, and all tags and lengths. */
+/**
+ * Upper bounds for the encoding overhead of a record and of a header: numeric fields, the delivery ID, and
+ * all protobuf tags and lengths.
+ */
 const RECORD_OVERHEAD_BYTES = 109;
 const HEADER_OVERHEAD_BYTES = 18;
 

@@ -109,11 +109,15 @@ function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamReq
   }
   if (write !== undefined) return { kind: 'write', write };
   checkSize(bytes, MAX_CONTROL_REQUEST_BYTES);
-  // The message is borrowed, and only records are retained.
+  // The message is copied before decoding, because `bytes` is a borrowed buffer and the handler retains that
+  // buffer only for records.
   return recordService.ProduceRecordStream.requestDeserialize(Buffer.from(bytes));
 }
 
-/** The bytes are copied, so that they do not keep a padded message in memory. */
+/**
+ * Decodes a ConsumedRecords message. Its byte fields are copied, because views would keep the whole request
+ * in memory, including any padding.
+ */
 function readConsumed(reader: MessageReader, allowance: ItemBudget): ConsumedRecordsOutput {
   const consumed: ConsumedRecordsOutput = { resumeToken: Buffer.alloc(0), deliveryIds: [] };
   while (reader.next()) {

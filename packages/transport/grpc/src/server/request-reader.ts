@@ -29,7 +29,11 @@ import { uploadPings, type OnUpload } from './upload-pings.ts';
  */
 const OBJECTS_FACTOR = 10;
 const USUAL_REQUEST_BYTES = 64 * 1024;
-/** These handlers count their records themselves. Those for jobs leave out only the padding of a message. */
+/**
+ * Replaces `OBJECTS_FACTOR` for RPCs whose handlers account for the memory of their records themselves. The
+ * handlers for jobs do not account for the padding of a message, so their encoded request is still counted
+ * once.
+ */
 const LOWER_FACTORS = new Map([
   [logService.Produce.path, 0],
   [recordService.ProduceRecords.path, 0],
@@ -63,7 +67,10 @@ export function requestReaders(
 interface RequestReaderOptions {
   readonly memory: ReceiveMemory;
   readonly windows: WeakMap<object, ReceiveWindow>;
-  /** Never reuses a buffer, so that messages stay valid unless their handler borrows them. */
+  /**
+   * A pool that never reuses a buffer. It is used unless the handler only borrows its messages, so that
+   * messages stay valid after delivery.
+   */
   readonly unpooled: BufferPool;
   readonly onUpload: OnUpload;
   readonly maxBytes: number;
@@ -72,7 +79,10 @@ interface RequestReaderOptions {
   readonly isSingle: boolean;
   /** A single request must make progress or end its stream within this time. grpc-js would wait without a limit. */
   readonly timeoutMs: number;
-  /** The message counts with this multiple of its size until the call ends. */
+  /**
+   * Until the call ends, the part of its request above `USUAL_REQUEST_BYTES` counts against the memory limit
+   * with this factor.
+   */
   readonly keptFactor: number;
 }
 
@@ -104,7 +114,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #keptBytes = 0;
   /** Size of the single message, as far as `#keptBytes` does not cover it. */
   #singleBytes = 0;
-  /** grpc-js holds the single message until the end of the request stream, and authentication may hold it longer. */
+  /**
+   * True while the call's single request has not reached its handler. grpc-js holds the request until the
+   * request stream ends, and authentication may hold it longer.
+   */
   #isSingleWaiting = true;
   /** The handler has received the whole request, so it may have stored something. */
   #mayHaveBegun = false;
@@ -186,7 +199,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#fail(errorStatus(new TidemarkError(name, details)));
   }
 
-  /** The handler is not called from within its own call of `onMessage` or `resume`. */
+  /**
+   * Starts delivering messages in a microtask, so that the handler is not re-entered from its own call of
+   * `onMessage` or `resume`.
+   */
   #flowLater(): void {
     queueMicrotask(() => {
       if (this.#isPaused) return;
@@ -220,7 +236,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#deliver();
   }
 
-  /** Passes on what the receiver wants, and counts the rest. */
+  /**
+   * Delivers as many queued messages as the receiver wants, and counts the remaining messages against the
+   * memory limit.
+   */
   #deliver(): void {
     if (this.#isDelivering || this.#call.checkCancelled()) return;
     this.#isDelivering = true;
@@ -260,7 +279,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     releaseBytes(bytes);
   }
 
-  /** Replaces the first message of the queue with its decompressed form. Until then, both count. */
+  /**
+   * Replaces the first message of the queue with its decompressed form. During decompression, both forms
+   * count against the memory limit.
+   */
   #inflate({ bytes, occupiedBytes }: AssembledMessage): void {
     this.#stopInflating = inflateMessage(bytes, this.#call.incomingEncoding, this.#options.maxBytes, {
       onGrown: (grownBytes) => {
@@ -278,7 +300,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     });
   }
 
-  /** Can end this call. */
+  /** Reports this call's memory use to `ReceiveMemory`, which may end the call if the limit is exceeded. */
   #count(): void {
     if (this.#isDone) return;
     const bytes =
@@ -291,7 +313,8 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   }
 
   #setStreamPaused(isPaused: boolean): void {
-    // The rest of a call that has ended is discarded, and the stream must flow for that.
+    // The stream of an ended call is never paused, because it must keep flowing for its remaining data to be
+    // discarded.
     if (isPaused === this.#isStreamPaused || this.#isDone || this.#call.checkCancelled()) return;
     this.#isStreamPaused = isPaused;
     if (isPaused) this.#call.stream.pause();
@@ -317,7 +340,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#assembler.drop();
     this.#stopInflating?.();
     for (const { bytes } of this.#queue.splice(0)) {
-      // zlib may still read the first message.
+      // The buffers are not returned to the pool, because zlib may still be reading the first message.
       unpoolBytes(bytes);
       releaseBytes(bytes);
     }

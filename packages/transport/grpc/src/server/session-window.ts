@@ -11,7 +11,8 @@ export function openSessionWindow(windows: ReceiveWindows, session: Http2Session
     // Node destroys a session that has too many unacknowledged SETTINGS.
     if (session.destroyed || session.pendingSettingsAck || wantedBytes === streamBytes) return;
     streamBytes = wantedBytes;
-    // Node renews the connection's window even for paused streams. It limits no memory, so it need not shrink.
+    // The connection-level window only ever grows. Node replenishes it even for the data of paused streams,
+    // so shrinking it would not limit memory.
     if (streamBytes > connectionBytes) session.setLocalWindowSize((connectionBytes = streamBytes));
     session.settings({ initialWindowSize: streamBytes });
   };

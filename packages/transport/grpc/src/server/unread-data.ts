@@ -4,12 +4,17 @@
 import type { Readable } from 'node:stream';
 import type { ReceiveMemory, ReceiveWindow } from '@tidemark/net';
 
-/** The objects of a buffered DATA frame, which may have a single byte. */
+/**
+ * Estimated memory of the objects for one buffered DATA frame. It is counted because a frame may carry as
+ * little as one byte.
+ */
 const CHUNK_OVERHEAD_BYTES = 400;
 
 /**
- * A chunk keeps everything alive that was read from the socket with it, which is not counted. Large chunks are
- * spared the copy while little memory is in use. So they hide at most three eighths of the limit.
+ * Returns whether a chunk can be buffered without copying it. A chunk is a view that keeps the socket's whole
+ * read buffer alive, and the rest of that buffer is not counted. The copy is skipped only if the chunk fills
+ * at least a quarter of its buffer and less than an eighth of the limit is in use. The uncounted memory is
+ * therefore at most three eighths of the limit.
  */
 const mayStayView = (chunk: Buffer, { usedBytes, limitBytes }: ReceiveMemory): boolean =>
   4 * chunk.length >= chunk.buffer.byteLength && 8 * usedBytes < limitBytes;

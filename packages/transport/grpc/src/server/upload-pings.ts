@@ -4,7 +4,10 @@
 import type { Clock } from '@tidemark/core';
 import type { PingedSession } from './keepalive.ts';
 
-/** Less than the 5 s that clients wait for the response to a ping. */
+/**
+ * Time between pings during an upload. It is shorter than the 5 s that clients wait for the response to their
+ * own ping.
+ */
 const INTERVAL_MS = 3_000;
 /** Node allows ten unanswered pings, and `keepAlive` needs one. */
 const MAX_PENDING = 9;
