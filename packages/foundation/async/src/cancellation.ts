@@ -66,5 +66,5 @@ export function abortReason(signal: AbortSignalLike): Error {
   return reason instanceof Error ? reason : new Error('aborted', { cause: reason });
 }
 
-/** Ends a wait because there is something else to do. */
+/** Error that ends a wait early because the waiting code has other work to do. */
 export class Interrupted extends Error {}

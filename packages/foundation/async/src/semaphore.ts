@@ -1,5 +1,5 @@
-// Limits how many actions run at the same time. Contract: the others start in FIFO order, urgent ones first. An action that does not have
-// to wait starts synchronously.
+// Limits how many actions run at the same time. Contract: waiting actions start in FIFO order, urgent actions
+// first. An action that does not have to wait starts synchronously.
 
 import { invariant } from '@tidemark/core';
 import { abortReason, type AbortSignalLike } from './cancellation.ts';

@@ -40,7 +40,10 @@ class PooledBuffer extends ArrayBuffer {
 
 interface SizeClass {
   readonly bytes: number;
-  /** The last one is used first, because it is most likely in the CPU's cache. */
+  /**
+   * Unused buffers of this size. The last buffer is reused first, because it is most likely in the CPU's
+   * cache.
+   */
   readonly idle: PooledBuffer[];
   /** The number of the last acquisition from this class. */
   lastUse: number;
@@ -142,12 +145,18 @@ export class BufferPool {
   };
 }
 
-/** The memory that the bytes keep in use, which is what limits count. Small ones share a slab, so only their own size counts. */
+/**
+ * Returns the number of bytes that a view keeps in memory, for use in memory limits. This is the size of the
+ * whole underlying buffer, except that small views share a slab and count only with their own length.
+ */
 export function occupiedBytesOf({ buffer, length }: Pick<Uint8Array, 'buffer' | 'length'>): number {
   return buffer.byteLength === SLAB_BYTES && length < SLAB_BYTES / 2 ? length : buffer.byteLength;
 }
 
-/** Undefined for bytes that only the garbage collector frees. */
+/**
+ * Returns the pooled buffer behind a view, or undefined if only the garbage collector manages the view's
+ * memory.
+ */
 function pooledBufferOf({ buffer }: Uint8Array): PooledBuffer | undefined {
   if (!(buffer instanceof PooledBuffer) || (buffer.references === 0 && !buffer.isReusable)) return undefined;
   invariant(buffer.references > 0, 'a buffer is not used after its release');
@@ -177,7 +186,11 @@ export function unpoolBytes(bytes: Uint8Array): void {
 export class BufferLease {
   #retained: Uint8Array[] | undefined = [];
 
-  /** After `release`, the bytes are unpooled instead: a read can finish after its request was cancelled. */
+  /**
+   * Adds a reference to the bytes for the duration of the lease. A read can finish after its request was
+   * cancelled, so the lease may already be released. The buffer is then left to the garbage collector
+   * instead.
+   */
   retain(bytes: Uint8Array): void {
     if (this.#retained === undefined) unpoolBytes(bytes);
     else if (retainBytes(bytes)) this.#retained.push(bytes);
@@ -194,7 +207,7 @@ export class BufferLease {
     this.clear();
   }
 
-  /** Idempotent. */
+  /** Releases all references and ends the lease. Calling this method again has no effect. */
   release(): void {
     this.clear();
     this.#retained = undefined;

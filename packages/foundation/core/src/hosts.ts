@@ -6,7 +6,7 @@ export interface HostedNode {
   readonly hostId?: string | undefined;
 }
 
-/** Equal for two nodes exactly if they are on the same host. */
+/** Identifies a host. Two nodes have the same key if and only if they are on the same host. */
 export type HostKey = string | number;
 
 export const hostOf = ({ id, hostId = '' }: HostedNode): HostKey => (hostId === '' ? id : hostId);
@@ -16,7 +16,7 @@ export const hostCount = (nodes: readonly HostedNode[]): number => new Set(nodes
 /** Returns the host of a node ID. */
 export type HostLookup = (nodeId: number) => HostKey;
 
-/** A node that is not in `nodes` is a host of its own. */
+/** Creates a lookup from node ID to host. A node that is not in `nodes` counts as a host of its own. */
 export function hostLookup(nodes: readonly HostedNode[]): HostLookup {
   const hosts = new Map(nodes.map((node) => [node.id, hostOf(node)]));
   return (nodeId) => hosts.get(nodeId) ?? nodeId;

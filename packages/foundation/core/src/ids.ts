@@ -58,7 +58,10 @@ export const producerId = (value: number): ProducerId =>
 export const producerEpoch = (value: number): ProducerEpoch =>
   checked(value, MAX_INT16, 'a producer epoch') as ProducerEpoch;
 
-/** Brokers deliver scheduled records and resend dead letters with producer IDs from here on. Those of clients never get this high. */
+/**
+ * Lowest producer ID that brokers use to deliver scheduled records and to resend dead letters. The producer
+ * IDs of clients never get this high.
+ */
 export const FIRST_INTERNAL_PRODUCER_ID = 2 ** 52;
 
 /** Kafka's rule for topic names (`org.apache.kafka.common.internals.Topic`). */
@@ -96,7 +99,7 @@ export function readUuid(bytes: Uint8Array, from: number): string {
   }
   codes[20] = BASE64URL.charCodeAt(bytes[from + 15]! >> 2);
   codes[21] = BASE64URL.charCodeAt((bytes[from + 15]! & 3) << 4);
-  // Not by concatenation, because V8 compares and hashes concatenated strings slowly.
+  // The string is built in one call, because V8 compares and hashes concatenated strings slowly.
   return String.fromCharCode(...codes);
 }
 
@@ -138,7 +141,9 @@ export interface TopicPartition {
   readonly partition: PartitionIndex;
 }
 
-/** A partition of one topic, and not of a later one with the same name. */
+/**
+ * Identifies a partition by topic ID, so it never refers to a topic that was recreated under the same name.
+ */
 export interface TopicIdPartition {
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;

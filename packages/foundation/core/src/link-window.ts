@@ -22,7 +22,7 @@ export class LinkWindow {
   readonly #flights: Flight[] = [];
   #flightBytes = 0;
   #limitBytes = MIN_LINK_WINDOW_BYTES;
-  /** The round-trip time without a queue of this transfer. */
+  /** Estimated round-trip time in ms, excluding the queueing delay that this transfer itself causes. */
   #baseMs = Infinity;
   #confirmedMs = -Infinity;
 
@@ -54,7 +54,8 @@ export class LinkWindow {
     while (this.#flights.length > 0 && this.#flights[0]!.position <= position) {
       const { bytes, totalBytes, sentMs } = this.#flights.shift()!;
       const elapsedMs = Math.max(1, nowMs - sentMs);
-      // A small flight causes no queue worth mentioning, so it also shows when the round trip has become longer.
+      // With few bytes in flight, the queueing delay is negligible. Such a measurement may therefore also
+      // raise the base round-trip time, whereas other measurements can only lower it.
       if (elapsedMs < this.#baseMs || totalBytes <= MIN_LINK_WINDOW_BYTES) this.#baseMs = elapsedMs;
       const carriedBytes = Math.floor((totalBytes / elapsedMs) * (this.#baseMs + this.#queueMs));
       const grownBytes = Math.min(carriedBytes, this.#limitBytes + GROWTH * bytes);

@@ -14,7 +14,10 @@ export const namespacePart = (name: string): string => name.slice(0, Math.max(0,
 export const isInNamespace = (namespace: string, name: string): boolean =>
   name[namespace.length] === '.' && name.startsWith(namespace);
 
-/** The name in the cluster. An empty name stands for a missing one, and stays empty. */
+/**
+ * Returns the cluster-wide name, which has the namespace as its prefix. An empty name means "no name" and
+ * stays empty.
+ */
 export const qualifiedName = (namespace: string | undefined, name: string): string =>
   namespace === undefined || name === '' ? name : `${namespace}.${name}`;
 

@@ -24,12 +24,12 @@ export class OffsetSet {
     return new OffsetSet(bounds);
   }
 
-  /** Returns the empty set for Infinity. */
+  /** Returns the set of all offsets from `offset` on, which is empty if `offset` is Infinity. */
   static allFrom(offset: number): OffsetSet {
     return OffsetSet.fromRanges([[offset, Infinity]]);
   }
 
-  /** Infinity if the set is empty. */
+  /** The lowest offset in the set, or Infinity if the set is empty. */
   get first(): number {
     return this.#bounds[0] ?? Infinity;
   }

@@ -1,4 +1,5 @@
-// A map for keys that clients choose and abandon. With only a size limit, it would grow for days, until that limit is reached.
+// A map with a size limit and expiry, for keys that clients choose and later abandon. Without expiry,
+// abandoned entries would accumulate for days, until the size limit is reached.
 
 /** Each `set` removes the oldest entries while they have expired or there are too many. `get` can return an expired value. */
 export class RecentMap<K, V> {

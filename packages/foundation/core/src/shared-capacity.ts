@@ -1,5 +1,6 @@
-// A limited resource of a broker that all clients share. A namespace may hold only as much as it leaves free, so the first one gets up to half, and
-// the next one half of the rest. Clients outside of namespaces can use all of it.
+// Accounts for a limited resource of a broker that all clients share. A namespace may hold only as much as it
+// leaves free, so the first namespace gets up to half of the capacity, and the next up to half of the rest.
+// Clients outside of namespaces can use the whole capacity.
 
 export class SharedCapacity {
   readonly max: number;

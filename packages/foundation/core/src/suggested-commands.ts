@@ -1,4 +1,5 @@
-// Messages suggest commands with the names that their reader uses. Without `--namespace`, a short name would refer to another topic or group.
+// Adapts the CLI commands that messages suggest to a user who works in a namespace. That user sees names
+// without the namespace prefix, and without `--namespace` such a name would refer to another topic or group.
 
 /** The commands that take `--namespace`. The others concern the whole cluster: a restart check must not overlook the partitions of other namespaces. */
 export const NAMESPACED_COMMANDS = {

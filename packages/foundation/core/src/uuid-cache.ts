@@ -3,7 +3,7 @@
 
 import { isTopicId, topicIdFromBytes, topicIdToBytes } from './ids.ts';
 
-/** A power of two. */
+/** Number of cached UUIDs. It must be a power of two, because a bit mask selects the slot. */
 const SLOTS = 1024;
 
 interface Slot {
@@ -12,7 +12,10 @@ interface Slot {
 }
 
 export class UuidCache {
-  /** By a hash of the bytes. A new UUID replaces the previous one in its slot. */
+  /**
+   * Cached text forms, indexed by a hash of the UUID's bytes. A new UUID replaces the previous UUID in its
+   * slot.
+   */
   readonly #texts: (Slot | undefined)[] = new Array<Slot | undefined>(SLOTS).fill(undefined);
   readonly #bytes = new Map<string, Uint8Array>();
 

@@ -16,7 +16,7 @@ export interface AbortedStart {
 }
 
 export class AbortedFilter {
-  /** In the order of their first offsets. */
+  /** The aborted transactions of the response, sorted by first offset. */
   readonly #upcoming: readonly AbortedStart[];
   #next = 0;
   readonly #producers = new Set<number>();
@@ -35,7 +35,8 @@ export class AbortedFilter {
     }
     if (this.#producers.size === 0) return false;
     const producerId = batchProducerId(bytes, at);
-    // Control batches of scheduled records have a sequence.
+    // A control batch with a sequence number stands for scheduled records and is not a transaction marker, so
+    // it is filtered like a data batch.
     if (!batchIsControl(bytes, at) || batchBaseSequence(bytes, at) >= 0) {
       return batchIsTransactional(bytes, at) && this.#producers.has(producerId);
     }

@@ -33,7 +33,10 @@ const NO_HEADERS: readonly RecordHeader[] = [];
 export interface BatchBuilderOptions {
   /** Initial buffer size in bytes, including the header. The buffer grows as needed, up to 2^31 - 1 bytes. */
   readonly capacityBytes: number;
-  /** Provides the buffer, which then must not have to grow. The caller releases the uncompressed result of `build`. */
+  /**
+   * Pool from which the builder takes its buffer. With a pool, `capacityBytes` must suffice for the whole
+   * batch, and the caller must release the uncompressed result of `build`.
+   */
   readonly buffers?: BufferPool | undefined;
 }
 
@@ -41,7 +44,10 @@ export interface BuildOptions {
   /** Default: 'none'. Any other type requires `codecs`. */
   readonly compression?: CompressionType | undefined;
   readonly codecs?: Codecs | undefined;
-  /** Default for each of the three: -1, not an idempotent producer. */
+  /**
+   * The producer ID, producer epoch and base sequence all default to -1, which means that the producer is not
+   * idempotent.
+   */
   readonly producerId?: number | undefined;
   readonly producerEpoch?: number | undefined;
   readonly baseSequence?: number | undefined;

@@ -38,7 +38,7 @@ export interface CompactedRecord {
   readonly bytes: Uint8Array;
   readonly offset: number;
   readonly keyAt: number;
-  /** -1: no key. */
+  /** Length of the key in bytes, or -1 if the record has no key. */
   readonly keyLength: number;
   readonly isTombstone: boolean;
 }
@@ -60,7 +60,7 @@ export interface CompactionRules {
 
 export type CompactedBatch =
   | { readonly ok: true; readonly kept: 'all' | 'none' }
-  /** A new buffer. */
+  /** The batch was rewritten, and `bytes` holds the result in a new buffer. */
   | { readonly ok: true; readonly kept: 'some'; readonly bytes: Uint8Array }
   | Failure;
 
@@ -154,7 +154,7 @@ export function withoutHeaders(
   let plain: Uint8Array | undefined;
   let to = 0;
   const fault = walk.run(({ bytes }, at, end) => {
-    // No record grows.
+    // Removing headers never makes a record larger, so a buffer of the original size is enough.
     plain ??= new Uint8Array(bytes.length);
     const kept: Uint8Array[] = [];
     for (let next = frame.headersAt; next < end;) {

@@ -98,13 +98,19 @@ function spaceFault(batch: BatchHeader): BatchValidationError | undefined {
   );
 }
 
-/** The timestamps of a client are checked with its records, because the broker replaces some of them. */
+/**
+ * Checks the timestamps in the batch header. If the records of a client's batch are inspected, the timestamps
+ * are checked there instead, because the broker replaces some of them.
+ */
 function timestampsFault(batch: BatchHeader, rules: ValidationRules): BatchValidationError | undefined {
   if (rules.origin !== 'replica' && rules.inspectRecords !== false) return undefined;
   return validateTimestamp(batch.baseTimestamp) ?? validateTimestamp(batch.maxTimestamp);
 }
 
-/** Leaves a margin for the difference to the current time, relative to which compaction stores the timestamps of a batch. */
+/**
+ * Lowest accepted timestamp. Compaction can store timestamps as deltas from about the current time, and this
+ * bound leaves enough margin for those deltas to be safe integers.
+ */
 const MIN_TIMESTAMP = -(2 ** 52);
 
 /** Checks that a timestamp can be stored. The limits of the topic apply to the records, not to the header. */

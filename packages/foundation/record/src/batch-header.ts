@@ -169,19 +169,28 @@ export function rewriteTimestampToLogAppendTime(
   writeInt32(bytes, at + batchField.crc, computeBatchCrc(bytes, at));
 }
 
-/** For batches whose header does not have the largest timestamp of their records. Recomputes the CRC. */
+/**
+ * Sets the maximum timestamp and recomputes the CRC. This corrects a header that does not state the largest
+ * timestamp of its records.
+ */
 export function rewriteMaxTimestamp(bytes: Uint8Array, at: number, maxTimestamp: TimestampMs): void {
   writeInt64(bytes, at + batchField.maxTimestamp, maxTimestamp);
   writeInt32(bytes, at + batchField.crc, computeBatchCrc(bytes, at));
 }
 
-/** For a batch without a producer whose last records were removed. Recomputes the CRC. */
+/**
+ * Sets the last offset and recomputes the CRC, after the last records of a batch without a producer ID were
+ * removed.
+ */
 export function rewriteLastOffset(batch: Uint8Array, lastOffset: Offset): void {
   writeInt32(batch, batchField.lastOffsetDelta, lastOffset - batchBaseOffset(batch));
   writeInt32(batch, batchField.crc, computeBatchCrc(batch));
 }
 
-/** For unsent batches of a producer whose epoch was raised (KIP-360). Recomputes the CRC. */
+/**
+ * Sets the producer ID, epoch and base sequence, and recomputes the CRC. A producer needs this for its unsent
+ * batches after its epoch was raised (KIP-360).
+ */
 export function rewriteProducerState(
   bytes: Uint8Array,
   at: number,

@@ -15,7 +15,9 @@ export interface BatchKeys {
   readonly bytes: Uint8Array;
 }
 
-/** Fails like `forEachRecord`. */
+/**
+ * Extracts the offset, key and tombstone flag of every record. Returns a failure if the batch cannot be read.
+ */
 export function batchKeys(batch: Uint8Array, codecs: Codecs): BatchKeys | Failure {
   const baseOffset = batchBaseOffset(batch);
   const keys = new GrowableBuffer();

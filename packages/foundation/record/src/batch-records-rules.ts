@@ -17,12 +17,18 @@ import { RECORD_ID_HEADER, STORED_RECORD_ID_HEADER } from './record-id.ts';
 const RECORD_ID_KEYS = [RECORD_ID_HEADER, STORED_RECORD_ID_HEADER].map(encodeUtf8);
 const JOB_ID_KEYS = [JOB_ID_HEADER, DERIVED_JOB_ID_HEADER].map(encodeUtf8);
 const ROUTING_KEY = encodeUtf8(ROUTING_KEY_HEADER);
-/** Readers build all headers of a record at once. One takes 2 bytes before compression, but over 100 as objects. */
+/**
+ * Maximum number of headers in a record. Readers decode all headers of a record at once, and a header that
+ * takes 2 bytes before compression takes over 100 bytes as objects.
+ */
 const MAX_HEADERS = 100_000;
 
 const invalid = (text: string): BatchValidationError => ({ error: 'INVALID_RECORD', text });
 
-/** `records`: the decompressed records, if the caller has them. */
+/**
+ * Returns the first error in the records of a batch, or undefined. A caller that has already decompressed the
+ * records can pass them as `records`.
+ */
 export function validateRecords(
   bytes: Uint8Array,
   batch: ValidatedBatch,
@@ -71,7 +77,7 @@ function walkFault(
   let previous = -1;
   let minDelta = Number.MAX_VALUE;
   let maxDelta = -Number.MAX_VALUE;
-  // Without records that have no timestamp (-1).
+  // The smallest timestamp delta, ignoring records that have no timestamp (-1).
   let minTimedDelta = Number.MAX_VALUE;
   for (let index = 0; index < recordCount; index++) {
     at = frame.read(bytes, at, end);
@@ -194,10 +200,13 @@ function outOfLimits(smallest: number, largest: number, rules: ValidationRules):
   return `has a record with timestamp ${smallest}, before the earliest accepted one, ${earliest} (message.timestamp.before.max.ms). Check the producer's clock.`;
 }
 
-/** Limits the size of the response. */
+/** Maximum number of invalid records that an error lists. It limits the size of the response. */
 export const MAX_INVALID_RECORDS = 1_000;
 
-/** See `BatchValidationError.records`. Reads the batch a second time, so that valid batches do not pay for it. */
+/**
+ * Returns the indexes of the first records that lack a required key or have a timestamp outside the limits.
+ * This is a second pass over the batch, so that valid batches do not pay for it.
+ */
 function invalidRecords(
   bytes: Uint8Array,
   start: number,

@@ -19,7 +19,10 @@ import { byteView } from './record-header.ts';
 import type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 
 export interface RejectedBatches extends Failure {
-  /** See `BatchValidationError.records`. Only if the first batch is the invalid one. */
+  /**
+   * Indexes of the invalid records ({@link BatchValidationError.records}). They are reported only if the
+   * invalid batch is the first of the input.
+   */
   readonly invalidRecords?: readonly number[];
 }
 
@@ -88,12 +91,17 @@ export class BatchValidation {
     return undefined;
   }
 
-  /** `inflated`: the decompressed records, if the caller has them. */
+  /**
+   * Validates the records of the batch that `next` returned. A caller that has already decompressed the
+   * records can pass them as `inflated`.
+   */
   checkRecords(batch: ValidatedBatch, inflated?: Uint8Array): void {
     this.finish(batch, validateRecords(this.#bytes, batch, this.#rules, inflated));
   }
 
-  /** Takes the outcome for the records of the current batch. */
+  /**
+   * Completes the current batch. `fault` is the error found in its records, or undefined if they are valid.
+   */
   finish(batch: ValidatedBatch, fault: BatchValidationError | undefined): void {
     this.#batches.push(batch);
     this.#at += batch.sizeBytes;

@@ -14,7 +14,7 @@ export const compressionTypes = [
   'zstd',
 ] as const satisfies readonly CompressionType[];
 
-/** 0 to 4. */
+/** Returns the code of the compression type in the batch attributes, from 0 to 4. */
 export function compressionCode(type: CompressionType): number {
   return compressionTypes.indexOf(type);
 }
@@ -26,14 +26,17 @@ export function compressionFromCode(code: number): CompressionType | undefined {
 
 export type Inflated = { readonly ok: true; readonly bytes: Uint8Array } | Failure;
 
-/** Synchronous. No input makes it throw. */
+/** A compression algorithm. Its methods are synchronous and never throw because of their input. */
 export interface CompressionCodec {
   /** UNSUPPORTED_COMPRESSION_TYPE if the library is missing. `decompress` then returns it, and `compress` throws it. */
   loadFailure?(): Failure | undefined;
   compress(bytes: Uint8Array): Uint8Array;
   /** Never allocates more than `maxBytes`. Fails with MESSAGE_TOO_LARGE or CORRUPT_MESSAGE. */
   decompress(bytes: Uint8Array, maxBytes: number): Inflated;
-  /** A cheaper `decompress`, whose result is valid only until the next call. Undefined if `decompress` must decide about the data. */
+  /**
+   * A cheaper `decompress`, whose result is valid only until the next call. Returns undefined if the caller
+   * must fall back to `decompress`.
+   */
   decompressBorrowed?(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined;
   /** For data that `decompress` accepts but Kafka's clients reject: the reason and the remedy. Undefined if they accept it. */
   kafkaIncompatibility?(bytes: Uint8Array): string | undefined;

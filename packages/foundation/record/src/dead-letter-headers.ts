@@ -6,7 +6,10 @@ import type { RecordHeader } from './record-header.ts';
 
 export const DEAD_LETTER_HEADER_PREFIX = '__dlq.errors.';
 
-/** Any producer can set the headers. Texts are empty and numbers are NaN if they are missing or invalid. */
+/**
+ * The origin of a dead letter according to its headers, which any producer can set. A missing or invalid
+ * header yields an empty string or NaN.
+ */
 export interface DeadLetterHeaders {
   readonly groupId: string;
   readonly topic: string;

@@ -4,20 +4,23 @@
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import type { RecordHeader } from './record-header.ts';
 
-/** Of a parent: its token. */
+/** Header that marks a job as a parent. Its value is the token that the parent shares with its children. */
 export const JOB_CHILDREN_HEADER = 'tidemark.job.children';
-/** Of a child: the fields of `ParentLink`, separated by spaces. */
+/**
+ * Header that marks a job as a child. Its value consists of the fields of {@link ParentLink}, separated by
+ * spaces.
+ */
 export const JOB_PARENT_HEADER = 'tidemark.job.parent';
 
 export const FLOW_LIMITS = { depth: 32, children: 20_000, jobs: 100_000 } as const;
 
 export interface ParentLink {
   readonly token: string;
-  /** Of the child among its siblings, from 0. */
+  /** Position of the child among its siblings, counted from 0. */
   readonly index: number;
-  /** Of the topic of the parent's queue. */
+  /** ID of the topic of the parent's queue. */
   readonly topicId: string;
-  /** Without a namespace. Like `id`, it is only shown. */
+  /** Name of the parent's queue, without the namespace prefix. Like `id`, it is used only for display. */
   readonly queue: string;
   readonly id: string;
 }
@@ -39,13 +42,13 @@ export const childrenHeader = (token: string): RecordHeader => ({
 export const formatParentLink = ({ token, index, topicId, queue, id }: ParentLink): string =>
   `${token} ${index} ${topicId} ${queue} ${id}`;
 
-/** Undefined unless the job is a parent. */
+/** Returns the token that a parent job shares with its children, or undefined if the job is not a parent. */
 export function flowTokenOf(headers: readonly RecordHeader[]): string | undefined {
   const token = textOf(headers, JOB_CHILDREN_HEADER);
   return token !== undefined && isFlowToken(token) ? token : undefined;
 }
 
-/** Undefined unless the job is a child. */
+/** Returns the link from a child job to its parent, or undefined if the job is not a child. */
 export function parentLinkOf(headers: readonly RecordHeader[]): ParentLink | undefined {
   const text = textOf(headers, JOB_PARENT_HEADER);
   const match = text === undefined ? null : LINK.exec(text);

@@ -6,7 +6,11 @@ import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { JOB_ID_HEADER, JOB_REPLACE_HEADER, validateJobId } from './job-headers.ts';
 import type { RecordHeader } from './record-header.ts';
 
-/** The value is the tag of the topic that has the record, and then the ID. So the header means nothing in a copy in another topic. */
+/**
+ * Header that preserves the derived ID of a moved job. Its value is the first 8 characters of the ID of the
+ * topic that stores the record, followed by the job ID. The header therefore has no effect if the record is
+ * copied to another topic.
+ */
 export const DERIVED_JOB_ID_HEADER = 'tidemark.job.derived.id';
 
 export interface JobPosition {
@@ -15,7 +19,10 @@ export interface JobPosition {
   readonly offset: number;
 }
 
-/** A log that loses its end gives the same offsets to other records, but never in the same leader epoch. */
+/**
+ * A job's position together with its leader epoch. After a truncation, a log reuses offsets for other
+ * records, but never in the same leader epoch.
+ */
 export interface JobOrigin extends JobPosition {
   /** The leader epoch in which the record was appended. It is -1 if the record is deleted. */
   readonly leaderEpoch: number;
@@ -33,7 +40,7 @@ const DERIVED = /^@([\w-]{8}):(0|[1-9]\d{0,8}):(0|[1-9]\d{0,14}):(-1|0|[1-9]\d{0
 export const derivedJobId = ({ topicId, partition, offset, leaderEpoch }: JobOrigin): string =>
   `@${topicId.slice(0, TAG_LENGTH)}:${partition}:${offset}:${leaderEpoch}`;
 
-/** Undefined for an ID that an application has chosen. */
+/** Splits a derived job ID into its parts. Returns undefined for an ID that an application has chosen. */
 export function parseDerivedJobId(id: string): DerivedJobId | undefined {
   const match = id.startsWith('@') ? DERIVED.exec(id) : null;
   return match === null
@@ -63,7 +70,10 @@ export function jobIdOf(headers: readonly RecordHeader[], position: JobOrigin): 
   return derivedJobId(position);
 }
 
-/** Whether the header would give a record in this topic the ID of another job. Only brokers may write such a one. */
+/**
+ * Returns true if the header would give a record in this topic the ID of another job. Only brokers may write
+ * a header with this effect.
+ */
 export const claimsDerivedJobId = ({ key, value }: RecordHeader, topicId: string): boolean =>
   key === DERIVED_JOB_ID_HEADER &&
   value !== null &&

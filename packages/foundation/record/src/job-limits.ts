@@ -7,7 +7,7 @@ export const JOB_LIMITS = {
   stackBytes: 16 * 1024,
   progressBytes: 4 * 1024,
   logLineBytes: 4 * 1024,
-  /** Of one attempt. */
+  /** Maximum number of log lines per attempt. */
   logLines: 1_000,
   logBytes: 128 * 1024,
   /** An attempt gets one more progress event after each of these intervals, in ms, and can save up `progressBurst`. */
@@ -21,10 +21,16 @@ export class ReportLimits {
   #lineCount = 0;
   #logBytes = 0;
   #isLogFull = false;
-  /** When all earlier progress events would have had their turn. */
+  /**
+   * Monotonic time at which the admitted progress events would have ended if each took one
+   * `progressIntervalMs`.
+   */
   #progressDueMs = -Infinity;
 
-  /** `nowMs` is monotonic. */
+  /**
+   * Returns true, and counts the event, if the rate limit allows a progress event at the monotonic time
+   * `nowMs`.
+   */
   admitsProgress(nowMs: number): boolean {
     const { progressIntervalMs, progressBurst } = JOB_LIMITS;
     const dueMs = Math.max(this.#progressDueMs, nowMs) + progressIntervalMs;

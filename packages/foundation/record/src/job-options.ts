@@ -11,9 +11,15 @@ export interface JobOptions {
   readonly backoff?: RetryPolicy | undefined;
   readonly jitter?: number | undefined;
   readonly timeoutMs?: number | undefined;
-  /** The job is dead at once, with this error. Brokers add it to a parent that has lost a child. */
+  /**
+   * An error message that makes the job dead at once. Brokers set this option on a parent job that has lost a
+   * child.
+   */
   readonly rejection?: string | undefined;
-  /** A job can follow a finished one with the same ID and a lower revision. Default: 0. */
+  /**
+   * Allows a job ID to be reused: a job can be added after a finished job with the same ID and a lower
+   * revision. Default: 0.
+   */
   readonly revision?: number | undefined;
   /** The position of a job in the same topic that the transaction of this record completes, so that it counts as finished. */
   readonly predecessor?: { readonly partition: number; readonly offset: number } | undefined;
@@ -121,7 +127,7 @@ const parsed = (header: OptionHeader<unknown>, value: Uint8Array | null): unknow
 
 export const isJobOptionHeader = ({ key }: Pick<RecordHeader, 'key'>): boolean => byKey.has(key);
 
-/** Undefined for a record without such headers. */
+/** Parses the job options in a record's headers. Returns undefined if the record has no option header. */
 export function jobOptionsOf(recordHeaders: readonly RecordHeader[]): JobOptions | undefined {
   let options: Record<string, unknown> | undefined;
   for (const { key, value } of recordHeaders) {
@@ -141,7 +147,7 @@ export function jobRevision(recordHeaders: readonly RecordHeader[]): number {
   return value == null ? 0 : (headers.revision.parse(decodeUtf8(value)) ?? 0);
 }
 
-/** Does not validate the options. */
+/** Encodes job options as record headers, without validating them. */
 export const jobOptionHeaders = (options: JobOptions): RecordHeader[] =>
   entries.flatMap(([name, header]) =>
     options[name] === undefined ? [] : [{ key: header.key, value: encodeUtf8(header.format(options[name])) }],
@@ -161,7 +167,7 @@ const OPTION_KEYS = entries.map(([, { key }]) => encodeUtf8(key));
 export function isJobOptionKey(bytes: Uint8Array, keyAt: number, keyLength: number): boolean {
   for (const key of OPTION_KEYS) {
     if (key.length !== keyLength) continue;
-    // From the end, where the keys differ.
+    // The comparison starts at the end, because the option keys share a prefix.
     let at = keyLength - 1;
     while (at >= 0 && bytes[keyAt + at] === key[at]) at--;
     if (at < 0) return true;

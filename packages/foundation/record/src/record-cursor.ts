@@ -140,7 +140,10 @@ export class RecordCursor {
     return (this.#baseOffset + this.#offsetDelta) as Offset;
   }
 
-  /** -1: none. For a LogAppendTime batch, the broker's timestamp. */
+  /**
+   * Timestamp of the current record, or -1 if it has none. In a LogAppendTime batch, this is the broker's
+   * timestamp.
+   */
   get timestampMs(): TimestampMs {
     return this.#appendTimestamp >= 0
       ? this.#appendTimestamp
@@ -155,12 +158,12 @@ export class RecordCursor {
     return (batchAttributes(this.#source, this.#batchAt) & CONTROL_BIT) !== 0;
   }
 
-  /** -1: null. */
+  /** Length of the current record's key in bytes, or -1 for a null key. */
   get keyLength(): number {
     return this.#frame.keyLength;
   }
 
-  /** -1: null. */
+  /** Length of the current record's value in bytes, or -1 for a null value. */
   get valueLength(): number {
     return this.#frame.valueLength;
   }

@@ -17,10 +17,10 @@ export class RecordFrame {
   timestampDelta = 0;
   offsetDelta = 0;
   keyAt = 0;
-  /** -1: null. */
+  /** Length of the key in bytes, or -1 for a null key. */
   keyLength = -1;
   valueAt = 0;
-  /** -1: null. */
+  /** Length of the value in bytes, or -1 for a null value. */
   valueLength = -1;
   /** Position of the first header's key length. */
   headersAt = 0;

@@ -75,7 +75,7 @@ export function hasHeaderWithPrefix(bytes: Uint8Array, frame: RecordFrame, prefi
     const keyLength = frame.varint(bytes, next, end);
     const keyAt = frame.position;
     if (keyLength >= length) {
-      // From the end, where headers with a common prefix differ.
+      // The comparison starts at the end, because that is where keys with a common prefix differ.
       let at = length - 1;
       while (at >= 0 && bytes[keyAt + at] === prefix[at]) at--;
       if (at < 0) return true;

@@ -17,7 +17,7 @@ export const STORED_RECORD_ID_HEADER = 'tidemark.record.stored.id';
 
 export interface StoredRecordId {
   readonly id: Uint8Array;
-  /** In ms since the Unix epoch. */
+  /** Time at which the leader stored the record, in ms since the Unix epoch. */
   readonly storedMs: number;
 }
 

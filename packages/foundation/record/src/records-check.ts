@@ -5,14 +5,14 @@ import type { Codecs } from './compression-type.ts';
 import type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 
 export interface RecordsCheck {
-  /** Has passed `BatchValidation.next`. */
+  /** The batch header, which `BatchValidation.next` has already validated. */
   readonly header: ValidatedBatch;
   readonly rules: Omit<ValidationRules, 'codecs'>;
 }
 
 export interface CheckedRecords {
   readonly ok: true;
-  /** With the fields that validation sets. */
+  /** The batch header, including the fields that the validation of the records has set. */
   readonly header: ValidatedBatch;
   readonly fault: BatchValidationError | undefined;
 }

@@ -3,10 +3,13 @@
 import { decodeUtf8 } from '@tidemark/core';
 import type { RecordHeader } from './record-header.ts';
 
-/** If a record has several, the last one counts. For bindings, a record without one has the empty key. */
+/**
+ * Header with the routing key. If it is repeated, the last value counts. Bindings treat a record without the
+ * header as having an empty routing key.
+ */
 export const ROUTING_KEY_HEADER = 'routing-key';
 
-/** In UTF-8, as in AMQP 0-9-1. */
+/** Maximum length of a routing key in bytes of UTF-8, as in AMQP 0-9-1. */
 export const MAX_ROUTING_KEY_BYTES = 255;
 
 /** Undefined if the header is missing or null. */

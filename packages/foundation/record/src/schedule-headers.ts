@@ -24,10 +24,10 @@ const HOUR_MS = 60 * MINUTE_MS;
 
 /** With this value of `DELIVER_AT_HEADER`, a record waits until a broker releases it. The parent of a flow has it. */
 export const HELD = 'never';
-/** The due time of such a record: the last one that a `Date` can have. */
+/** Due time of a record that is {@link HELD}: the latest time that a `Date` can represent. */
 export const HELD_DUE_MS = 8.64e15;
 
-/** A year, also a leap year. */
+/** The longest allowed delay, which covers a leap year. */
 export const MAX_DELAY_MS = 366 * 24 * HOUR_MS;
 
 /** RocketMQ's default levels 1 to 18, in this order (`messageDelayLevel`). */
@@ -55,7 +55,7 @@ export const delayLevels: ReadonlyMap<string, number> = new Map([
 export type RequestedDelivery =
   | { readonly ok: true; readonly at: 'once' }
   | { readonly ok: true; readonly at: 'time'; readonly timestampMs: TimestampMs }
-  /** Counted from the append, or from the end of the transaction. */
+  /** The delay counts from the append of the record, or from the end of its transaction. */
   | { readonly ok: true; readonly at: 'delay'; readonly delayMs: number };
 
 const AT_ONCE: RequestedDelivery = { ok: true, at: 'once' };

@@ -4,12 +4,13 @@
 import type { CompressionCodec, Inflated } from './compression-type.ts';
 
 /**
- * The last limit is the maximum of the setting. Codecs may allocate up to their limit if the data does not declare its size, so a higher
- * one is used only for a batch that needs it. The first one is the default of the setting.
+ * Limits for the decompressed size, tried in order. They range from the default of `max.inflated.batch.bytes`
+ * to its maximum. A codec may allocate up to the limit if the data does not declare its size, so a higher
+ * limit is used only for a batch that needs it.
  */
 const LIMITS = [2 ** 26, 2 ** 28, 2 ** 30, 2 ** 31 - 1] as const;
 
-/** Errors: those of `CompressionCodec.decompress`. */
+/** Decompresses the records of a stored batch. Fails with the errors of `CompressionCodec.decompress`. */
 export function decompressStored(codec: CompressionCodec, bytes: Uint8Array): Inflated {
   for (let at = 0; ; at++) {
     const inflated = codec.decompress(bytes, LIMITS[at]!);

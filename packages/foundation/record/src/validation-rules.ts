@@ -42,11 +42,14 @@ export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp' | 'timestampType'>
    * correct it, as Kafka does (`rewriteMaxTimestamp`).
    */
   maxTimestamp: TimestampMs;
-  /** See `ValidationRules.markedHeader`. */
+  /** Whether a record has a header whose key begins with {@link ValidationRules.markedHeader}. */
   hasMarkedHeader?: boolean;
   /** Whether a record may have `JOB_ID_HEADER` or `DERIVED_JOB_ID_HEADER`. Undefined if that is not known. */
   hasJobId?: boolean;
-  /** The same for `RECORD_ID_HEADER` and `STORED_RECORD_ID_HEADER`. */
+  /**
+   * Whether a record may have `RECORD_ID_HEADER` or `STORED_RECORD_ID_HEADER`. Undefined if that is not
+   * known.
+   */
   hasRecordId?: boolean;
   /** Whether a client has sent a routing key above `MAX_ROUTING_KEY_BYTES`. */
   hasLongRoutingKey?: boolean;

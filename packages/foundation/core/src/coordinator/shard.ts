@@ -32,9 +32,9 @@ export interface ShardTypes {
 }
 
 export interface ShardOutput<T extends ShardTypes> {
-  /** Written in one batch, or not at all. */
+  /** Records that the coordinator must append to the log. All are written in one batch, or none is. */
   readonly records: readonly T['record'][];
-  /** Sent once the records are committed, or at once if there are none. */
+  /** Replies that the coordinator sends once `records` are committed, or at once if there are no records. */
   readonly replies: readonly T['reply'][];
   /** When to call `tick`, in monotonic milliseconds. Infinity adds no deadline. Earlier or additional calls must be harmless. */
   readonly nextDeadlineMs: number;
@@ -52,7 +52,10 @@ export interface EncodedRecord {
 export type DecodedShardRecord<R> = { readonly ok: true; readonly record: R } | Failure;
 
 export interface Shard<T extends ShardTypes> {
-  /** While the partition is loaded, `replay` need not get records that were replaced by later ones with the same key. Default: false. */
+  /**
+   * If true, the coordinator need not replay a record that a later record with the same key has replaced,
+   * while it loads the partition. Default: false.
+   */
   readonly skipsReplaced?: boolean;
   encode(record: T['record']): EncodedRecord;
   /** Must not keep a reference to the bytes. After a failure, the partition is not served, because its state would be incomplete. */
@@ -83,6 +86,9 @@ export interface Shard<T extends ShardTypes> {
   respondToPending?(failed: Failure, time: ShardTime): ShardOutput<T>;
   /** Called instead of `tick` when the broker has found the controllers again: clients could not reach it in the meantime. */
   renewDeadlines?(time: ShardTime): ShardOutput<T>;
-  /** The last call. The coordinator responds to all remaining requests with NOT_COORDINATOR. */
+  /**
+   * Called last, when the coordinator gives up the shard. The coordinator responds to all remaining requests
+   * with NOT_COORDINATOR.
+   */
   resign?(time: ShardTime): ShardOutput<T>;
 }

@@ -18,7 +18,7 @@ export class DeadlineTimer {
     this.#onDue = onDue;
   }
 
-  /** Monotonic time in ms. Infinity is ignored. */
+  /** Makes the timer fire no later than `atMs`, a monotonic time in ms. Infinity is ignored. */
   setAt(atMs: number): void {
     if (atMs === Infinity || (this.#set !== undefined && this.#set.atMs <= atMs)) return;
     this.cancel();

@@ -15,7 +15,10 @@ export type BulkLane = 'bulk' | 'calls';
 
 export interface NetworkMessage {
   readonly from: NodeId;
-  /** Borrowed, and possibly from a `BufferPool`. */
+  /**
+   * The bytes of the message. They may come from a `BufferPool`, so the receiver must retain or copy them to
+   * use them after its callback has returned.
+   */
   readonly payload: Uint8Array;
 }
 
@@ -33,8 +36,8 @@ export interface Network {
    */
   sendBulk(to: NodeId, parts: readonly Uint8Array[], lane?: BulkLane): boolean;
   /**
-   * Like `send`, but to the process at `endpoint`, wherever the node's other messages go. It is for rare
-   * messages. A network that finds nodes without addresses does not have it.
+   * Like `send`, but sends to the process at `endpoint` instead of the node's usual address. This method is
+   * meant for rare messages. A network that finds nodes without addresses does not implement it.
    */
   sendAt?(to: NodeId, endpoint: PeerEndpoint, payload: Uint8Array): boolean;
   /** Sets the receiver of this node's messages. Called in arrival order, never during `send`. */

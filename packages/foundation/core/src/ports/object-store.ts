@@ -25,7 +25,10 @@ export class ObjectStoreError extends Error {
 /** A part of a listing, in no particular order. */
 export interface ObjectPage {
   readonly objects: readonly { readonly key: string; readonly sizeBytes: number }[];
-  /** Whole prefixes, each with a final `/`. Some stores still list a folder after its last object was deleted. */
+  /**
+   * The full key prefixes of the subfolders, each ending with `/`. Some stores still list a folder after its
+   * last object was deleted.
+   */
   readonly folders: readonly string[];
   /** Continues the listing. Undefined on the last page; other pages may be empty. */
   readonly next: string | undefined;
