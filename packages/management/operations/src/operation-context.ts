@@ -19,7 +19,10 @@ export interface OperationContext {
 /** Default timeout in ms. Brokers serve these requests from memory, so a slower one is frozen, disconnected or down. */
 export const RESPONSE_TIMEOUT_MS = 2_000;
 
-/** For details that complement other output, which must also be shown if they cannot be read. */
+/**
+ * Resolves with undefined if the request fails with a `TidemarkError`. Use this for optional details whose
+ * failure must not keep the remaining output from being shown.
+ */
 export async function undefinedOnError<T>(response: Promise<T>): Promise<T | undefined> {
   try {
     return await response;

@@ -5,7 +5,10 @@ import type { BacklogCause, BacklogFacts } from './backlog-types.ts';
 
 type Rule = (facts: BacklogFacts, nowMs: number) => BacklogCause | undefined;
 
-/** Shorter waits are usual, because consumers commit and transactions end only every few seconds. */
+/**
+ * A wait counts as slow from this duration on. Shorter waits are normal, because consumers commit and
+ * transactions end only every few seconds.
+ */
 const SLOW_MS = 30_000;
 const BUSY_MS = 1_000;
 const MAX_QUOTED_LENGTH = 200;

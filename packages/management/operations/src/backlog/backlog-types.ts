@@ -10,9 +10,9 @@ export type GroupKind = 'consumer' | 'queue' | 'share';
 export type JobTotals = Readonly<Record<JobState, number>>;
 
 export interface GroupPartition extends TopicPartition {
-  /** -1 without a leader. */
+  /** Broker ID of the leader, or -1 if the partition has no leader. */
   readonly leaderId: number;
-  /** Only in consumer groups. */
+  /** The group's committed offset in the partition. Only consumer groups have one. */
   readonly committedOffset?: number | undefined;
 }
 
@@ -26,7 +26,10 @@ export interface PartitionBacklog extends GroupPartition {
   readonly highWatermark?: number;
   /** The group has received everything before an open transaction. */
   readonly isAtOpenTransaction?: boolean;
-  /** `dead` counts only jobs whose dead letters are paused. */
+  /**
+   * Number of jobs in each state. `dead` counts only the jobs whose dead letters cannot be written at the
+   * moment.
+   */
   readonly jobs?: JobTotals;
   /** The parents in flows whose children have not ended. Absent if there are none. */
   readonly waitingChildren?: number;
@@ -36,7 +39,7 @@ export interface PartitionBacklog extends GroupPartition {
 export interface ShareControls {
   readonly isPaused: boolean;
   readonly rateLimit: { readonly max: number; readonly perMs: number } | null;
-  /** Absent without a limit. */
+  /** Maximum number of jobs that all workers together may run at a time. Absent if there is no limit. */
   readonly maxActive?: number | undefined;
   readonly isOrderedByKey: boolean;
   readonly isReadCommitted: boolean;
@@ -46,7 +49,7 @@ export interface ShareControls {
 export interface BacklogFacts {
   readonly groupId: string;
   readonly kind: GroupKind;
-  /** Undefined before the first member has joined. */
+  /** The coordinator's description of the group. Undefined before the first member has joined. */
   readonly group: GroupInfo | undefined;
   readonly partitions: readonly PartitionBacklog[];
   /** The sum over the partitions without an error. */
@@ -58,7 +61,7 @@ export interface BacklogFacts {
   readonly jobs?: Omit<JobTotals, 'dead'> & { readonly dead: number | undefined };
   readonly controls?: ShareControls | undefined;
   readonly pausedDeadLetters?: readonly PausedDeadLetters[] | undefined;
-  /** An active job whose result waits for a limit. */
+  /** A job that has succeeded, but stays active because a limit prevents its result from being stored. */
   readonly blockedResult?: Pick<StoredJob, 'blockedBy' | 'id'> | undefined;
   /** A retrying job, preferably one for which later jobs with its key wait. */
   readonly failing?: { readonly job: StoredJob; readonly blocksKey: boolean } | undefined;
@@ -83,20 +86,23 @@ export const BACKLOG_CAUSE_TYPES = [
 
 export interface BacklogCause {
   readonly type: (typeof BACKLOG_CAUSE_TYPES)[number];
-  /** A few words. */
+  /** Name of the cause in a few words. */
   readonly title: string;
-  /** Complete sentences. */
+  /** Explanation of the cause for the operator, in complete sentences. */
   readonly detail: string;
-  /** What to inspect or change, depending on the type. */
+  /**
+   * This field and the following fields name what the operator should inspect or change. Which of them are
+   * set depends on `type`.
+   */
   readonly record?: RecordAddress | undefined;
-  /** Of the job in `record`, if the group is a queue. */
+  /** ID of the job that is stored in `record`, if the group is a queue. */
   readonly jobId?: string | undefined;
   readonly topic?: string | undefined;
   readonly transactionalId?: string | undefined;
 }
 
 export interface Backlog extends BacklogFacts {
-  /** The most fundamental one first. */
+  /** Reasons for the backlog, starting with the most fundamental. */
   readonly causes: readonly BacklogCause[];
   /** If set, a part could not be read: counts may be too low, and causes may be missing. */
   readonly gap: TidemarkError | undefined;

@@ -11,7 +11,10 @@ import { deadLetterPartitions, groupScope, type GroupScope } from './group-scope
 import { PartialReads, type ReadContext } from './partial-reads.ts';
 import { partitionBacklogs } from './partition-backlogs.ts';
 
-/** A failing key is searched among the first jobs of a few partitions. The jobs that it blocks soon are the oldest waiting ones. */
+/**
+ * Limits the search for a failing job that blocks its key to the first jobs of a few partitions. This sample
+ * suffices, because the blocked jobs soon become the oldest waiting jobs.
+ */
 const SAMPLE = { limit: 50, maxBytes: 256 * 1024 };
 const SAMPLED_PARTITIONS = 3;
 
@@ -25,7 +28,7 @@ export async function inspectBacklog(context: ReadContext, groupId: string, nowM
       ? { partitions: await partitionBacklogs(reads, scope) }
       : await shareFacts(reads, scope);
   const { partitions, controls } = measured;
-  // The first worker of a queue sets read_committed.
+  // A queue without a group counts as read_committed, because its first worker will set that isolation level.
   const waitsForCommits = scope.group === undefined || controls?.isReadCommitted !== false;
   const blocked = partitions
     .filter(({ isAtOpenTransaction }) => waitsForCommits && isAtOpenTransaction === true)
@@ -55,7 +58,8 @@ async function shareFacts(reads: PartialReads, scope: GroupScope) {
   const stuck = having('dead')
     .slice(0, SAMPLED_PARTITIONS)
     .map((each) => ({ ...each, startOffset: 0, lag: each.jobs!.dead }));
-  // Without READ on the topic, the cause only lacks its details.
+  // Errors are ignored here. If the user lacks READ on the topic, failing jobs are still reported as a cause,
+  // only without details.
   const failing = undefinedOnError(
     findFailingJob(admin, groupId, having('retrying'), controls?.isOrderedByKey === true),
   );

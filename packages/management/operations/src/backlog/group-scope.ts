@@ -46,7 +46,10 @@ export async function groupScope(admin: Admin, groupId: string): Promise<GroupSc
   throw new TidemarkError('GROUP_ID_NOT_FOUND', `no group or queue has the name ${groupId}`);
 }
 
-/** The user of a share group need not have access to a topic with its name. */
+/**
+ * Returns the partitions of the topic that has the same name as the group. An authorization failure yields no
+ * partitions, because the user of a share group need not have access to that topic.
+ */
 async function ownPartitions(admin: Admin, groupId: string): Promise<readonly GroupPartition[]> {
   try {
     return isTopicName(groupId) ? await partitionsOf(admin, [groupId]) : [];
@@ -66,7 +69,7 @@ async function consumedPartitions(admin: Admin, group: GroupInfo): Promise<reado
     .filter(({ topic, committedOffset }) => shared.has(topic) || committedOffset !== undefined);
 }
 
-/** Ordered by topic. Leaves out deleted topics. */
+/** Returns the partitions of the topics with their leaders, ordered by topic. Deleted topics are left out. */
 export async function partitionsOf(
   admin: Admin,
   topics: readonly string[],

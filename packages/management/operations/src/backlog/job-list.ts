@@ -31,7 +31,8 @@ export async function listGroupJobs(
   const [letterTopic] = state === 'dead' ? await admin.groups.deadLetterTopics([groupId]) : [];
   const all = [
     ...(await deadLetterPartitions(admin, groupId, letterTopic)),
-    // Bindings apply to the parent of a flow only when it is ready.
+    // Parents that wait for their children are listed only from the queue's own topic, because bindings apply
+    // to a parent only once it is ready.
     ...partitions.filter(({ topic }) => state !== 'waiting-children' || topic === groupId),
   ];
   const online = all.filter(({ leaderId }) => leaderId >= 0);

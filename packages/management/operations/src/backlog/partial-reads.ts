@@ -6,7 +6,10 @@ import { withinBrokerTimeout } from '../records/partition-bounds.ts';
 
 export type ReadContext = Pick<OperationContext, 'admin' | 'brokerTimeoutMs'>;
 
-/** A leader counts a large backlog for as long as the usual timeout before it responds. */
+/**
+ * Time added to the broker timeout, because a leader may spend the whole usual timeout counting a large
+ * backlog before it responds.
+ */
 const GRACE_MS = 500;
 
 export class PartialReads {

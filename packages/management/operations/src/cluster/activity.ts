@@ -4,11 +4,16 @@ import type { ActivityDescription, ActivitySample, BrokerActivity } from '@tidem
 type Amount = Exclude<keyof ActivitySample, 'timestampMs' | 'produceLatencyCounts'>;
 
 export interface ClusterActivity {
-  /** 0 if no broker records its activity. */
+  /** Time between two samples, or 0 if no broker records its activity. */
   readonly intervalMs: number;
-  /** Evenly spaced and ascending. The other lists have one element for each. */
+  /**
+   * Times of the samples, evenly spaced and ascending. `isPartial` and every series have one element per
+   * time.
+   */
   readonly timestampsMs: readonly number[];
-  /** The values lack a broker that does not respond, or that has started since. */
+  /**
+   * For each time, true if the totals lack a broker, because that broker does not respond or started later.
+   */
   readonly isPartial: readonly boolean[];
   readonly series: Readonly<Record<Amount | 'produceP50Ms' | 'produceP99Ms', readonly (number | null)[]>>;
 }

@@ -10,7 +10,7 @@ export interface BrokerStatus {
   readonly state: BrokerState;
   readonly address: string | undefined;
   readonly rack: string;
-  /** With the latest sample. */
+  /** The broker's activity, with only its latest sample. */
   readonly activity: BrokerActivity | undefined;
   readonly disk: LogDirInfo | undefined;
   /** Set if the broker has not responded at all. */

@@ -13,7 +13,7 @@ export async function healthWithDrained(admin: Admin, timeoutMs: number): Promis
     admin.cluster.describe({ timeoutMs, allowStale: true }).then(
       (cluster) => cluster.nodes,
       (error: unknown) => {
-        // The health is worth showing without this note.
+        // The health report is still useful without the list of drained brokers, so the error is ignored.
         if (error instanceof TidemarkError) return [];
         throw error;
       },

@@ -7,7 +7,10 @@ import { formatPartition } from '../partitions/partition-names.ts';
 
 export interface RestartRow {
   readonly nodeId: number;
-  /** Only if the node's host has several: all of its nodes, which are checked together. `nodeId` is the lowest. */
+  /**
+   * IDs of all nodes on this host, which are checked together. Present only if the host has several nodes, in
+   * which case `nodeId` is the lowest ID.
+   */
   readonly hostNodeIds?: readonly number[];
   readonly canRestart: boolean;
   /** The node could not be restarted even if all other nodes were healthy, so waiting does not help. */

@@ -53,7 +53,10 @@ export async function fillNewBrokers(admin: Admin, options: ScalingOptions): Pro
   await changeLeaders(admin, (await planLeaderRebalance(admin)).changes, options.signal);
 }
 
-/** Such a move never ends if its broker has failed. One that the controller cannot cancel safely continues. */
+/**
+ * Cancels the moves that add a replica on one of these brokers, because a move to a failed broker never ends.
+ * A move that the controller cannot cancel safely continues.
+ */
 async function cancelMovesTo(admin: Admin, ids: readonly number[]): Promise<void> {
   for (const { topic, partition, addingReplicas } of await admin.cluster.listPartitionReassignments()) {
     if (addingReplicas.some((id) => ids.includes(id)))

@@ -92,7 +92,8 @@ export async function findDeadLetter(
   const isDeleted = await deletedTopicCheck(context.admin, [origin]);
   let found: DeadLetter | undefined;
   await readDeadLetters(context, groupId, (letter) => {
-    // A record of the current topic takes precedence.
+    // If the topic was deleted and recreated, two dead letters can have the same origin. The dead letter from
+    // the current topic takes precedence.
     if (letter.origin === origin && (found === undefined || isDeleted(found) || !isDeleted(letter)))
       found = letter;
   });

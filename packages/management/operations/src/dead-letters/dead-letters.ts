@@ -22,7 +22,10 @@ export interface DeadLetter {
 /** Whether the topic of a dead letter's record was deleted. Its `origin` can then name another record. */
 export type IsTopicDeleted = (letter: Pick<DeadLetter, 'origin' | 'topicId'>) => boolean;
 
-/** Looks up the topics of these `origin`s. */
+/**
+ * Looks up the topics named in `origins`, and returns a function that tells whether the topic of a dead
+ * letter's original record was deleted.
+ */
 export async function deletedTopicCheck(admin: Admin, origins: readonly string[]): Promise<IsTopicDeleted> {
   const topicOf = (origin: string): string => origin.split(':')[0]!;
   const names = [...new Set(origins.map(topicOf))].filter(isTopicName);

@@ -23,7 +23,7 @@ async function fetchOpenDeadLetters(
   letters: readonly RecordAddress[],
 ): Promise<(letter: RecordAddress) => boolean> {
   const open = new Set<string>();
-  /** By partition: the offset before which all open ones are known. */
+  /** Map from partition to the offset below which the open dead letters have already been listed. */
   const listedTo = new Map<string, number>();
   for (const letter of letters.toSorted((one, other) => one.offset - other.offset)) {
     const { topic, partition, offset: fromOffset } = letter;

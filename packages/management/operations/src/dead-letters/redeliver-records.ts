@@ -4,7 +4,10 @@ import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
 
-/** Brokers accept 5,000 in a request. With fewer, an interrupted call has made progress. */
+/**
+ * Number of records per request. Brokers accept 5,000, but smaller requests let a call make progress before
+ * it is interrupted.
+ */
 const BATCH_RECORDS = 500;
 
 export async function redeliverRecords(
@@ -12,12 +15,13 @@ export async function redeliverRecords(
   groupId: string,
   records: readonly RecordAddress[],
 ): Promise<void> {
-  // One after the other, so that an error shows which records are left.
+  // The batches are sent sequentially, so that an error can say which records are left.
   const done: RecordsToRedeliver[] = [];
   for (const each of toBatches(records)) {
     try {
       await requireFinished(admin, groupId, each);
-      // The caller may already be trying again, which would deliver the records twice.
+      // Nothing is sent after an abort. The caller may already be retrying, so the records could be delivered
+      // twice.
       if (signal.aborted) throw new OperationError({ type: 'aborted' }, 'interrupted');
       await admin.groups.redeliverRecords(groupId, [each]);
     } catch (thrown) {
@@ -44,7 +48,10 @@ function toBatches(records: readonly RecordAddress[]): readonly RecordsToRedeliv
 
 const UNFINISHED: ReadonlySet<ShareRecordState> = new Set(['available', 'acquired', 'waiting', 'blocked']);
 
-/** The broker ignores other records. They do not exist yet, or the group gets them anyway. */
+/**
+ * Throws unless the group has finished all of these records. The broker would silently ignore an unfinished
+ * record, which either does not exist yet or will be delivered anyway.
+ */
 async function requireFinished(
   admin: Admin,
   groupId: string,

@@ -11,7 +11,7 @@ export interface BindingSet {
   readonly fanout?: boolean;
 }
 
-/** Without duplicates. */
+/** Converts a binding set to a list of single bindings without duplicates. */
 export const bindingsIn = ({ patterns, keys, selectors, fanout }: BindingSet): readonly TypedBinding[] => [
   ...[...new Set(patterns)].map((pattern) => ({ type: 'topic', pattern }) as const),
   ...[...new Set(keys)].map((key) => ({ type: 'direct', key }) as const),
@@ -19,7 +19,10 @@ export const bindingsIn = ({ patterns, keys, selectors, fanout }: BindingSet): r
   ...(fanout === true ? [{ type: 'fanout' } as const] : []),
 ];
 
-/** `pattern "order.*"`, with the terms of the options. Different bindings have different texts. */
+/**
+ * Formats a binding like `pattern "order.*"`, using the names of the options. Different bindings have
+ * different texts.
+ */
 export function formatBinding(binding: TypedBinding): string {
   switch (binding.type) {
     case 'topic':
@@ -55,5 +58,5 @@ export async function listBindings(
   return sets.sort((one, other) => (formatBindingTarget(one) < formatBindingTarget(other) ? -1 : 1));
 }
 
-/** `mails to orders`. */
+/** Formats the group and topic of a binding set, for example `mails to orders`. */
 export const formatBindingTarget = ({ group, topic }: BindingSet): string => `${group} to ${topic}`;

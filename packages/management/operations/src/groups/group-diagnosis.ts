@@ -45,7 +45,7 @@ export interface GroupDiagnosis {
     readonly awaited: boolean;
     readonly partitions: readonly TopicPartition[];
     readonly lag: number;
-    /** See `LagPrecision`. */
+    /** Present if the lag includes records that may not match the group's bindings or filter. */
     readonly isUpperBound?: true;
   }[];
   /** Partitions with a lag but without an assigned member. */

@@ -38,9 +38,12 @@ export interface GroupStatus extends GroupInfo {
    * `isolation.level=read_committed` are blocked there.
    */
   readonly blocked: readonly UnstablePartition[];
-  /** Only from `inspectGroup`. */
+  /** The group's bindings. Only {@link inspectGroup} sets this field. */
   readonly bindings?: readonly BindingSet[];
-  /** Only for share groups, from `inspectGroup`. */
+  /**
+   * Partitions whose dead letters cannot be written at the moment. Only {@link inspectGroup} sets this field,
+   * and only for share groups.
+   */
   readonly pausedDeadLetters?: readonly PausedDeadLetters[];
   /** Sum over all partitions with a known lag. -1 for a group that only has bindings. */
   readonly totalLag: number;
@@ -150,7 +153,10 @@ async function blockedPartitions(
   return unstable.filter((each) => isNext(positions.get(formatPartition(each))!, each.lastStableOffset));
 }
 
-/** Applications that commit the offset after their last record do not count the marker that ends its transaction. */
+/**
+ * Returns true if a group at `position` has reached the last stable offset. The position may be one lower: an
+ * application that commits the offset after its last record stops before the transaction marker that follows.
+ */
 const isNext = (position: number, lastStableOffset: number): boolean =>
   position === lastStableOffset || position === lastStableOffset - 1;
 

@@ -55,7 +55,10 @@ function changes(
   }));
 }
 
-/** A group that was never bound would get all records. */
+/**
+ * Plans an explicitly empty set of bindings. This change is needed because a group that was never bound gets
+ * all records of the topic.
+ */
 const emptyBinding = (set: BindingSet): ManifestChange => ({
   kind: 'add',
   text: `binding ${formatBindingTarget(set)}: no records`,
@@ -87,7 +90,7 @@ export function withQueueRetention(current: Manifest, wanted: Manifest): readonl
     if (configs === undefined) continue;
     const value = configs[RETENTION_GROUPS_CONFIG];
     if (!lacksRetentionGroup(value, group)) continue;
-    // In the current order, because another one would show as a change.
+    // The groups keep their current order, because the plan would show a different order as a change.
     const groups = new Set([...retentionGroupsOf(value), group]);
     const ordered = new Set([
       ...retentionGroupsOf(retentionOf(now.get(name))).filter((each) => groups.has(each)),

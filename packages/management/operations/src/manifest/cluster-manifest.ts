@@ -113,9 +113,12 @@ const exported = <T extends GroupManifest>(each: T): T => ({
 });
 
 /**
- * Without names, all topics except internal ones, and everything else. With names, these topics and queues with their bindings, their cron entries and
- * the settings of their groups. A section that the user may not read is left out as a whole,
- * so that the file does not manage it.
+ * Exports the cluster as a manifest. If `names` is empty, the manifest covers everything except internal
+ * topics. Otherwise it covers the named topics and queues, with their bindings, cron entries and group
+ * settings.
+ *
+ * A section that the user may not read is left out as a whole, so that applying the file leaves that section
+ * alone.
  */
 export async function clusterManifest(
   admin: Admin,
@@ -210,7 +213,8 @@ export async function manifestChanges(
   }
   const named = topicsNamedBy(wanted);
   const { queues, topics } = await currentTopics(admin, wanted);
-  // Reading cron entries needs leaders and the permission to read records.
+  // Unless `prune` is set, cron entries are read only from the topics that have one in the file, because
+  // reading them needs available leaders and the permission to read records.
   const scheduled = new Set(wanted.cron?.map(({ topic }) => topic));
   const namespaces = await (wanted.namespaces
     ? namespacesOf(admin)
@@ -238,7 +242,7 @@ export async function manifestChanges(
     scope,
   );
   const { changes, conflicts } = planManifest(current, complete, prune);
-  // Other commands need not load the rules of the brokers.
+  // The import is dynamic, so that other commands need not load the brokers' validation rules.
   const { validatePlan } = await import('./plan-validation.ts');
   const existingTopics = [...(await admin.topics.list()), ...withQueues.topics].map(({ name }) => name);
   const problems = [...conflicts, ...validatePlan(wanted, changes, existingTopics, Date.now())];

@@ -24,7 +24,10 @@ export interface CronEntry extends CronTiming {
 
 const FIELDS = ['topic', 'partition', 'name', 'cron', 'timeZone', 'key', 'value', 'headers'];
 
-/** `reports:0 nightly`, as a plan shows it. */
+/**
+ * Formats the topic, partition and name of a cron entry as a plan shows them, for example `reports:0
+ * nightly`.
+ */
 export const formatCronTarget = ({ topic, partition, name }: CronTiming): string =>
   `${topic}:${partition} ${name}`;
 
@@ -102,7 +105,7 @@ function bytesOf(content: unknown, where: string): Uint8Array | null {
     throw invalidInputError(`${where} must be a string or { base64: ... }`, 'put JSON and numbers in quotes');
   const text = textOf(fieldsOf(content, where, ['base64'])['base64'], `${where}.base64`, true);
   const bytes = Buffer.from(text, 'base64');
-  // Node skips invalid characters.
+  // Node's base64 decoder skips invalid characters, so the text is validated by encoding the result again.
   if (bytes.toString('base64') !== text) throw invalidInputError(`${where}.base64 is not padded base64`);
   return bytes;
 }

@@ -38,7 +38,10 @@ function requireUnique(names: readonly string[], where: string): void {
   }
 }
 
-/** A list at the top level, as a property to spread. Without the list, the file does not manage its subject. */
+/**
+ * Parses the top-level list `name`, and returns it in an object to spread into the manifest. If the file
+ * lacks the list, the object is empty, which means that the file does not manage this kind of resource.
+ */
 export function sectionOf<Name extends string, Entry>(
   root: Fields,
   name: Name,

@@ -80,7 +80,7 @@ function missingTargets(current: Manifest, wanted: Manifest): string[] {
   ];
 }
 
-/** Each topic follows the topic that gets its unroutable records. */
+/** Orders the topics so that each is created after the topic that receives its unroutable records. */
 function inCreationOrder(topics: readonly TopicManifest[]): readonly TopicManifest[] {
   const pending = new Map(topics.map((topic) => [topic.name, topic]));
   return topics.flatMap(({ name }) => {

@@ -24,7 +24,10 @@ export interface QueueManifest extends QueueOptions {
   /** `partitions` and `replicas` cannot change. If absent, a new queue gets the cluster's default. */
   readonly partitions?: number;
   readonly replicas?: number;
-  /** Applies to the creation, as in `admin.queues.create`. It is not exported. */
+  /**
+   * Lets a new queue take over existing topics, as in `admin.queues.create`. Exported manifests omit this
+   * field.
+   */
   readonly adopt?: boolean | undefined;
 }
 
@@ -37,7 +40,7 @@ export interface GroupManifest {
 /** Absent fields of an existing namespace are not changed. */
 export interface NamespaceManifest {
   readonly name: string;
-  /** Only their names. Passwords are never in a manifest. */
+  /** Names of the namespace's users. A manifest never contains passwords. */
   readonly users?: readonly string[];
   readonly limits?: NamespaceLimits;
   readonly topicDefaults?: Readonly<Record<string, string>>;
@@ -276,7 +279,7 @@ function countOf(fields: Fields, name: string, where: string): Readonly<Record<s
   throw invalidInputError(`${where}.${name} must be a whole number of at least 1`);
 }
 
-/** `user ann client app`, as a plan shows it. */
+/** Formats the target of a quota as a plan shows it, for example `user ann client app`. */
 export const formatQuotaTarget = ({ user, clientId, ip }: QuotaDescription): string =>
   [
     ...(user === undefined ? [] : [`user ${user || '(default)'}`]),

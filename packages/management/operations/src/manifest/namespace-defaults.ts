@@ -22,7 +22,9 @@ function lookupIn(
   return (name) => byName.get(scope ?? namespacePart(name));
 }
 
-/** What a group has without any setting of its own. */
+/**
+ * Returns the settings that a group inherits from its namespace and, for a queue, from the queue defaults.
+ */
 function groupDefaultsOf(name: string, namespaceOf: NamespaceLookup, queues: ReadonlySet<string>): Configs {
   const defaults = namespaceOf(name)?.groupDefaults ?? {};
   if (!queues.has(name)) return defaults;

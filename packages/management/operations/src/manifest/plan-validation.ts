@@ -46,7 +46,10 @@ export function validatePlan(
   return [...check('topic', wanted.topics), ...check('group', wanted.groups), ...problems];
 }
 
-/** Each type has at most one other property: its key, pattern or selector. */
+/**
+ * Converts a binding to the form of the filter package. Besides `type`, a binding has at most one property
+ * (its key, pattern or selector), which becomes the expression.
+ */
 const toFilterBinding = ({ type, ...rest }: TypedBinding): Binding => ({
   type,
   expression: Object.values<string>(rest)[0] ?? '',

@@ -67,7 +67,10 @@ export function withQueueSettings(current: Manifest, wanted: Manifest): Manifest
   return { ...wanted, topics };
 }
 
-/** The changes of queues. Adds to `conflicts`. */
+/**
+ * Plans the creation and alteration of queues. Requested changes that are impossible are appended to
+ * `conflicts`.
+ */
 export function queueChanges(current: Manifest, wanted: Manifest, conflicts: string[]): ManifestChange[] {
   const [queues, existing, listed] = [byName(current.queues), byName(current.topics), byName(wanted.topics)];
   const all = queueNamesIn(current, wanted);
@@ -80,7 +83,8 @@ export function queueChanges(current: Manifest, wanted: Manifest, conflicts: str
     const now = queues.get(name);
     const layout = { ...listed.get(name), ...queue };
     const { partitions, replicas } = existing.get(name) ?? layout;
-    // The entry of its topic can add partitions to an existing queue, if the brokers allow that.
+    // For an existing queue, only its entry under `queues` is checked. Its entry under `topics` may add
+    // partitions, if the brokers allow that.
     for (const asked of now === undefined ? [queue, listed.get(name)] : [queue]) {
       if ((asked?.partitions ?? partitions) !== partitions)
         conflicts.push(
@@ -104,7 +108,10 @@ export function queueChanges(current: Manifest, wanted: Manifest, conflicts: str
   });
 }
 
-/** The brokers would refuse these settings only after the changes before them. */
+/**
+ * Describes the settings that a queue's topic must not have. The brokers would refuse them too, but only
+ * after the earlier changes of the plan had been applied.
+ */
 function topicConflicts({ name, configs = {} }: TopicManifest, queues: ReadonlySet<string>): string[] {
   const { queue, role } = parseQueueTopicName(name);
   if (!queues.has(queue)) return [];
@@ -149,7 +156,11 @@ function creation(queue: QueueManifest, adopted: readonly string[]): ManifestCha
   };
 }
 
-/** The options of `entry` that differ from `now`, or whose default the file changes in the namespace: `now` may only have inherited its value. */
+/**
+ * Returns the options of the file's `entry` that must be written to the existing queue `now`. These are the
+ * options that differ, and the options whose namespace default the file changes, because the queue may only
+ * have inherited its current value.
+ */
 function optionsToSet(
   current: Manifest,
   wanted: Manifest,
@@ -182,7 +193,10 @@ function alterations(
   });
 }
 
-/** `current` as the rest of a plan finds it after `queueChanges`. The groups of queues have only those options that the file lists as settings. */
+/**
+ * Predicts the cluster's state after {@link queueChanges}, against which the rest of the plan is computed. In
+ * a queue's group, a setting that stores a queue option is kept only if the file lists it as a group setting.
+ */
 export function afterQueueChanges(current: Manifest, wanted: Manifest): Manifest {
   const [queues, topics, listed] = [byName(current.queues), byName(current.topics), byName(wanted.topics)];
   const all = queueNamesIn(current, wanted);
@@ -229,8 +243,9 @@ export function afterQueueChanges(current: Manifest, wanted: Manifest): Manifest
 }
 
 /**
- * For an export: each fact about a queue appears once. A queue keeps the options that were set for it, or all if `groups` could not be read. Its
- * topics and its group remain only if they have something of their own.
+ * Removes redundancy from an export, so that each fact about a queue appears once. A queue keeps the options
+ * that were set explicitly, or all options if `groups` could not be read. The queue's topics and group are
+ * exported only if they have properties that the queue does not imply.
  */
 export function withoutQueueParts(
   queues: readonly QueueManifest[],

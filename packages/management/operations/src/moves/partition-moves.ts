@@ -34,7 +34,10 @@ const MAX_CHECKS = 3;
 const MIN_WAVE_MOVES = 8;
 const MAX_WAVES = 12;
 const WAVE_POLL_INTERVAL_MS = 250;
-/** Moves that take longer are busy copying data, which the throttle limits. */
+/**
+ * Number of polls after which the next wave starts anyway. Moves that take longer are busy copying data,
+ * which the throttle limits.
+ */
 const MAX_WAVE_POLLS = 20;
 
 /** The current state of a partition with its size. */
@@ -123,7 +126,7 @@ export async function executeMoves(
   let isThrottled = false;
   try {
     if (throttle === undefined) {
-      // Left by a process that was killed: it would slow these moves down, too.
+      // A throttle that a killed process has left behind would slow these moves down too, so it is removed.
       if (await hasThrottle(admin, topics)) await removeThrottle(admin, topics);
     } else {
       isThrottled = true;
@@ -206,7 +209,10 @@ async function awaitWave(admin: Admin, signal: AbortSignal): Promise<void> {
   }
 }
 
-/** A move also ends when an operator cancels it. Partitions that were deleted meanwhile do not count. */
+/**
+ * Checks that the partitions have their planned replicas, because a move also ends when an operator cancels
+ * it. Partitions that were deleted in the meantime are ignored.
+ */
 async function checkMoved(admin: Admin, plan: readonly PlannedPartition[]): Promise<MoveResult> {
   const wanted = new Map(plan.map((each) => [formatPartition(each), each.replicas.join()]));
   const missed = await misplacedPartitions(admin, (name, replicas) => {

@@ -9,8 +9,9 @@ export interface WeightedPartition extends PlannedPartition {
 }
 
 /**
- * Runs `plan` with each such pair as one partition that has the weight of both, and gives the event log the same
- * move. Partitions that have different replicas already are planned separately.
+ * Runs `plan` with partition 0 of each queue and the queue's event log joined into one partition that has the
+ * weight of both. The event log then gets the same move as partition 0. If the two already have different
+ * replicas, they are planned separately.
  */
 export function planWithQueuePairs(
   partitions: readonly WeightedPartition[],

@@ -31,12 +31,15 @@ export interface MoveRow extends PlannedPartition {
 }
 
 export interface ReassignmentOptions {
-  /** In bytes per second. */
+  /** Limit for the replication traffic of the moves, in bytes per second and broker. */
   readonly throttle?: number | undefined;
   readonly additional?: boolean;
 }
 
-/** If no move begins, removes the throttle again. */
+/**
+ * Sets the throttle, if there is one, and starts the moves. The throttle is removed again if no move begins
+ * and none is in progress.
+ */
 export async function beginReassignment(
   admin: Admin,
   plan: readonly PlannedPartition[],
@@ -58,7 +61,8 @@ export async function beginReassignment(
     hasBegun = outcomes.some(({ error }) => error === undefined);
     return { outcomes, throttle: hasBegun ? throttle : '' };
   } finally {
-    // Moves in progress keep their throttle. They may include these, if the response was lost.
+    // The throttle stays while any move is in progress. If the response was lost, the moves of this plan may
+    // be running even though `hasBegun` is false.
     if (!hasBegun && (await admin.cluster.listPartitionReassignments()).length === 0) {
       await removeThrottle(admin, topics);
     }

@@ -102,7 +102,8 @@ export function expansionPlan(
   const counts = brokers.map(({ id }) => partitions.filter(({ replicas }) => replicas.includes(id)).length);
   const mean = counts.reduce((sum, count) => sum + count, 0) / counts.length;
   if (counts.every((count) => count >= mean / 4)) return [];
-  // The first partitions move. In this order, each prefix has about the same fraction of every topic.
+  // The planner moves the partitions that come first in the list. The golden-ratio order makes every prefix
+  // of the list contain about the same fraction of each topic.
   const interleaved = partitions
     .map((partition, index) => ({ ...partition, weight: 1, rank: (index * GOLDEN_RATIO) % 1 }))
     .sort((a, b) => a.rank - b.rank);

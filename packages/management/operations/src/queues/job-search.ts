@@ -12,7 +12,10 @@ export interface JobSearchResult {
   readonly skippedCount: number;
 }
 
-/** A search makes the brokers index the IDs of each queue. */
+/**
+ * The number of searched queues is limited, because a search makes the brokers index the job IDs of each
+ * queue.
+ */
 const MAX_SEARCHED_QUEUES = 100;
 const CONCURRENT_SEARCHES = 10;
 const SAMPLE = { limit: 100, maxBytes: 256 * 1024 };

@@ -4,14 +4,17 @@ import { FINISHED_DEFAULTS, overflowPolicies, parseQuantity, type QueueOptionVal
 import { fieldsOf, type Fields } from '../manifest/manifest-fields.ts';
 import { invalidInputError } from '../operation-error.ts';
 
-/** Without `paused`, which belongs to a running operation. */
+/** The options of a queue except `paused`, which is temporary operational state rather than configuration. */
 type Values = Omit<QueueDescription['options'], 'paused'>;
 export type QueueOptionName = keyof Values;
-/** In the form in which the brokers describe them, so that equal values are deeply equal. */
+/**
+ * Queue options in the form in which the brokers describe them, so that they can be compared by deep
+ * equality.
+ */
 export type QueueOptions = Partial<Values>;
 
 interface Option<Value> {
-  /** What `queueOptionName` returns for its group settings. */
+  /** The name that `queueOptionName` returns for the group settings that store this option. */
   readonly storedAs: keyof QueueOptionValues;
   parse(value: unknown, where: string): Value;
   format(value: Value): string;
@@ -39,7 +42,7 @@ const UNITS = [
   ['s', 1_000],
 ] as const;
 
-/** Exact, so that it can be used as input. */
+/** Formats a duration without rounding, so that the text can be used as input again. */
 export function formatDuration(ms: number): string {
   const [unit, size] = UNITS.find(([, each]) => ms >= each && ms % each === 0) ?? ['ms', 1];
   return `${ms / size}${unit}`;
@@ -127,7 +130,7 @@ const options: { readonly [Name in QueueOptionName]: Option<Values[Name]> } = {
 
 export const queueOptionNames = Object.keys(options) as readonly QueueOptionName[];
 
-/** The names of the options that have a value. Null is one. */
+/** Returns the names of the options that are set. Null counts as set. */
 export const namedOptions = (values: {
   readonly [Name in QueueOptionName]?: unknown;
 }): readonly QueueOptionName[] => queueOptionNames.filter((name) => values[name] !== undefined);
@@ -135,16 +138,19 @@ export const namedOptions = (values: {
 export const pickOptions = (values: QueueOptions, names = namedOptions(values)): QueueOptions =>
   Object.fromEntries(names.map((name) => [name, values[name]]));
 
-/** Ignores other fields. Throws an `OperationError` whose text has `prefix` before the name of the option. */
+/**
+ * Parses the queue options among `fields` and ignores other fields. An invalid value throws an
+ * `OperationError` whose message has `prefix` before the name of the option.
+ */
 export const parseQueueOptions = (fields: Fields, prefix = ''): QueueOptions =>
   Object.fromEntries(
     namedOptions(fields).map((name) => [name, options[name].parse(fields[name], prefix + name)]),
   );
 
-/** `values` must have the option. */
+/** Formats the value of the option `name`, which must be set in `values`. */
 export const formatQueueOption = (name: QueueOptionName, values: QueueOptions): string =>
   (options[name] as Option<unknown>).format(values[name]);
 
-/** The option with this result of `queueOptionName`. */
+/** Maps a name that `queueOptionName` has returned for a group setting to the option's name in a manifest. */
 export const optionStoredAs = (stored: string): QueueOptionName | undefined =>
   queueOptionNames.find((name) => options[name].storedAs === stored);

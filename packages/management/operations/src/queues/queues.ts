@@ -37,7 +37,10 @@ export async function queueNames(admin: Admin): Promise<ReadonlySet<string>> {
   return new Set((await admin.queues.list({ allowStale: true })).map(({ name }) => name));
 }
 
-/** The queue without which the topic cannot be deleted. */
+/**
+ * Returns the queue to which the topic belongs, if any. The topic can be deleted only together with that
+ * queue.
+ */
 export function queueNeeding(topic: string, queues: ReadonlySet<string>): string | undefined {
   const { queue } = parseQueueTopicName(topic);
   return queues.has(queue) ? queue : undefined;

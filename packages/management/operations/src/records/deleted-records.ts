@@ -10,12 +10,15 @@ export interface PartitionStart extends TopicPartition {
 
 const RETENTION = ['cleanup.policy', 'retention.ms', 'retention.bytes'] as const;
 
-/** One clause without a final full stop. All partitions must be of one topic, and their first records must have been deleted. */
+/**
+ * Describes where the partitions now start and the topic's retention settings, as a clause without a final
+ * full stop. All partitions must belong to one topic, and their first records must have been deleted.
+ */
 export async function deletionNote(admin: Admin, starts: readonly PartitionStart[]): Promise<string> {
   const [first] = starts;
   const { topic, partition, startOffset } = first!;
   const [found, retention] = await Promise.all([
-    // Only records without a timestamp are older.
+    // A search for timestamp 0 finds the oldest remaining record, apart from records without a timestamp.
     undefinedOnError(admin.topics.listOffsets([{ topic, partition, spec: { timestampMs: 0 } }])),
     retentionOf(admin, topic),
   ]);

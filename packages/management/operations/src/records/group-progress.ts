@@ -139,14 +139,17 @@ const withState = (state: ShareRecordInfo['state']): ShareRecordInfo => ({
   remainingMs: 0,
 });
 
-/** Fetches only records that the group may still have to process. */
+/**
+ * Returns the state of a record in a share group. The broker is asked only if the group may still have to
+ * process the record.
+ */
 function stateOf(
   admin: Admin,
   groupId: string,
   record: RecordAddress,
   startOffset: number,
 ): Promise<ShareRecordInfo> {
-  // No member has read the partition yet, which decides where the group starts.
+  // The group has no start offset until a member first reads the partition.
   if (startOffset < 0) return Promise.resolve(withState('unknown'));
   if (startOffset > record.offset) return Promise.resolve(withState('passed'));
   return admin.groups.describeShareRecord(groupId, record);

@@ -4,7 +4,9 @@ import { OperationError } from '../operation-error.ts';
 import type { UnreadablePartition } from './partition-bounds.ts';
 import { isSearch, type PartitionScan, type ScannedRecord, type ScanOptions } from './partition-scan.ts';
 
-/** Each broker runs one search at a time. */
+/**
+ * Number of partitions that are read concurrently. It is small because each broker runs one search at a time.
+ */
 const AT_ONCE = 4;
 const MAX_RECEIVED_BYTES = 32 * 1024 * 1024;
 
@@ -33,7 +35,8 @@ export async function mergeScans<Content>(
       unreadable.push({ topic: scan.bounds.topic, partition: scan.bounds.partition, error });
     }
   };
-  // Without progress, the next page would only repeat the same requests.
+  // The budget applies only once a scan has made progress. Otherwise the next page would only repeat the same
+  // requests.
   const isExhausted = (): boolean =>
     scans.some(({ found, position, origin }) => found.length > 0 || position !== origin) &&
     (performance.now() >= deadlineMs ||

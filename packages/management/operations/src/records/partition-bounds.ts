@@ -58,7 +58,8 @@ async function boundsOf(
     admin.topics.listOffsets(targets('end')),
     timestampMs === undefined ? [] : admin.topics.listOffsets(targets({ timestampMs })),
   ]);
-  // After the ends. Otherwise, a record that arrives in between would seem to be in a transaction.
+  // The last stable offsets must be read after the end offsets. Otherwise, a record that arrives in between
+  // would seem to be in an open transaction.
   const stable = await admin.topics.listOffsets(targets('end'), { isolationLevel: 'read_committed' });
   return partitions.map(({ topic, partition }, at) => ({
     topic,

@@ -20,12 +20,18 @@ export interface ScannedRecord<Content> extends Pick<
   RecordView,
   'topic' | 'partition' | 'offset' | 'timestampMs'
 > {
-  /** For `read_committed` consumers. `unstable`: in or after an open transaction. */
+  /**
+   * How the record appears to `read_committed` consumers. `unstable` means that it is in or after an open
+   * transaction.
+   */
   readonly visibility: 'visible' | 'aborted' | 'unstable';
   readonly content: Content;
 }
 
-/** Brokers cannot search for text, so they return every record. */
+/**
+ * Number of records per request in a text search. Brokers cannot search for text, so they return every record
+ * and the scan filters them.
+ */
 const TEXT_SEARCH_RECORDS = 2_000;
 /** After a smaller response, the next request may read twice as many offsets, and its records are still likely to fit into one response. */
 const SMALL_RESPONSE_BYTES = 256 * 1024;
@@ -37,7 +43,7 @@ export class PartitionScan<Content> {
   readonly bounds: PartitionBounds;
   /** Where the scan has begun. Older records are before this offset. */
   readonly origin: number;
-  /** In the order of the scan. The caller removes the ones that it uses. */
+  /** Matching records in the order of the scan. The caller removes each record that it uses. */
   readonly found: ScannedRecord<Content>[] = [];
   searchedRecords = 0;
   receivedBytes = 0;
@@ -46,7 +52,10 @@ export class PartitionScan<Content> {
   readonly #isBackward: boolean;
   readonly #lastOffset: number;
   #readOffset: number;
-  /** The number of records, or backward of offsets, for the next request. */
+  /**
+   * Size of the next request: a number of records in a forward scan, and a number of offsets in a backward
+   * scan.
+   */
   #stride: number;
 
   /** `expectedRecords`: how many the caller will probably use. */
@@ -67,7 +76,10 @@ export class PartitionScan<Content> {
     this.#stride = isSearch(options) ? TEXT_SEARCH_RECORDS : expectedRecords;
   }
 
-  /** Between the records that the caller has removed and the others. */
+  /**
+   * The offset at which a later scan must resume. It separates the records that the caller has removed from
+   * `found` from the records that are still to come.
+   */
   get position(): number {
     const [next] = this.found;
     return next === undefined ? this.#readOffset : this.#positionAt(next);
@@ -81,7 +93,10 @@ export class PartitionScan<Content> {
     return this.found.length === 0 && this.remainingOffsets > 0;
   }
 
-  /** May find nothing, because offsets also belong to transaction markers and to records that compaction has removed. */
+  /**
+   * Reads the next range and appends its matches to `found`. A range may yield nothing, because offsets also
+   * belong to transaction markers and to records that compaction has removed.
+   */
   async read(): Promise<void> {
     const { selectors, text, maxRecords, keep } = this.#options;
     const { topic, partition } = this.bounds;
@@ -106,7 +121,8 @@ export class PartitionScan<Content> {
     const sizeBytes = records.flatMap(payloadsOf).reduce((sum, { length }) => sum + length, 0);
     this.receivedBytes += sizeBytes;
     if (this.#isBackward && nextOffset < range.endOffset) {
-      // Brokers read forward, so the newest records of the range are missing.
+      // The response covers only a part of the range. Brokers read forward, so the newest records, which a
+      // backward scan needs first, are missing. The next read tries half the range.
       this.#stride = Math.ceil((range.endOffset - range.fromOffset) / 2);
       return;
     }

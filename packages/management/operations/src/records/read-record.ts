@@ -10,7 +10,9 @@ import type { RecordView } from './record-view.ts';
 
 type BatchHeader = ReturnType<ReturnType<ConsumerBatch<Uint8Array, Uint8Array>['cursor']>['batch']>;
 
-/** Brokers send one batch even if it is larger. */
+/**
+ * Consumer settings that fetch as little as possible. Brokers send one batch even if it exceeds these limits.
+ */
 const ONE_BATCH = { 'auto.offset.reset': 'none', 'fetch.max.bytes': 1024, 'max.partition.fetch.bytes': 1024 };
 
 export interface StoredRecord {

@@ -12,20 +12,20 @@ export type BrowseCursor = readonly (number | undefined)[];
 
 export interface BrowseOptions<Content> extends ScanOptions<Content> {
   readonly topic: string;
-  /** Default: all. */
+  /** The only partition to read. By default, all partitions are read. */
   readonly partition?: number | undefined;
   /** A topic with more partitions requires `partition`. */
   readonly maxPartitions?: number;
-  /** For partitions without an offset in `cursor`. */
+  /** Start position for the partitions that have no offset in `cursor`. */
   readonly from: OffsetSpec;
   readonly cursor?: BrowseCursor | undefined;
-  /** Leaves out earlier records. */
+  /** Lower bound for each partition. Records before these offsets are left out. */
   readonly since?: BrowseCursor | undefined;
 }
 
 interface PageEdge {
   readonly cursor: BrowseCursor;
-  /** The number of offsets beyond it. There may be fewer records. */
+  /** Number of offsets beyond this edge of the page. There may be fewer records than offsets. */
   readonly offsetCount: number;
 }
 

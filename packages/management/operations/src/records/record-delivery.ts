@@ -37,7 +37,7 @@ export interface RecordDelivery {
   readonly lastError?: string | undefined;
   /** The record's dead letter, which is open until it is resent or discarded. */
   readonly deadLetter?: RecordAddress & { readonly isOpen: boolean | undefined };
-  /** The state may be wrong. */
+  /** Set if a lookup for this group has failed, in which case `state` may be wrong. */
   readonly error?: TidemarkError;
 }
 
@@ -54,7 +54,7 @@ const STATES: Readonly<Record<GroupProgress['state'], DeliveryState>> = {
   passed: 'done',
   archived: 'dead',
 };
-/** The only states that can be the result of a filter. */
+/** The states that a record can appear to have if the group's filter or bindings exclude it. */
 const UNDELIVERED: readonly DeliveryState[] = ['not-started', 'waiting', 'done'];
 const AT_ONCE = 4;
 

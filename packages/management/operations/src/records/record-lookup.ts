@@ -12,7 +12,7 @@ import { searchSelectors } from './record-search.ts';
 
 export interface LookupOptions<Content> extends Pick<ScanOptions<Content>, 'keep'> {
   readonly keyOrJobId: string;
-  /** Default: all but the internal topics. */
+  /** The only topic to search. By default, all topics except internal ones are searched. */
   readonly topic?: string | undefined;
   /** The last topic of the previous call. */
   readonly after?: string | undefined;

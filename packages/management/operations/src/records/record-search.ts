@@ -67,7 +67,7 @@ export async function searchRecords(
     for (let span = open.shift(); span !== undefined && !isEnded(); span = open.shift()) await search(span);
   };
 
-  // Brokers may need seconds for the requests that are under way.
+  // An abort does not wait for the requests in flight, because brokers may need seconds to answer them.
   await Promise.race([Promise.all(Array.from({ length: AT_ONCE }, work)), aborted(signal)]);
   return { searchedRecords, skippedBytes };
 }
@@ -83,7 +83,7 @@ export function searchSelectors(
   selector: string | undefined,
 ): readonly string[] {
   return [
-    // The name of the key in JMS.
+    // Selectors refer to the record's key by its JMS name, JMSXGroupID.
     ...(key === undefined ? [] : [`JMSXGroupID = ${quoted(key, "'")}`]),
     ...headers.map(([name, value]) => `${quoted(name, '"')} = ${quoted(value, "'")}`),
     ...(selector === undefined ? [] : [selector]),

@@ -17,7 +17,11 @@ const PRODUCER_CONFIG = {
 /** Applications that use Spring for Apache Kafka send their reply to the topic in this header. */
 const REPLY_TOPIC_HEADER = 'kafka_replyTopic';
 
-/** With the other headers, a copy would be dropped as a duplicate job, expire with the original, reply to its caller, or count as a dead letter. */
+/**
+ * Returns true if a copy of a record should keep this header. The excluded headers would make the copy be
+ * dropped as a duplicate job, expire with the original, trigger a reply to the original caller, or count as a
+ * dead letter.
+ */
 export const isCopiedHeader = ({ key }: HeaderView): boolean =>
   key !== REPLY_TOPIC_HEADER && !key.startsWith('tidemark.') && !key.startsWith(DEAD_LETTER_HEADER_PREFIX);
 

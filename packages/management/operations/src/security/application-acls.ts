@@ -10,16 +10,16 @@ import {
 
 export interface Application {
   readonly user: string;
-  /** The topics that it writes. */
+  /** The topics that the application writes to. */
   readonly produce: readonly string[];
-  /** The topics that it reads, in any of the `groups`. */
+  /** The topics that the application reads, in any of the `groups`. */
   readonly consume: readonly string[];
   readonly groups: readonly string[];
-  /** The queues to which it adds jobs. */
+  /** The queues to which the application adds jobs. */
   readonly addJobs: readonly string[];
   /** The queues in `addJobs` that also get flows. The broker requires `read` for the children of a flow. */
   readonly addFlows: readonly string[];
-  /** The queues whose jobs it runs. */
+  /** The queues whose jobs the application runs. */
   readonly work: readonly string[];
 }
 

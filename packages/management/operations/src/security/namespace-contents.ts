@@ -2,7 +2,7 @@
 import type { Admin } from '@tidemark/client/admin';
 import { localName } from '@tidemark/core';
 
-/** The names are those within the namespace. */
+/** The resources of a namespace, named without the namespace prefix. */
 export interface NamespaceContents {
   readonly topics: readonly string[];
   readonly groups: readonly string[];

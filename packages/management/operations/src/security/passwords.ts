@@ -5,11 +5,14 @@ import { scramMechanisms } from '@tidemark/core';
 
 export interface GeneratedPassword {
   readonly user: string;
-  /** For SCRAM-SHA-256. */
+  /** The password, which is stored for the mechanism SCRAM-SHA-256. */
   readonly password: string;
 }
 
-/** Skips users that have a password. Show what `onStored` gets even if a later user fails: it cannot be read again. */
+/**
+ * Generates and stores a password for each user that has none. The caller must show every password passed to
+ * `onStored`, even if a later user fails, because a password cannot be read back.
+ */
 export async function generatePasswords(
   { security }: Admin,
   users: readonly string[],

@@ -82,7 +82,10 @@ const RULES: readonly (readonly [setting: string, Condition, warning: string])[]
   ],
 ];
 
-/** The values are parsed, so that "no limit" is the largest number. */
+/**
+ * Returns a warning if changing the setting from `before` to `after` can lose records. Both values must be
+ * parsed, so that "no limit" compares as the largest number.
+ */
 export const dataLossWarning = (
   setting: string,
   before: ConfigValue,

@@ -22,7 +22,7 @@ export interface Setting extends ConfigItem {
   readonly unit: ConfigSpec['unit'];
   /** All valid values, if there are few. */
   readonly choices: readonly string[] | undefined;
-  /** A sentence. */
+  /** A sentence that describes the valid values. */
   readonly validValues: string | undefined;
 }
 
@@ -61,7 +61,7 @@ export async function describeSettings(
 
 export interface SettingChange {
   readonly before: string;
-  /** Without a unit: `1d` becomes `86400000`. */
+  /** The new value, converted to a form without a unit: `1d` becomes `86400000`. */
   readonly after: string;
   /** How the change can lose records. */
   readonly warning: string | undefined;

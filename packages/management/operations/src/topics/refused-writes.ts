@@ -8,7 +8,11 @@ export interface RefusedWrites {
   readonly cause: string;
 }
 
-/** `settings` is empty if the caller may not read them. Only the leaders decide then. */
+/**
+ * Counts the partitions that refuse writes with acks=all, or returns undefined if there are none. `settings`
+ * is empty if the caller may not read the topic's settings, and then only rejections reported by the leaders
+ * count.
+ */
 export function refusedWrites(
   { topicId, partitions }: TopicDescription,
   { replicas, unreachable }: ReplicasDescription,

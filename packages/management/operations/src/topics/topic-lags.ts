@@ -17,7 +17,10 @@ export interface TopicGroupRow extends Pick<TopicGroupInfo, 'groupId' | 'topic' 
 /** What a group has not finished in one partition. */
 interface UnreadRange extends RecordsToCount {
   readonly offsets: number;
-  /** A share group has finished some records in it, which a count would include. */
+  /**
+   * True if a share group has already finished some records in this range, so counting the range would
+   * overstate the lag.
+   */
   readonly hasGaps: boolean;
 }
 
@@ -27,7 +30,7 @@ const MAX_COUNTED = { offsets: 1_000, ranges: 200, rangesPerPartition: 4 };
 
 const rangeKey = (range: RecordsToCount): string => `${formatPartition(range)}@${range.fromOffset}`;
 
-/** Unknown and large lags come first. */
+/** Returns the lag of each group on its topic. Unknown lags come first, followed by the largest. */
 export async function topicGroupRows(
   context: Pick<OperationContext, 'admin' | 'brokerTimeoutMs'>,
   groups: readonly TopicGroupInfo[],
@@ -63,7 +66,10 @@ export async function topicGroupRows(
   );
 }
 
-/** An upper bound that needs no request. -1 if unknown. */
+/**
+ * Computes an upper bound for the group's lag from offsets alone, without a request. Returns -1 if the lag is
+ * unknown.
+ */
 export const offsetLag = (group: TopicGroupInfo, partitions: readonly PartitionOffsets[]): number =>
   unreadRanges(group, partitions)?.reduce((sum, { offsets }) => sum + offsets, 0) ?? -1;
 

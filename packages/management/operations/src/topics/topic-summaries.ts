@@ -12,17 +12,17 @@ import { topicRow, type TopicRow } from './topic-overview.ts';
 export interface TopicSummary extends TopicRow {
   /** The leaders of all partitions have responded. Otherwise, `sizeBytes` and `offsets` are -1. */
   readonly isComplete: boolean;
-  /** Of the replicas on all brokers that have responded. */
+  /** Total size of the topic's replicas on all brokers that have responded. */
   readonly sizeBytes: number;
   /** An upper bound for the number of records. */
   readonly offsets: number;
-  /** The queue whose jobs or dead jobs it stores. */
+  /** The queue to which the topic belongs, if any. */
   readonly queue: string | undefined;
   /** Undefined without the permission to read settings. */
   readonly accessMode: string | undefined;
   readonly refusedWrites: RefusedWrites | undefined;
   readonly partitions: readonly (PartitionRow & Pick<ReplicaInfo, 'retentionGroups'>)[];
-  /** Unknown and large lags come first. */
+  /** The groups that read the topic. Groups with an unknown lag come first, followed by the largest lags. */
   readonly groups: readonly (TopicGroupRow & { readonly isQueue: boolean })[];
   readonly error: TidemarkError | undefined;
 }
