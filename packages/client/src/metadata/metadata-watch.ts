@@ -194,7 +194,7 @@ export class MetadataWatch {
     this.#timer = undefined;
     if (this.#holders > 0) return;
     this.#timer = clock.setTimer(Math.max(0, Math.ceil(this.#untilMs - clock.monotonicMs())), () => {
-      if (this.isWanted) this.#endLater();
+      if (this.#isNeeded) this.#endLater();
       else this.#drop();
     });
   }
