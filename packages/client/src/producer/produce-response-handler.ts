@@ -318,9 +318,9 @@ export class ProduceResponseHandler {
  * Returns the error to report for a failed batch. A rejection such as NOT_ENOUGH_REPLICAS promises that
  * nothing was stored, so it becomes REQUEST_TIMED_OUT unless the leader has rejected every attempt.
  */
-function finalError(batch: ProducerBatch, error: TidemarkError): TidemarkError {
+export function finalError(batch: ProducerBatch, error: TidemarkError): TidemarkError {
   if (!isTransientRejection(error.error) || batch.rejections === batch.attempts) return error;
-  const text = `${partitionName(batch.topic, batch.partition)}: an earlier attempt may have been stored; the last attempt failed: ${error.message}`;
+  const text = `${partitionName(batch.topic, batch.partition)}: an attempt may have been stored; the last error was: ${error.message}`;
   return new TidemarkError('REQUEST_TIMED_OUT', text, { cause: error });
 }
 

@@ -19,6 +19,7 @@ import { InterceptorChain } from './interceptors.ts';
 import type { ProducerInterceptor } from './interceptors.ts';
 import { PendingFlushes } from './pending-flushes.ts';
 import type { Partitioner } from './partitioner.ts';
+import { finalError } from './produce-response-handler.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import { ProducerIdentity, noProducerIdError } from './producer-identity.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
@@ -610,8 +611,9 @@ export class Producer<K = Bytes, V = Bytes> {
       for (const batch of queue.takeAll()) {
         if (batch.settled) continue;
         unsent.add(batch.topic, batch.partition, batch.recordCount);
-        firstError ??= batch.lastError;
-        this.#settled(batch, undefined, batch.lastError ?? left);
+        const error = batch.lastError && finalError(batch, batch.lastError);
+        firstError ??= error;
+        this.#settled(batch, undefined, error ?? left);
       }
     }
     for (const { topic, partition, records } of this.#accumulator.drop(left)) {

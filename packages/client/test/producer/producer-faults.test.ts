@@ -307,6 +307,15 @@ describe('producer fault handling', () => {
     expect((await producer.send({ topic: 'orders', value: 'b' })).offset).to.equal(0);
   });
 
+  it('does not report a rejection on close while the retry may be stored', async () => {
+    inTurn('NOT_ENOUGH_REPLICAS', 'lose-answer');
+    const producer = fixture.producer();
+    const sent = rejection(producer.send({ topic: 'orders', value: 'a' }));
+    await until(() => log().endOffset === 1);
+    const { firstError } = await producer.close({ timeoutMs: 0 });
+    for (const error of [await sent, firstError]) expect(error).to.include({ error: 'REQUEST_TIMED_OUT' });
+  });
+
   it('ends a flush when it is closed with a timeout', async () => {
     fixture.cluster.onProduce = () => 'NOT_ENOUGH_REPLICAS';
     const producer = fixture.producer({
