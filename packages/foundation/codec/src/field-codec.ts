@@ -12,7 +12,10 @@ export class MalformedRecord extends Error {
 
 /** V8 stores typed arrays up to this size on its own heap. Larger ones have a separate buffer, which costs more than a copy of a small one. */
 const MAX_HEAP_BYTES = 64;
-/** In UTF-16 units. Up to this size the length prefix is one byte. */
+/**
+ * Longest string, in UTF-16 code units, that takes the ASCII fast path. Up to this length, the length prefix
+ * is one byte.
+ */
 const MAX_SHORT_TEXT = 0x7f;
 const NO_BYTES = new Uint8Array(0);
 
@@ -70,7 +73,8 @@ export class FieldWriter {
 
   /** Like `finish`, but does not copy large contents. The writer must not be used afterwards. */
   handOver(): Uint8Array {
-    // A view would move the contents to a separate buffer.
+    // Small contents are copied, because creating a view would make V8 move them from its heap to a separate
+    // buffer.
     if (this.#bytes.length <= MAX_HEAP_BYTES) return this.finish();
     const bytes = this.#bytes.subarray(0, this.#size);
     this.#bytes = NO_BYTES;
@@ -335,7 +339,10 @@ export const byteString: FieldCodec<Uint8Array> = {
   read: (reader) => reader.bytes(reader.unsigned()),
 };
 
-/** Stores the position of a value among up to 128, so new ones go at the end. */
+/**
+ * A codec for one of up to 128 strings. It stores the string's index in `values`, so new values must be added
+ * at the end.
+ */
 export function oneOf<T extends string>(values: readonly T[]): FieldCodec<T> {
   return {
     write: (writer, value) => writer.byte(values.indexOf(value)),

@@ -4,13 +4,16 @@ import { flag, optional, struct, text, type FieldCodec } from './field-codec.ts'
 
 /** Everything that ACLs and quotas depend on. */
 export interface Owner {
-  /** Such as `User:alice`. */
+  /** The client's principal, such as `User:alice`. */
   readonly principal: string;
   /** The IP address from which the client connected. */
   readonly host: string;
   /** `client.id`, or an empty string if the client sent none. */
   readonly clientId: string;
-  /** Whether the user had a password in the cluster. Deleting it then ends all permissions, also those of ACLs that remain. */
+  /**
+   * Whether the user had a password in the cluster. If so, deleting the password revokes all of the owner's
+   * permissions, even if ACLs for the user remain.
+   */
   readonly hadPassword?: boolean | undefined;
 }
 

@@ -44,7 +44,7 @@ export function decodeLz4Block(
     else copyBytes(output, to - distance, output, to, match);
     to = (to + match) | 0;
   }
-  // The last sequence contains only literals.
+  // The block is invalid, because a valid block ends with a sequence that contains only literals.
   return -1;
 }
 
@@ -54,7 +54,8 @@ function copySteps(source: DataView, from: number, target: DataView, to: number,
   do {
     const low = source.getFloat64((from + done) | 0, true);
     const high = source.getFloat64((from + done + 8) | 0, true);
-    // The language preserves the bits of every double except NaN. One test for both values is 20 % faster.
+    // Copying bytes as doubles preserves every bit pattern except NaN, so a possible NaN is copied byte by
+    // byte. Testing the sum is 20 % faster than testing both values.
     if (Number.isNaN(low + high)) {
       copyBytes(source, from + done, target, to + done, COPY_STEP_BYTES);
     } else {

@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import { decodeLz4Block, OUTPUT_SLACK_BYTES } from './lz4-block.ts';
 import { LZ4_MAGIC, UNCOMPRESSED_BLOCK_BIT } from './lz4-frame.ts';
 
-/** With default settings, clients do not build larger batches. */
+/** Size of the reused output buffer. With default settings, clients do not build larger batches. */
 const SCRATCH_BYTES = 1024 * 1024;
 /** Version 1 with independent blocks, without block checksums and dictionary. */
 const USUAL_FLAGS = 0x60;

@@ -46,11 +46,11 @@ export interface RawSetting {
   readonly source: ConfigSource;
 }
 
-/** A setting that has no effect. It has no value, because that could be a secret. */
+/** A given setting that has no effect. Its value is left out, because the value could be a secret. */
 export interface IgnoredSetting {
   readonly name: string;
   readonly source: ConfigSource;
-  /** A sentence. */
+  /** A sentence that explains why the setting is ignored. */
   readonly reason: string;
 }
 
@@ -66,7 +66,7 @@ export interface KafkaCompatibility<S extends ConfigSpecs> {
   tolerates(setting: RawSetting, config: Config<S>): string | undefined;
   /** Whether a later line of the file may override an earlier one. */
   allowsDuplicates(config: Config<S>): boolean;
-  /** The settings that other settings stand for. */
+  /** Returns the settings that are set through an alias, such as `node.id` through `broker.id`. */
   implied(config: Config<S>): ReadonlyMap<string, ConfigSetting>;
 }
 
@@ -120,7 +120,7 @@ export class Config<S extends ConfigSpecs> {
     return this.#spec(name).default as ValueOf<S[N]>;
   }
 
-  /** For `int` and `long`. */
+  /** Returns the value of a setting of type `int` or `long`. */
   getInt(name: NamesOfType<S, 'int' | 'long'>): number {
     return this.#typed(name, ['int', 'long']) as number;
   }

@@ -5,7 +5,7 @@ import { MAX_ROUTING_KEY_BYTES } from '@tidemark/record';
 import { parseSelector } from './record-filter.ts';
 import { filterLimits } from './token-reader.ts';
 
-/** Stored by position. Append new types at the end. */
+/** A binding's type is stored as its index in this list, so new types must be added at the end. */
 export const bindingTypes = ['direct', 'fanout', 'topic', 'headers'] as const;
 
 export interface Binding {
@@ -14,7 +14,7 @@ export interface Binding {
   readonly expression: string;
 }
 
-/** Equal for equal bindings. */
+/** Returns a string that identifies a binding: equal bindings have equal keys. */
 export const bindingKey = ({ type, expression }: Binding): string => `${type} ${expression}`;
 
 const MAX_BINDINGS = 10_000;

@@ -47,7 +47,10 @@ export function compileComparison(
   return operator === '=' ? withTerms(test, [...termsOf(left, right), ...termsOf(right, left)]) : test;
 }
 
-/** The term of records in which the header equals the text. */
+/**
+ * Returns the search term that an index can use to find the records whose `header` equals the literal `text`.
+ * Other kinds of operands yield no term.
+ */
 function termsOf(header: Operand, text: Operand): readonly SearchTerm[] {
   if (header.kind !== 'header' || text.kind !== 'text') return [];
   const term = header.termOf?.(text.text.bytes);
@@ -94,7 +97,7 @@ function orderOfBooleans(
 function orderOfNumbers(a: Numeric, b: Numeric): Order {
   if (a < b) return SMALLER;
   if (a > b) return LARGER;
-  // False if one of them is NaN.
+  // This comparison is false if `a` or `b` is NaN, which stands for an unknown value.
   return a >= b ? EQUAL : INCOMPARABLE;
 }
 
@@ -108,7 +111,7 @@ function orderOfHeaders(a: TextView, b: TextView): Order {
   return order === INCOMPARABLE ? orderOfTexts(a, b) : order;
 }
 
-/** `members` are literals. */
+/** Compiles `operand IN (members)`. All members must be literals. */
 export function compileIn(operand: Operand, members: readonly Operand[]): Predicate | OperandError {
   const numbers = members.flatMap((member) => (member.kind === 'number' ? [member.value()] : []));
   const texts = members.flatMap((member) => (member.kind === 'text' ? [member.text] : []));

@@ -4,7 +4,7 @@
 import { decodeUtf8 } from '@tidemark/core';
 import type { TextView } from './text-view.ts';
 
-/** NaN: unknown. */
+/** A number in a filter. NaN stands for an unknown value. */
 export type Numeric = number | bigint;
 
 /** Longer text is not a number. */

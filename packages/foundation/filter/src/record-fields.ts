@@ -7,7 +7,7 @@ import { NO_BYTES, textView, type TextView } from './text-view.ts';
 
 /** The current record of a `RecordCursor`, or any other record. */
 export interface FilterableRecord {
-  /** -1: none. */
+  /** The record's timestamp, or -1 if it has none. */
   readonly timestampMs: number;
   key(): Uint8Array | null;
   visitHeaders<T>(target: T, visit: HeaderVisitor<T>): void;
@@ -21,7 +21,7 @@ interface HeaderField {
 }
 
 const MISSING: TextView = { bytes: NO_BYTES, at: 0, length: -1 };
-/** JMS defines values for messages whose sender sets none. */
+/** Values that these headers count as having when a record lacks them, as JMS defines. */
 const fallbacks = new Map([
   ['JMSPriority', textView('4')],
   ['JMSDeliveryMode', textView('PERSISTENT')],
@@ -34,7 +34,7 @@ export function isHeaderDefault(name: string, value: Uint8Array): boolean {
 }
 
 export class RecordFields {
-  /** NaN: none. */
+  /** Timestamp of the loaded record, or NaN if it has none. */
   timestampMs = NaN;
   readonly #headers = new Map<string, HeaderField>();
   #key: TextView | undefined;

@@ -35,7 +35,7 @@ export class RecordFilter {
 }
 
 export type ParsedFilter =
-  /** Undefined: all records match. */
+  /** The text is valid. `filter` is undefined if all records match. */
   | { readonly ok: true; readonly filter: RecordFilter | undefined }
   /** `position` is the number of the character, from 1. `message` includes it. */
   | { readonly ok: false; readonly position: number; readonly message: string };

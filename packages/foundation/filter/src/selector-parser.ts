@@ -233,7 +233,8 @@ export class SelectorParser {
   #parentheses(): Operand {
     const operand = this.#tokens.nested(() => this.#condition(), REJECTED);
     if (!this.#tokens.takes('symbol', ')')) this.#tokens.rejectToken(')');
-    // A name in parentheses is meant as a name: see `compileComparison`.
+    // `compileComparison` rejects a double-quoted name on its right side as probably meant to be text.
+    // Parentheses confirm that a header is meant, so they clear `quotedName`.
     return operand.kind === 'header' ? { ...operand, quotedName: undefined } : operand;
   }
 

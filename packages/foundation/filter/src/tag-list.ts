@@ -13,7 +13,7 @@ export const TAG_HEADER = 'TAGS';
 
 const SEPARATOR = '||';
 
-/** Undefined: all records match. */
+/** Compiles a list of tags to a predicate. Returns undefined if the list selects all records. */
 export function parseTagList(text: string, fields: RecordFields): Predicate | FilterSyntaxError | undefined {
   if (text.length > filterLimits.characters) {
     const reason = `The list has ${text.length} characters. The limit is ${filterLimits.characters}`;

@@ -4,22 +4,25 @@
 import { excerpt, readToken, type Token } from './tokens.ts';
 
 export const filterLimits = {
-  /** In UTF-16 code units, as `text.length`. */
+  /** Maximum length of a filter in UTF-16 code units, as counted by `text.length`. */
   characters: 16_384,
-  /** Nested parentheses, NOTs and signs. */
+  /** Maximum nesting depth of parentheses, NOTs and signs. */
   depth: 32,
-  /** Headers and literals, including those in lists. */
+  /** Maximum number of header references and literals, including the literals in lists. */
   terms: 1_000,
-  /** Different headers. */
+  /** Maximum number of distinct headers that a filter uses. */
   headers: 32,
-  /** Patterns and comparisons of two headers, whose time depends on the size of the headers. */
+  /**
+   * Maximum number of pattern matches and comparisons of two headers. Their cost depends on the size of the
+   * header values.
+   */
   scans: 32,
 } as const;
 
 export interface FilterSyntaxError {
   /** The index of the character in the filter. */
   readonly at: number;
-  /** A sentence without its period. */
+  /** Explanation of the error, as a sentence without its final period. */
   readonly reason: string;
 }
 

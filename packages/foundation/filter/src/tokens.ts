@@ -15,7 +15,7 @@ export type Token =
 export interface LexerError {
   readonly kind: 'mistake';
   readonly at: number;
-  /** A sentence without its period. */
+  /** Explanation of the error, as a sentence without its final period. */
   readonly reason: string;
 }
 
@@ -40,7 +40,10 @@ const SYMBOL = /<>|<=|>=|[=<>+\-*/%(),]/y;
 /** Names, numbers and dates with something between them that needs quotes or spaces, such as `my-prop`, `10L` and `2026-12-24`. */
 const WORD = /[\p{L}\p{M}\p{N}_$.:@-]*/uy;
 
-/** Longer patterns first. */
+/**
+ * Common syntax mistakes with their hints. The first match wins, so a pattern such as `!=` must precede its
+ * prefix `!`.
+ */
 const mistakes: readonly (readonly [wrong: string, reason: string])[] = [
   ['==', 'Write = instead of =='],
   ['=>', 'Write >= instead of =>'],
@@ -84,7 +87,8 @@ function tokenAt(source: string, at: number): Token | LexerError {
   if (name !== '') {
     const keyword = name.toUpperCase();
     const isKeyword = KEYWORDS.has(keyword);
-    // `AND-1` has a meaning, but `in-reply-to` is a header.
+    // A keyword may be followed directly by a negative number, as in `AND-1`. If a hyphen and a letter
+    // follow, as in `in-reply-to`, the word is a header name that lacks its quotes.
     const isComplete = isKeyword && !/^-\p{L}/u.test(source.slice(at + name.length, at + name.length + 3));
     const misread = isComplete ? undefined : misreadWord(source, at, name);
     return misread ?? (isKeyword ? { kind: 'keyword', at, text: keyword } : { kind: 'name', at, text: name });

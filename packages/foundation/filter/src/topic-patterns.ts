@@ -1,7 +1,7 @@
 // Patterns for routing keys: `*` stands for one word, and `#` for any number of words. All patterns form one automaton whose states are the bits of
 // an array (the shift-and algorithm). It reads each word of the key once, so its time is linear.
 
-/** Empty words count, but the empty text has none. */
+/** Splits a key or pattern at its dots. Empty words count, but the empty string has no words. */
 const wordsOf = (text: string): readonly string[] => (text === '' ? [] : text.split('.'));
 
 function setBit(bits: Int32Array, at: number): void {
@@ -20,15 +20,18 @@ const NO_STATES: readonly StateMask[] = [];
 export class TopicPatterns<T> {
   readonly #initial: Int32Array;
   readonly #accepting: Int32Array;
-  /** The states that any word can keep. */
+  /** The states with a `#`, which stay active whatever the next word is. */
   readonly #looping: Int32Array;
-  /** The states that any word advances. */
+  /** The states before a `*`, which advance on any word. */
   readonly #anyWord: Int32Array;
-  /** The states that one word advances. Sparse, because most words occur in few patterns. */
+  /**
+   * Map from a literal word to the states that advance on it. The sets are sparse, because most words occur
+   * in few patterns.
+   */
   readonly #byWord = new Map<string, StateMask[]>();
-  /** By accepting state. */
+  /** Map from the accepting state of each pattern to the pattern's value. */
   readonly #values = new Map<number, T>();
-  /** The states before and after a word, in turn. */
+  /** Two reused bit arrays that take turns holding the active states before and after a word. */
   readonly #buffers: readonly Int32Array[];
 
   constructor(patterns: ReadonlyMap<string, T>) {

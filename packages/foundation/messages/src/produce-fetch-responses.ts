@@ -81,7 +81,10 @@ export interface FetchPartitionResponse {
   readonly preferredReadReplica?: number;
   readonly currentLeader?: LeaderHintData;
   readonly positionId: number;
-  /** Only for readers of committed data. */
+  /**
+   * The aborted transactions whose batches the client must skip. They are listed only for `read_committed`
+   * readers.
+   */
   readonly abortedTransactions: readonly AbortedTransactionData[];
 }
 

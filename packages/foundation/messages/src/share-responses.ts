@@ -63,7 +63,7 @@ export interface ShareStreamResponseData {
   };
 }
 
-/** Has the response to the call with this correlation ID. */
+/** The response to one fetch or acknowledge call on a share stream, with the correlation ID of that call. */
 export type ShareCallResultData = { readonly correlationId: number } & (
   | { readonly fetch: ShareFetchResponseData; readonly acknowledge?: undefined }
   | { readonly acknowledge: ShareAcknowledgeResponseData; readonly fetch?: undefined }

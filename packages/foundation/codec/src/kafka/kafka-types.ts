@@ -105,10 +105,16 @@ function withLength<R, S>(
   };
 }
 
-/** A code unit takes at most three bytes. */
+/**
+ * A string with this many UTF-16 code units always fits `MAX_STRING_BYTES`, because a code unit takes at most
+ * three bytes in UTF-8.
+ */
 const MAX_CODE_UNITS = Math.floor(MAX_STRING_BYTES / 3);
 
-/** Error messages can be too long, because they quote what the client has sent. All other strings have their own limits. */
+/**
+ * Truncates a string that does not fit a 16-bit length. This can happen to error messages, which quote what
+ * the client has sent. All other strings have their own limits.
+ */
 const cut = (text: string): string => (exceedsMaxStringBytes(text) ? text.slice(0, MAX_CODE_UNITS) : text);
 
 const stringField = (read: (reader: WireReader, length: number) => string) =>

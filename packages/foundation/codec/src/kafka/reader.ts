@@ -24,7 +24,10 @@ export const MAX_ITEMS = 200_000;
 
 export interface ItemLimit {
   readonly max: number;
-  /** The share of an element that one number in an array counts for, up to 1. */
+  /**
+   * How much each number in an array of numbers counts towards `max`, up to 1. Every other element counts as
+   * 1.
+   */
   readonly numberWeight: number;
 }
 
@@ -47,7 +50,10 @@ export class WireReader {
   readonly #bytes: Uint8Array;
   readonly #end: number;
   #at: number;
-  /** Shared by all parts of a message. */
+  /**
+   * Counts what has been decoded so far. The readers of all parts of a message share this object, so the
+   * limit applies to the whole message.
+   */
   readonly #items: { count: number; stringBytes: number; limit: ItemLimit };
 
   constructor(bytes: Uint8Array, items = { count: 0, stringBytes: 0, limit: DEFAULT_LIMIT }) {
@@ -97,8 +103,8 @@ export class WireReader {
   }
 
   /**
-   * Larger values are read as 2^53 - 1. This broker has no such offsets, times or ids, but a client may send 2^63 - 1 as a limit that is never
-   * reached.
+   * Reads an int64 and clamps it to ±(2^53 - 1). The broker has no offsets, times or IDs beyond that range,
+   * but a client may send 2^63 - 1 as a limit that is never reached.
    */
   int64(): number {
     const at = this.#take(8);

@@ -7,11 +7,17 @@ import { ProtocolError, WireReader, type ItemLimit } from './reader.ts';
 import { MessageSchema, type Field } from './schema.ts';
 import { WireWriter } from './writer.ts';
 
-/** What was written must be readable. The size of a record limits the number of its elements. */
+/**
+ * Stored records have no limit on their number of elements, because every record that was written must be
+ * readable. The record's size already bounds that number.
+ */
 const NO_LIMIT: ItemLimit = { max: Infinity, numberWeight: 1 };
 
 interface FormatOptions {
-  /** Higher versions have the same fields. Default: 0, as for keys, whose version is the type of the record. */
+  /**
+   * The highest version that changes the fields. Higher versions are handled like this version. The default
+   * of 0 suits keys, whose version only identifies the type of the record.
+   */
   readonly lastVersion?: number;
   /** The first version with compact lengths and tagged fields. Default: none. */
   readonly flexibleSince?: number;
@@ -66,7 +72,10 @@ export class StoredFormat<Decoded, Encoded> {
     return bytes === null ? undefined : this.decode(bytes);
   }
 
-  /** A codec is generated and kept for each version, so clients must not be able to choose among thousands. */
+  /**
+   * Clamps a version to the range from 0 to `lastVersion`. A codec is generated and cached for each version,
+   * so clients must not be able to choose among thousands of versions.
+   */
   #known(version: number): number {
     return Math.max(0, Math.min(version, this.#options.lastVersion ?? 0));
   }

@@ -15,7 +15,10 @@ interface StructField {
   readonly name: string;
   /** Undefined if the field is not among the untagged ones of this version. It is then read as `absent`, and not written. */
   readonly codec: Codec<unknown, unknown> | undefined;
-  /** Also written instead of undefined. */
+  /**
+   * The field's default value. It is read if the field is missing, and written if the given value is
+   * undefined.
+   */
   readonly absent: unknown;
 }
 

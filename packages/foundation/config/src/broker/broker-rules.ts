@@ -106,13 +106,19 @@ function atLeast(
   return [config.problem(larger, cause, `Raise it to ${config.get(smaller)} or more, or lower ${smaller}.`)];
 }
 
-/** A limit that Kafka does not have grows with the size that it must hold. */
+/**
+ * Derives the default of `limit`, a limit that Kafka does not have. The default is raised to the setting
+ * `size` if necessary, so that one message of that size always fits.
+ */
 const defaultOrSize =
   (limit: SizeKey, size: SizeKey) =>
   (config: BrokerConfig): number =>
     Math.max(brokerSpecs[limit].default as number, config.get(size));
 
-/** The size of one message shrinks with a queue that the operator has set, as long as it holds a batch. */
+/**
+ * Derives the default of the message size `size`. If the operator has set a smaller `queue` limit, the
+ * default shrinks to that limit, but not below `message.max.bytes`.
+ */
 const withinQueue =
   (size: SizeKey, queue: SizeKey) =>
   (config: BrokerConfig): number => {
@@ -157,7 +163,8 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     'transaction.state.log.min.isr': oneIfAlone(2),
     'share.coordinator.state.topic.replication.factor': oneIfAlone(3),
     'share.coordinator.state.topic.min.isr': oneIfAlone(2),
-    // A configuration of Kafka cannot name this topic, and may have fewer than three brokers.
+    // A configuration written for Kafka has no setting for this topic, and its cluster may have fewer than
+    // three brokers. The default then follows the offsets topic.
     'schedules.topic.replication.factor': (config) =>
       isKafkaConfig(config) ? config.get('offsets.topic.replication.factor') : oneIfAlone(3)(config),
     'min.insync.replicas': (config) => (config.get('default.replication.factor') >= 3 ? 2 : 1),

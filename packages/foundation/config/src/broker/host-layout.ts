@@ -10,7 +10,10 @@ export const defaultHostId = (config: BrokerConfig): string =>
 export const hostNodeId = (config: BrokerConfig, index: number): number =>
   config.get('node.id') + index * config.get('host.node.id.step');
 
-/** The directory of a further broker, inside that of the first. Its name cannot be that of a partition. */
+/**
+ * Names the directory of an additional broker on a host, which lies inside the first broker's directory. The
+ * name cannot collide with a partition's directory.
+ */
 export const hostDirectoryName = (nodeId: number): string => `node.${nodeId}`;
 
 /** The node IDs of the further brokers that have a directory, given the names in `log.dirs`. */

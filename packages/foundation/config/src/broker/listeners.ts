@@ -10,7 +10,7 @@ export const isListenerKind = (text: string): text is ListenerKind =>
 
 /** An item of `listeners` or `advertised.listeners`. */
 export interface ListenerAddress {
-  /** In capitals. */
+  /** The listener's name in upper case. */
   readonly name: string;
   /** `0.0.0.0`, `::` or an empty host means all interfaces. IPv6 addresses have no brackets. */
   readonly host: string;
@@ -19,7 +19,7 @@ export interface ListenerAddress {
 }
 
 export interface Listener extends ListenerAddress {
-  /** `name` begins with it. */
+  /** What the listener serves. The kind is also the prefix of `name`. */
   readonly kind: ListenerKind;
   /** The name in the configuration, if that is a name of Kafka such as PLAINTEXT or CONTROLLER. */
   readonly alias?: string;

@@ -147,13 +147,14 @@ export const queueOptionValues = (config: GroupConfig): QueueOptionValues =>
 export const queueOptionName = (setting: string): string =>
   entries.find(([, { settings }]) => settings.includes(setting))?.[0] ?? setting;
 
-/** Applies to a queue where neither it nor its namespace has another value. */
+/** Default group settings of queues. Each applies unless the queue or its namespace sets another value. */
 export const QUEUE_DEFAULTS: ConfigOverrides = new Map([
   ['share.order', 'key'],
   ['share.priority.enable', 'true'],
   // Workers do not get requests whose caller has stopped waiting.
   ['share.expiration.enable', 'true'],
-  // Workers lock only the jobs that they run. With Kafka's 2,000, that many long jobs would keep all others from idle workers.
+  // Workers lock only the jobs that they run. With Kafka's default of 2,000 locks, 2,000 long-running jobs
+  // would keep the partition's other jobs from idle workers.
   ['share.partition.max.record.locks', '100000'],
   ['share.retry.backoff.ms', '10000'],
 ]);

@@ -10,11 +10,20 @@ import {
   FINISHED_DEFAULTS,
 } from './group-overrides.ts';
 
-/** Brokers keep open dead letters beyond this time. */
+/**
+ * Retention time of dead letters that were resent or discarded. Brokers keep open dead letters beyond this
+ * time.
+ */
 const CLOSED_DEAD_LETTER_RETENTION_MS = 7 * 24 * 3_600_000;
-/** Dead letters are larger than their jobs, whose topic may allow more than the default. */
+/**
+ * `max.message.bytes` of a dead-letter topic. It is generous because a dead letter is larger than its job,
+ * and the job's topic may allow more than the default size.
+ */
 const MAX_DEAD_LETTER_BYTES = 8 * 1024 * 1024;
-/** Retention deletes whole segments, so an event log has about this many. */
+/**
+ * Approximate number of segments in a queue's event log. The log needs several, because retention deletes
+ * only whole segments.
+ */
 const EVENT_SEGMENTS = 4;
 const MIB = 1024 * 1024;
 

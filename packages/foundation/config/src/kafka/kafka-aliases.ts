@@ -12,7 +12,7 @@ const HOUR_MS = 3_600_000;
 const inUnits = (ms: number, unitMs: number): number =>
   ms === NO_LIMIT ? -1 : Math.min(Math.ceil(ms / unitMs), 2 ** 31 - 1);
 
-/** An alias shows the value in effect. */
+/** Defaults of the aliases. An alias that is not set reports the effective value of its main setting. */
 export const aliasDefaults = {
   'broker.id': (config: BrokerConfig) => config.get('node.id'),
   'log.dir': (config: BrokerConfig) => config.get('log.dirs').join(','),
@@ -27,7 +27,7 @@ const toMs = (count: number, unitMs: number): number => (count < 0 ? NO_LIMIT : 
 export function aliasedSettings(config: BrokerConfig): ReadonlyMap<string, ConfigSetting> {
   const id = config.get('broker.id');
   const aliases = [
-    // -1 is Kafka's default.
+    // A `broker.id` of -1 is Kafka's default and counts as not set.
     ['broker.id', 'node.id', id === -1 ? undefined : id],
     [
       'log.dir',

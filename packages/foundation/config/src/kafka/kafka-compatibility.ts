@@ -43,7 +43,8 @@ export function kafkaCompatibility(table: ConfigKeys): KafkaCompatibility<Broker
   return {
     variables: (environment) => kafkaVariables(table, environment),
     tolerates,
-    // Scripts append their settings to Kafka's example file.
+    // A Kafka configuration may repeat a setting, because scripts append their settings to Kafka's example
+    // file.
     allowsDuplicates: isKafkaConfig,
     implied: aliasedSettings,
   };

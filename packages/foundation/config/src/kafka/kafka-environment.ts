@@ -5,7 +5,7 @@ import { specOf, type ConfigKeys, type RawSetting, type IgnoredSetting } from '.
 import { configNameOf, isKubernetesServiceVariable } from '../environment.ts';
 import type { ConfigProblem, ConfigSource } from '../problem.ts';
 
-/** With one of these, the environment is that of a broker and not of a client. */
+/** Matches the variables that show that the environment is meant for a broker rather than for a client. */
 const OF_A_BROKER =
   /^KAFKA_(PROCESS_ROLES|NODE_ID|BROKER_ID|(ADVERTISED_)?LISTENERS|CONTROLLER_(QUORUM|LISTENER)_\w+)$/;
 const OF_THE_JVM = /^KAFKA_(\w+_)?(OPTS|LOG4J_\w+|JMX_\w+|VERSION|HOME)$/;
@@ -32,7 +32,8 @@ export function kafkaVariables(table: ConfigKeys, environment: Readonly<Record<s
         problems.push({ name: variable, value: undefined, source, cause, remedy });
       } else ignored.push({ name: variable, source, reason: 'It belongs to Kafka’s scripts or the JVM.' });
     } else if (isKubernetesServiceVariable(variable)) continue;
-    // It is reported as an unknown setting.
+    // An unknown variable that could affect security or durability is passed on, so that validation rejects
+    // it as an unknown setting.
     else if (isOfBroker && IS_CRITICAL.test(name)) given.push({ name, value, source });
     else ignored.push({ name: variable, source, reason: 'It is not a broker setting.' });
   }

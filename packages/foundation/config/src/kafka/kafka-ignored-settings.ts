@@ -1,7 +1,10 @@
 // The broker settings of Kafka 4.3 that are accepted with any value and have no effect. None of them weakens security or durability if it
 // is ignored; settings that could are in kafka-settings.ts.
 
-/** Names, separated by white space, by the reason that the log gives. */
+/**
+ * Map from the reason that is logged to the whitespace-separated names of the settings that are ignored for
+ * that reason.
+ */
 const namesByReason = {
   'Tiered storage is built in and has its own settings; see docs/operations/tiered-storage.md.': `
     follower.fetch.last.tiered.offset.enable remote.fetch.max.wait.ms

@@ -60,7 +60,7 @@ const fixed: Readonly<Record<string, readonly [accepted: RegExp | undefined, rem
 
 /** Kafka also accepts settings for one listener, and some for one of its SASL mechanisms (KIP-103). */
 const LISTENER_PREFIX = /^listener\.name\.[a-z0-9_-]+\.((plain|gssapi|oauthbearer|scram[.-]sha[.-]\d+)\.)?/;
-/** Tidemark has these only for the whole node. */
+/** Matches the settings that Tidemark supports only for the whole node, not with a listener prefix. */
 const NOT_PER_LISTENER = /^(sasl\.|connections\.max\.reauth\.ms$|max\.connections$)/;
 
 function ignoredSpec(name: string, ignored: string, rest: Pick<ConfigSpec, 'dynamic' | 'check'>): ConfigSpec {
@@ -87,7 +87,8 @@ function fixedSpec(name: string, accepted: RegExp | undefined, remedy: string): 
 export function kafkaSpecOf(prefixed: string): ConfigSpec | undefined {
   const name = prefixed.replace(LISTENER_PREFIX, '');
   const reason = ignoredKafkaSettings.get(name);
-  // Secrets must not be stored in the metadata.
+  // SASL settings cannot be set at run time, because they can contain secrets, which must not be stored in
+  // the metadata.
   if (reason !== undefined) return ignoredSpec(name, reason, { dynamic: !name.startsWith('sasl.') });
   if (Object.hasOwn(fixed, name)) return fixedSpec(name, ...fixed[name]!);
   if (Object.hasOwn(unsupportedTlsHints, name)) return fixedSpec(name, undefined, unsupportedTlsHints[name]!);

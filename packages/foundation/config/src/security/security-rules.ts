@@ -84,7 +84,8 @@ const MAP = 'listener.security.protocol.map';
 function mapProblems(config: BrokerConfig, listeners: readonly Listener[]): ConfigProblem[] {
   const names = listeners.map(configuredListenerName);
   const mapped = [...parseProtocolMap(config.get(MAP)).keys()];
-  // Nodes of Kafka share one map, which also has the listeners of other roles. Tidemark's own names in it are a mistake, though.
+  // Kafka's nodes share one protocol map, so a Kafka configuration may map listeners that only other nodes
+  // have. Using Tidemark's internal name for one of this node's listeners is still an error.
   const isOfOtherNode = (name: string): boolean =>
     isKafkaConfig(config) && mapped.includes(name) && !listeners.some((each) => each.name === name);
   const isKnown = (name: string): boolean => names.includes(name) || isOfOtherNode(name);
@@ -112,8 +113,9 @@ function mapProblems(config: BrokerConfig, listeners: readonly Listener[]): Conf
 }
 
 /**
- * A name of Kafka says nothing about security, so it must not fall back to PLAINTEXT. As in Kafka, the controller listener may do so if no
- * listener is secured.
+ * Reports listeners that have a Kafka-style name but no entry in the protocol map. Such a name says nothing
+ * about security, so the listener must not fall back to PLAINTEXT. As in Kafka, the controller listener may
+ * fall back if no listener is secured.
  */
 function unmappedProblems(config: BrokerConfig, listeners: readonly Listener[]): ConfigProblem[] {
   const map = parseProtocolMap(config.get(MAP));

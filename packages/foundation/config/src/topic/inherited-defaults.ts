@@ -12,7 +12,10 @@ function limitOf(text: string | undefined, unit: 'ms' | 'bytes'): number {
   return limit === -1 ? Infinity : limit;
 }
 
-/** `own` need not be valid. */
+/**
+ * Returns the namespace's `defaults` without the settings that conflict with the topic's `own` settings,
+ * which need not have been validated.
+ */
 export function inheritedTopicDefaults(defaults: Overrides, own: Overrides): Overrides {
   const inherited = new Map(defaults);
   if (own.get('cleanup.policy')?.includes('compact') === true) inherited.delete(REMOTE_STORAGE_CONFIG);

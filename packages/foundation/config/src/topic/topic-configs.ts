@@ -167,7 +167,10 @@ export function checkTopicOverrides(overrides: ConfigOverrides): readonly Config
   return checkOverrides(topicConfigs, overrides, { kind: 'dynamic-topic', where: 'topic config' }).problems;
 }
 
-/** Settings that would have no effect on what coordinators write. */
+/**
+ * Settings that internal topics reject, because they would have no effect on the records that coordinators
+ * write.
+ */
 const CLIENT_TOPIC_CONFIGS = Object.keys({ ...accessModeSpecs, ...unroutableSpecs });
 
 /** Retention would remove the state of groups and transactions from an internal topic, so only compaction is allowed. */
