@@ -43,6 +43,14 @@ describe('the cache of share sessions', () => {
     expect(cache.size).equal(0);
   });
 
+  it('keeps no session for a connection after it was replaced, ended or moved', () => {
+    const cache = new ShareSessionCache();
+    const [first, second] = [{}, {}];
+    for (const epoch of [0, 0, -1, 0]) fetch(cache, first, epoch);
+    fetch(cache, second, 1);
+    expect([cache.closed(first).length, cache.closed(second).length]).deep.equal([0, 1]);
+  });
+
   it('lets no other principal use a session', () => {
     const cache = new ShareSessionCache();
     fetch(cache, {}, 0, { added: [0] });

@@ -53,11 +53,8 @@ export interface ResolvedShareRequest {
 
 export class ShareSessionCache {
   readonly #sessions = new Map<string, ShareSession>();
-  /**
-   * Map from a connection to the sessions that it has used, which may since have ended or moved to another
-   * connection.
-   */
-  readonly #used = new WeakMap<object, Set<ShareSession>>();
+  /** Map from a connection to the open sessions that belong to it. */
+  readonly #byConnection = new WeakMap<object, Set<ShareSession>>();
   readonly #sessionSlots = new SharedCapacity(MAX_SESSIONS);
   readonly #partitionSlots: SharedCapacity;
 
@@ -101,9 +98,7 @@ export class ShareSessionCache {
 
   /** Ends the sessions of a connection and returns their members. */
   closed(connection: object): readonly ShareMember[] {
-    const ended = [...(this.#used.get(connection) ?? [])].filter((session) => {
-      return session.connection === connection && this.#sessions.get(memberKey(session)) === session;
-    });
+    const ended = [...(this.#byConnection.get(connection) ?? [])];
     for (const session of ended) this.#remove(memberKey(session));
     return ended;
   }
@@ -127,10 +122,13 @@ export class ShareSessionCache {
     const key = memberKey(request);
     const session = this.#sessions.get(key);
     if (session?.principal !== request.principal) return 'SHARE_SESSION_NOT_FOUND';
-    if (request.epoch === FINAL_EPOCH) this.#remove(key);
-    else if (request.epoch !== session.epoch) return 'INVALID_SHARE_SESSION_EPOCH';
+    if (request.epoch === FINAL_EPOCH) {
+      this.#remove(key);
+      return session;
+    }
+    if (request.epoch !== session.epoch) return 'INVALID_SHARE_SESSION_EPOCH';
     session.epoch = session.epoch === MAX_INT32 ? 1 : session.epoch + 1;
-    this.#moveTo(connection, session);
+    if (session.connection !== connection) this.#moveTo(connection, session);
     return session;
   }
 
@@ -144,15 +142,15 @@ export class ShareSessionCache {
     const { namespace, partitions } = session;
     this.#sessionSlots.release(namespace);
     this.#partitionSlots.release(namespace, heldSlots ?? partitions.size);
-    // `#used` may still refer to the session, so the memory of its partitions is freed here.
-    partitions.clear();
+    this.#byConnection.get(session.connection)?.delete(session);
     this.#sessions.delete(key);
   }
 
   #moveTo(connection: object, session: ShareSession): void {
+    this.#byConnection.get(session.connection)?.delete(session);
     session.connection = connection;
-    const used = this.#used.get(connection);
-    if (used === undefined) this.#used.set(connection, new Set([session]));
+    const used = this.#byConnection.get(connection);
+    if (used === undefined) this.#byConnection.set(connection, new Set([session]));
     else used.add(session);
   }
 }
