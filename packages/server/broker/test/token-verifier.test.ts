@@ -1,6 +1,6 @@
 // Which JWTs an OAUTHBEARER listener accepts, and what happens when the identity provider replaces its keys.
 
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
@@ -99,6 +99,9 @@ describe('the tokens of OAUTHBEARER clients', () => {
       expect(await causeOf(old), broken).to.equal('accepted');
     }
     rmSync(file);
+    expect(await causeOf(old)).to.equal('accepted');
+    // A link to itself makes `stat` fail with another error than a missing file does.
+    symlinkSync(file, file);
     expect(await causeOf(old)).to.equal('accepted');
     writeFileSync(`${file}.new`, next.keySet);
     renameSync(`${file}.new`, file);

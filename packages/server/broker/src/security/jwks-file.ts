@@ -51,10 +51,15 @@ export class JwksFile {
   }
 }
 
-/** Changes whenever the file is written or replaced. Empty if there is no file. */
+/** Returns a text that changes whenever the file is written or replaced, or becomes inaccessible. */
 function versionOf(path: string): string {
-  const stat = statSync(path, { throwIfNoEntry: false, bigint: true });
-  return stat === undefined ? '' : `${stat.ino} ${stat.size} ${stat.mtimeNs}`;
+  try {
+    const { ino, size, mtimeNs } = statSync(path, { bigint: true });
+    return `${ino} ${size} ${mtimeNs}`;
+  } catch (error) {
+    // The caller goes on to read the file, which reports the error.
+    return String(error);
+  }
 }
 
 function read({ path, parse }: JwksFileOptions): LocalJWKSet {
