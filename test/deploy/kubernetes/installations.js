@@ -119,7 +119,8 @@ async function checkConsole({ release, password }) {
 export async function backUpAndRestore(test) {
   await stopClients(test);
   const guide = readFileSync(join(REPOSITORY, 'docs/operations/backup.md'), 'utf8');
-  const [backUp, restore] = [...guide.matchAll(/```sh\n([^]*?)```/g)].map(([, commands]) => commands);
+  const [, section] = guide.split('## Volumes on Kubernetes');
+  const [backUp, restore] = [...section.matchAll(/```sh\n([^]*?)```/g)].map(([, commands]) => commands);
   const shared = {
     BACKUP: mkdtempSync(join(test.folder, 'backup-')),
     CLUSTER_ID: `${test.namespace}.tidemark`,
