@@ -40,7 +40,7 @@ export class ByteBudget {
     return true;
   }
 
-  /** Acquires the bytes now or after queueing. Resolves with false when the queue is full or the budget is closed. */
+  /** Acquires the bytes now or after queueing. Resolves with false instead of queueing if the queue is full or the budget is closed. */
   acquire(bytes: number): Promise<boolean> {
     if (this.tryAcquire(bytes)) return Promise.resolve(true);
     if (this.#closed || this.#waiters.length >= this.#maxWaiters) return Promise.resolve(false);
@@ -60,7 +60,7 @@ export class ByteBudget {
     }
   }
 
-  /** Rejects all queued and all later requests. */
+  /** Rejects all queued requests, and later ones that would have to wait. */
   close(): void {
     this.#closed = true;
     this.#waitingBytes = 0;
