@@ -197,7 +197,8 @@ describe('tidemark produce and consume', () => {
     await cli(['topic', 'alter', 'frozen', '--set', 'access.mode=read-only']);
     expect((await cli(['topic', 'describe', 'frozen', '-o', 'table'])).stdout).to.match(/ACCESS +read-only/);
     expect((await cli(['produce', 'frozen'], 'value')).stderr).to.include('--unset access.mode');
-    await cli(['topic', 'copy', 'frozen', 'thawed', '--create']);
+    const copied = await cli(['topic', 'copy', 'frozen', 'thawed', '--create', '-o', 'json']);
+    expect(JSON.parse(copied.stdout), 'a null key has no bytes').to.include({ records: 1, bytes: 5 });
     expect(await lines(['consume', 'thawed', '-e', '-f', '%h\\n'])).to.deep.equal(['routing-key=a.b']);
     await cli(['topic', 'alter', 'frozen', '--set', 'access.mode=write-only']);
     const { stderr } = await cli(['message', 'find', 'frozen', '-H', 'routing-key=a.b']);

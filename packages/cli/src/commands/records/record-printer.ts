@@ -143,7 +143,7 @@ export class RecordPrinter {
       this.#scanned++;
       if (this.#filter?.takes(view) === false) continue;
       this.#output.add(view);
-      this.#bytes += cursor.keyLength + cursor.valueLength;
+      this.#bytes += Math.max(0, cursor.keyLength) + Math.max(0, cursor.valueLength);
       if (this.#output.isFull && !(await this.#flush())) return false;
     }
     batch.check(cursor);

@@ -145,7 +145,7 @@ class Copy {
       const [key, value] = [cursor.key(), cursor.value()];
       const headers = cursor.headerCount === 0 ? [] : cursor.headers();
       this.#records++;
-      this.bytes += cursor.keyLength + cursor.valueLength;
+      this.bytes += Math.max(0, cursor.keyLength) + Math.max(0, cursor.valueLength);
       const takesMore = this.#producer.sendBytes(this.#target, partition, key, value, headers, timestampMs);
       if (!takesMore) await this.#producer.ready();
     }
