@@ -7,14 +7,20 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 const MIB = 1024 * 1024;
-/** With less, the records that wait for their leader would survive two collections, and become old objects. */
+/**
+ * Growth of buffer memory that triggers a minor collection. With a lower threshold, records that wait for
+ * their leader would survive two collections and be promoted to the old generation.
+ */
 const NEW_BUFFER_BYTES = 24 * MIB;
 const POLL_MS = 10;
 const MAX_IDLE_POLLS = 200;
 /** Polling costs over 1 % of a core, so it ends early if the buffers grow as little as those of an idle server. */
 const QUIET_POLLS = 10;
 const QUIET_BYTES = MIB / 4;
-/** While full collections are closer than this, the heap and its buffers may grow by at least the headroom. */
+/**
+ * While full collections are less than this interval apart, the heap's growth limit is raised to leave about
+ * BUSY_HEADROOM_BYTES or more for the heap and its buffers.
+ */
 const BUSY_INTERVAL_MS = 60_000;
 const BUSY_HEADROOM_BYTES = 96 * MIB;
 
@@ -22,7 +28,10 @@ type Collect = (options: { readonly type: 'minor' }) => void;
 
 const bufferBytes = (): number => getHeapStatistics().external_memory;
 
-/** An idle server has no full collections, and so no timer. `growthPercent` is the usual headroom of the heap. */
+/**
+ * Starts polling the buffer memory after each full collection. An idle server has no full collections, so it
+ * runs no timer. `growthPercent` is the value of V8's `--heap-growing-percent` while the server is not busy.
+ */
 export function collectBuffersEarly(growthPercent: number): void {
   const watch = new BufferWatch();
   let percent = growthPercent;
@@ -68,7 +77,10 @@ class BufferWatch {
   }
 }
 
-/** V8 gives the function only to contexts that are created after the flag was set. */
+/**
+ * Returns V8's `gc` function. It comes from a new context, because V8 exposes it only to contexts that are
+ * created after the flag was set.
+ */
 function exposeCollector(): Collect {
   setFlagsFromString('--expose-gc');
   return runInNewContext('gc') as Collect;

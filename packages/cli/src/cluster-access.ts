@@ -120,7 +120,8 @@ export function withOperations<T>(
   return withAdmin(cluster, (admin) =>
     body({
       admin,
-      // Ctrl-C ends the process at once until an operation uses the signal.
+      // This is a getter so that Ctrl-C still ends the process immediately until an operation first reads the
+      // signal.
       get signal() {
         return interruption.signal;
       },

@@ -83,13 +83,22 @@ const notFoundErrors: ReadonlySet<ErrorName> = new Set([
   'TRANSACTIONAL_ID_NOT_FOUND',
 ]);
 
-/** The error message already says what is listening at the address. */
+/**
+ * Hint for an address at which something unexpected is listening. The error message already says what that
+ * is.
+ */
 const OTHER_CONNECTION = 'give the address with --brokers HOST:PORT, and client settings with -X name=value';
 
-/** Access modes and namespaces use the error codes of ACLs, but no ACL helps. */
+/**
+ * Matches errors caused by an access mode or a namespace. They have the same codes as ACL denials, but adding
+ * an ACL would not help.
+ */
 const CAUSES_BEYOND_ACLS = /access\.mode=|\(the user is (confined|locked)/;
 
-/** The operation of an ACL that a message denies. A missing `describe` does not count: it is only the first check, and other operations include it. */
+/**
+ * Extracts the denied ACL operation from an error message. A denied `describe` is ignored, because it is only
+ * the first check, and the other operations imply it.
+ */
 function deniedOperation(message: string): string | undefined {
   const configs = /may not (alter|describe) the configuration of /.exec(message);
   return configs ? `${configs[1]!}-configs` : /may not (read|write|create|delete|alter) /.exec(message)?.[1];
@@ -99,7 +108,7 @@ function hintOf(error: TidemarkError): string | undefined {
   if (CAUSES_BEYOND_ACLS.test(error.message)) return undefined;
   // The name of a queue is taken. No setting helps, and the message has the next step.
   if (error.error === 'INVALID_CONFIG' && error.message.includes('--adopt')) return undefined;
-  // Other limits have the same error code.
+  // The usual hint names `max.message.bytes`, but other size limits cause the same error code.
   if (error.error === 'MESSAGE_TOO_LARGE' && !error.message.includes('max.message.bytes'))
     return 'send smaller records, or raise the setting that the error names';
   // Checks the error's fields, because importing its class would load the client library with every command.
@@ -119,7 +128,7 @@ export function toCommandFailure(error: unknown): CommandFailure {
   if (error instanceof CommandFailure) return error;
   if (isOperationError(error)) {
     const { exit, hint } = operationErrorHint(error.problem);
-    // A failed resend only adds to the message of its cause.
+    // A failed resend only wraps another error, so the exit code and hint come from its cause.
     const advice =
       error.problem.type === 'resend-failed'
         ? toCommandFailure(error.cause)

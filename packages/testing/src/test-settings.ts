@@ -11,7 +11,8 @@ export const testSettings: Readonly<Record<string, string>> = {
   // Assigns partitions to the first member of a group without delay.
   'group.initial.rebalance.delay.ms': '0',
   'group.min.session.timeout.ms': '100',
-  // The topic is created for the first group, which has to wait for it.
+  // Internal topics get a single partition, because they are created on first use, and the first group has to
+  // wait for that.
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',

@@ -3,7 +3,7 @@
 import type { ConsoleOptions, ConsoleUser } from './console-options.ts';
 import { isExpectedError, toApiError } from './errors.ts';
 
-/** Users without permissions can cause lines, too. */
+/** Limits the length of logged strings, because even users without permissions can cause audit lines. */
 const MAX_TEXT_LENGTH = 300;
 const MAX_ITEMS = 50;
 
@@ -12,7 +12,10 @@ interface Change extends ConsoleUser {
   readonly target: object;
 }
 
-/** The log has the attempt before it has any effect, at a level that production servers keep. */
+/**
+ * Logs the requested change, runs `apply`, and logs again if it fails. The attempt is logged before it has
+ * any effect, at the level `warn`, which production servers keep.
+ */
 export async function audited<Result>(
   log: ConsoleOptions['log'],
   change: Change,

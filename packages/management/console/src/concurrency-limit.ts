@@ -5,7 +5,7 @@ import { HttpError } from './errors.ts';
 interface Limits {
   readonly total: number;
   readonly perCaller: number;
-  /** For the error, such as "requests" and "user". */
+  /** Words for the work and the caller in the error message, such as "requests" and "user". */
   readonly workName: string;
   readonly callerName: string;
 }

@@ -15,12 +15,15 @@ export interface ConsoleUser {
 
 export interface Login {
   readonly principal: string;
-  /** False once it has expired, or the credential was changed or removed. */
+  /** Returns false once the login has expired, or its credential was changed or removed. */
   isValid(): boolean;
 }
 
 export type ConsoleAuthentication =
-  /** The connection identifies the user, who may be anonymous. Undefined rejects it. */
+  /**
+   * Without a login, the connection identifies the user, who may be anonymous. If `principalOf` returns
+   * undefined, the request is rejected.
+   */
   | { principalOf(connection: PeerConnection): string | undefined }
   | {
       readonly methods: readonly Credentials['method'][];

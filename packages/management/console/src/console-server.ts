@@ -24,7 +24,7 @@ import { UserClients } from './user-clients.ts';
 
 const API = '/api/';
 const MAX_LOGIN_BYTES = 32 * 1024;
-/** Passwords are hashed in the threads that also write to the disk. */
+/** Limits concurrent logins, because passwords are hashed in the same threads that write to the disk. */
 const MAX_LOGINS = { total: 16, perCaller: 4, workName: 'logins', callerName: 'address' };
 const MAX_BODY_BYTES = 2 * 1024 * 1024;
 const REQUEST_TIMEOUT_MS = 30_000;
@@ -63,7 +63,8 @@ export class ConsoleServer {
       this.#respond(request, response).catch((error: unknown) => this.#fail(response, error));
     });
     this.#http.setTimeout(2 * REQUEST_TIMEOUT_MS);
-    // Node enforces the limits only after this event, which a server without a port of its own never gets.
+    // Node enforces the timeouts in `limits` only after the `listening` event. This server receives its
+    // sockets through `accept` and never listens, so the event is emitted manually.
     this.#http.emit('listening');
   }
 
@@ -80,7 +81,8 @@ export class ConsoleServer {
   }
 
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    // Browsers do not pipeline. A response that waits behind another one has no socket, and would never learn that the connection has closed.
+    // Closes connections that pipeline requests, which browsers never do. A response that is queued behind
+    // another response has no socket, and would never learn that the connection has closed.
     if (response.socket === null) request.socket.destroy();
     if (request.socket.destroyed) return;
     for (const [name, value] of SECURITY_HEADERS) response.setHeader(name, value);
@@ -152,7 +154,9 @@ export class ConsoleServer {
     return endpoint.output.parse(await audited(log, change, () => endpoint.handle(input, context)));
   }
 
-  /** Returns the principal after the request. */
+  /**
+   * Logs the user in (POST) or out (DELETE). Returns the principal that is authenticated afterwards, if any.
+   */
   async #changeSession(request: IncomingMessage, response: ServerResponse): Promise<string | undefined> {
     const { authentication, log } = this.#options;
     if (request.method === 'DELETE') response.setHeader('set-cookie', this.#sessions.end(request));
@@ -199,9 +203,11 @@ export class ConsoleServer {
     const abort = (): void => controller.abort(TIMED_OUT);
     const timer = this.#options.clock.setTimer(REQUEST_TIMEOUT_MS, () => {
       abort();
-      // Not every call to the cluster can be aborted.
+      // Sends the timeout error without waiting for the handler, because not every call to the cluster can be
+      // aborted.
       if (response.req.complete) this.#fail(response, TIMED_OUT);
-      // After a response, Node would no longer tell the reader of the body that the connection has closed.
+      // The request body is still arriving, so close the connection instead of responding. After a response,
+      // Node would no longer tell the code that reads the body that the connection has closed.
       else response.destroy();
     });
     response.once('close', () => {

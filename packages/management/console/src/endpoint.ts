@@ -11,7 +11,7 @@ import type { SchemaRegistry } from './payloads/schema-registry.ts';
 /** `signal` is aborted when the browser stops waiting, and at the time limit of a request. */
 export interface EndpointContext extends OperationContext {
   readonly user: ConsoleUser;
-  /** The namespace of the user. Names in the API are always complete. */
+  /** The user's namespace, if any. Resource names in the API are always fully qualified. */
   readonly namespace: string | undefined;
   readonly config: BrokerConfig;
   readonly clock: Clock;
@@ -32,7 +32,10 @@ type JsonDefinition<Input extends z.ZodObject, Output extends z.ZodType> = {
 } & Definition<Input, DeepReadonly<z.input<NoInfer<Output>>>>;
 
 interface Audited<Input extends z.ZodObject> {
-  /** The fields to log with the user. Never passwords or the content of records. */
+  /**
+   * Returns the input fields to write to the audit log. They must never include passwords or the content of
+   * records.
+   */
   audit(input: z.output<Input>): object;
 }
 
@@ -41,7 +44,10 @@ export interface Download {
   readonly bytes: Uint8Array;
 }
 
-/** GET. It must change nothing. The fields of its input are strings, numbers, booleans or lists of strings. */
+/**
+ * Defines a GET endpoint, which must not change anything. The fields of its input are strings, numbers,
+ * booleans or lists of strings.
+ */
 export const query = <Input extends z.ZodObject, Output extends z.ZodType>(
   definition: JsonDefinition<Input, Output>,
 ) => ({ kind: 'query', ...definition }) as const;
@@ -50,7 +56,10 @@ export const query = <Input extends z.ZodObject, Output extends z.ZodType>(
 export const download = <Input extends z.ZodObject>(definition: Definition<Input, Download>) =>
   ({ kind: 'download', ...definition }) as const;
 
-/** POST with a JSON body. It is logged, and rejected in read-only mode. */
+/**
+ * Defines a POST endpoint with a JSON body. Its requests are written to the audit log, and are rejected in
+ * read-only mode.
+ */
 export const action = <Input extends z.ZodObject, Output extends z.ZodType>(
   definition: JsonDefinition<Input, Output> & Audited<Input>,
 ) => ({ kind: 'action', ...definition }) as const;

@@ -24,7 +24,7 @@ export class HttpError extends Error {
 
 export type ExpectedError = HttpError | OperationError | TidemarkError;
 
-/** Any other error is a bug. */
+/** Returns true for errors that are meant to be shown to the user. Any other error is a bug. */
 export const isExpectedError = (error: unknown): error is ExpectedError =>
   error instanceof HttpError || error instanceof OperationError || error instanceof TidemarkError;
 
@@ -36,7 +36,10 @@ export function toApiError(error: ExpectedError): ApiError {
   return { code: problem.type.toUpperCase().replaceAll('-', '_'), message, suggestion };
 }
 
-/** gRPC's text for a failed connection has its internal state, and repeats the address. */
+/**
+ * Returns the message for the user. It rewrites gRPC's message for a failed connection, which contains
+ * internal state and repeats the address.
+ */
 function messageOf({ detail }: TidemarkError): string {
   const [, address, cause] = /^(\S+): No connection established\b.*?\b(E[A-Z]{4,})\b/.exec(detail) ?? [];
   return address === undefined

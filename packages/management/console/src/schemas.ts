@@ -22,7 +22,7 @@ export const pagingInput = {
 };
 type Paging = z.output<z.ZodObject<typeof pagingInput>>;
 
-/** The fields of the response. */
+/** The fields of a response that contains one page of a list. */
 export const pageOutput = <Row extends z.ZodType>(row: Row) => ({
   rows: z.array(row),
   total: z.int().describe('The number of rows that match the filter.'),

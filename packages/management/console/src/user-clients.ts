@@ -15,9 +15,12 @@ const IDLE_MS = 60_000;
 const MAX_REQUESTS = { total: 64, perCaller: 16, workName: 'requests', callerName: 'user' };
 /** Above this number, a client is closed as soon as it is idle. */
 const MAX_KEPT_CLIENTS = 64;
-/** A person is waiting. */
+/** The timeouts are short, because a person is waiting for the page to load. */
 const ADMIN_CONFIG = { 'request.timeout.ms': 5_000, 'default.api.timeout.ms': 10_000 };
-/** Without a majority of the controllers, no broker takes over from a dead one, so waiting does not help. */
+/**
+ * Shorter timeouts for use while the majority of the controllers is lost. No broker can then take over from a
+ * failed broker, so waiting does not help.
+ */
 const OUTAGE_CONFIG = {
   'request.timeout.ms': 1_000,
   'default.api.timeout.ms': 1_000,
@@ -70,7 +73,8 @@ export class UserClients {
       );
     const connection = connect({ ...user, clientId: CLIENT_ID });
     const client: UserClient = known ?? {
-      // The client refreshes the topics that it has used, which must not bring back a deleted one.
+      // Topic creation is disabled, because the client refreshes the metadata of topics that it has used, and
+      // that must not recreate a deleted topic.
       admin: new Admin({
         ...connection,
         config: isOutage ? OUTAGE_CONFIG : ADMIN_CONFIG,
@@ -86,7 +90,8 @@ export class UserClients {
         admin: client.admin,
         brokerTimeoutMs: isOutage ? OUTAGE_CONFIG['request.timeout.ms'] : RESPONSE_TIMEOUT_MS,
         clientOptions: (defaults, required) => {
-          // A producer has its own time limit, and no default.api.timeout.ms.
+          // OUTAGE_CONFIG is not applied to producers, which have `delivery.timeout.ms` instead of
+          // `default.api.timeout.ms`.
           const limits = isOutage && !('delivery.timeout.ms' in defaults) ? OUTAGE_CONFIG : {};
           return { ...connection, config: { ...defaults, ...limits, ...required } };
         },

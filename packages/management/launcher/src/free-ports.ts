@@ -48,7 +48,10 @@ export async function freePorts(count: number, released?: AbortSignal): Promise<
   return [...reserved.keys()];
 }
 
-/** The result overlaps the ephemeral range only if that leaves no room. */
+/**
+ * Returns a range of ports outside the given ephemeral range. If there is not enough room, returns PREFERRED
+ * although it overlaps.
+ */
 export function rangeOutside([first, last]: PortRange): PortRange {
   const candidates = [PREFERRED, USABLE].flatMap(([from, to]): PortRange[] => [
     [from, Math.min(to, first - 1)],

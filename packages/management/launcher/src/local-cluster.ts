@@ -21,7 +21,7 @@ type ProcessOptions = Omit<ServerOptions, 'settings'>;
 /** One node. Its process options and settings override those of the cluster. */
 export interface NodeSpec extends Partial<ProcessOptions> {
   readonly id: number;
-  /** Default: both. */
+  /** The node's `process.roles`. Default: `broker,controller`. */
   readonly roles?: Roles;
   readonly settings?: ServerSettings;
   /** The node is not started with the others, and is not one of the initial voters. */
@@ -142,7 +142,8 @@ export class LocalCluster {
         return cluster;
       } catch (error) {
         await cluster.dispose();
-        // A directory that is kept may already contain the old addresses of the voters.
+        // Retries with new ports only in a temporary directory, because a directory that is kept may already
+        // contain the old addresses of the voters.
         if (!cluster.#isTemporary || !isPortInUse(error) || attempt === MAX_PORT_ATTEMPTS) throw error;
       }
     }

@@ -23,7 +23,10 @@ export async function restartOnExit(
   }
 }
 
-/** Use one promise for all waits: each call adds a listener to the signal that stays until the end. */
+/**
+ * Resolves when the signal is aborted. Call it once and reuse the promise, because each call adds a listener
+ * that stays until the abort.
+ */
 export function whenAborted(signal: AbortSignal): Promise<'aborted'> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve('aborted');

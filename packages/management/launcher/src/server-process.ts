@@ -223,7 +223,7 @@ export class ServerProcess {
     if (/^\{.*\}$/.test(line)) this.#log.push(JSON.parse(line) as LogLine);
   }
 
-  /** `work` must settle when the process exits. */
+  /** Kills the child if `work` takes longer than `timeoutMs`. `work` must settle when the child exits. */
   #withTimeout<T>(child: ChildProcess, work: Promise<T>): Promise<T> {
     const { timeoutMs } = this.#options;
     if (timeoutMs === undefined) return work;
@@ -253,7 +253,8 @@ export class ServerProcess {
   }
 
   async #end(signal: NodeJS.Signals): Promise<number | null> {
-    // A start that waits for its ports continues first.
+    // If a concurrent `start` is still waiting for its ports, let it spawn the process first, so that the
+    // signal reaches that process.
     if (!this.isRunning && this.#defaultListeners !== undefined) await this.#defaultListeners;
     const child = this.#process;
     this.#process = undefined;

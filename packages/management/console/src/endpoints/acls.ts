@@ -12,7 +12,7 @@ const access = z.object({
   resourceType: nameInput,
   resourceName: nameInput,
 });
-/** No field is empty, because a deletion would take that as "any". */
+/** One ACL. Empty fields are rejected, because a deletion would treat an empty field as a wildcard. */
 const acl = access.extend({ patternType: nameInput, host: nameInput, permission: nameInput });
 
 export const aclEndpoints = {

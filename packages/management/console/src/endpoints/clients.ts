@@ -33,7 +33,8 @@ export const clientEndpoints = {
       });
       const denied = unreachable.find(({ error }) => error.error === 'CLUSTER_AUTHORIZATION_FAILED');
       if (denied !== undefined && connections.length === 0) throw denied.error;
-      // Most clients also have connections that are only for metadata.
+      // Lists connections that use topics first, because most clients also have connections that only fetch
+      // metadata.
       const activeFirst = connections.toSorted(
         (one, other) => Math.sign(other.topics.length) - Math.sign(one.topics.length),
       );

@@ -12,7 +12,10 @@ import { query } from '../endpoint.ts';
 import { attempt, statusOf } from '../errors.ts';
 import { errorOutput, int64Output } from '../schemas.ts';
 
-/** With less time, the nodes would take a lost packet for a broken link. */
+/**
+ * Timeout of the health check. With a shorter timeout, the nodes would mistake a lost packet for a broken
+ * link.
+ */
 const HEALTH_TIMEOUT_MS = 5_000;
 
 const broker = z.object({

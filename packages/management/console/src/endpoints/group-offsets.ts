@@ -1,4 +1,4 @@
-// Changes where a group continues.
+// Endpoints that change a group's offsets: seeking, skipping a record, and deleting offsets.
 
 import { TidemarkError } from '@tidemark/core';
 import {

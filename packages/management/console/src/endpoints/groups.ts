@@ -23,7 +23,10 @@ import {
 } from './backlog-rows.ts';
 import { groupOffsetEndpoints } from './group-offsets.ts';
 
-/** Some candidates turn out to have only transaction markers or filtered records. */
+/**
+ * How many groups `groups/behind` inspects and returns. It inspects extra groups, because a backlog can turn
+ * out to consist only of transaction markers or filtered records.
+ */
 const BEHIND = { candidates: 12, shown: 5 };
 const MAX_TOPICS = 200;
 const MAX_TEXT_LENGTH = 500;

@@ -17,7 +17,10 @@ import { decodedSchema, formatSchema } from '../payloads/schema-registry.ts';
 import { errorOutput, int64Output, nameInput, offsetInput } from '../schemas.ts';
 
 const PAGE_RECORDS = 50;
-/** Each one takes a request, and room in the URL. */
+/**
+ * Limits the partitions that are browsed at once, because each partition needs a request and adds an offset
+ * to the cursor in the URL.
+ */
 const MAX_PARTITIONS = 500;
 
 const searchInput = z.string().min(1).max(1_000);
@@ -67,7 +70,7 @@ function positionOf({ offset, timestampMs }: BrowseInput): OffsetSpec {
 }
 
 function selectorsOf({ key, jobId, selector }: BrowseInput): readonly string[] {
-  // No broker would see it if the range is empty.
+  // Validates the selector here, because no broker would see it if the offset range is empty.
   const parsed = parseSelector(selector ?? '');
   if (!parsed.ok) throw new HttpError(400, 'INVALID_REQUEST', parsed.message);
   return searchSelectors(key, jobId === undefined ? [] : [[JOB_ID_HEADER, jobId]], selector);

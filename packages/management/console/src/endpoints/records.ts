@@ -30,7 +30,10 @@ import {
 } from '../schemas.ts';
 import { recordListEndpoints } from './record-lists.ts';
 
-/** In base64, it still fits into the request that sends the copy. */
+/**
+ * Maximum size of a record that can be copied. Encoded as base64, it still fits into the body of a
+ * `records/send` request.
+ */
 const MAX_COPY_BYTES = 1280 * 1024;
 const MAX_HEADERS = 200;
 const MAX_GAPS = 10;

@@ -22,7 +22,7 @@ import {
   pagingInput,
 } from '../schemas.ts';
 
-/** The limit of `listAll`. */
+/** The maximum number of rows that `admin.schedules.listAll` returns. */
 const MAX_ROWS = 1_000;
 
 const partition = z.object({ topic: nameInput, partition: z.int32().min(0) });
@@ -42,7 +42,10 @@ const listOutput = <Row extends z.ZodType>(row: Row) =>
     incomplete: z.array(z.object({ brokerId: z.int(), error: errorOutput })),
   });
 
-/** The brokers have filtered `first`, which ends with the requested page. */
+/**
+ * Builds the response for one page. `first` contains the rows up to the end of the requested page, already
+ * filtered by the brokers. `count` is the number of all matching rows.
+ */
 function listPage<Row>(
   first: readonly Row[],
   count: number,

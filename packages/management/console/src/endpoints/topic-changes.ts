@@ -33,7 +33,10 @@ function specOf({ settings, ...topic }: z.output<typeof newTopic>): NewTopicSpec
   return { ...topic, configs: Object.fromEntries(pairs) };
 }
 
-/** Gives a clear error, and makes sure that the logged name is that of the affected topic. */
+/**
+ * Rejects with status 409 if the name now belongs to a topic with another ID. This gives a clear error, and
+ * ensures that the audit log names the affected topic.
+ */
 async function requireSameTopic(admin: Admin, { name, topicId }: z.output<typeof knownTopic>): Promise<void> {
   const current = await admin.topics.describe(name);
   if (current.topicId === topicId) return;
@@ -81,7 +84,7 @@ export const topicChangeEndpoints = {
       partitions: z.array(z.object({ partition: z.int(), beforeOffset: int64Output })),
     }),
     async handle({ name }, { admin }) {
-      // Planning alone could create a missing topic.
+      // Checks first that the topic exists, because `planRecordDeletion` could create a missing topic.
       await admin.topics.describe(name);
       const partitions = await planRecordDeletion(admin, [{ topic: name, partition: undefined }], {
         kind: 'end',

@@ -40,7 +40,10 @@ const decision = z.object({
   expected: identity.describe('As listed, so that a later transaction of the producer is left alone.'),
 });
 
-/** Only unfinished transactions are listed with a start. */
+/**
+ * Returns the start time as a sort key. Only unfinished transactions have a start time, so finished
+ * transactions sort last.
+ */
 const startOf = ({ startTimestampMs }: TransactionListing): number =>
   startTimestampMs ?? Number.MAX_SAFE_INTEGER;
 

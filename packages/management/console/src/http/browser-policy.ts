@@ -29,13 +29,17 @@ export class BrowserPolicy {
   readonly #hostnames: ReadonlySet<string>;
   readonly #proxies: readonly string[];
 
-  /** `proxies`: `console.allowed.hosts`. */
+  /** `proxies` is the value of the setting `console.allowed.hosts`. */
   constructor(advertisedHost: string, proxies: readonly string[]) {
     this.#proxies = proxies;
     this.#hostnames = new Set(['localhost', advertisedHost.toLowerCase(), ...proxies.map(hostnameOf)]);
   }
 
-  /** A site can point its own name at any address (DNS rebinding), but it cannot have an address or a listed name as its origin. */
+  /**
+   * Throws with status 403 unless the Host header is an IP address or a known name. This prevents DNS
+   * rebinding: a malicious site can point its own name at the console's address, but the browser then sends
+   * that unknown name as the host.
+   */
   checkHost({ host = '' }: IncomingHttpHeaders): void {
     const name = hostnameOf(host);
     if (isIP(name) === 0 && !this.#hostnames.has(name))
@@ -46,9 +50,13 @@ export class BrowserPolicy {
       );
   }
 
-  /** For the API. Programs other than browsers send neither header. */
+  /**
+   * Throws with status 403 if an API request comes from another site. Programs other than browsers pass,
+   * because they send neither Origin nor Sec-Fetch-Site.
+   */
   checkOrigin({ host = '', origin, 'sec-fetch-site': site = 'none' }: IncomingHttpHeaders): void {
-    // A proxy may have replaced Host. Pages cannot set Sec-Fetch-Site, but browsers send it only over TLS and to localhost.
+    // Sec-Fetch-Site is checked first, because pages cannot set it, and a proxy may have replaced Host.
+    // Browsers send Sec-Fetch-Site only over TLS and to localhost, so Origin is the fallback.
     if (
       site === 'same-origin' ||
       (site === 'none' && (origin === undefined || isOriginOf([host, ...this.#proxies], origin)))

@@ -27,7 +27,8 @@ export async function readBody<Schema extends z.ZodType>(
     );
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
-  // The rest of a large body is dropped, so that the client is ready for the error.
+  // An oversized body is read to its end and discarded, so that the client is ready to receive the error
+  // response.
   for await (const chunk of request as AsyncIterable<Buffer>)
     if ((sizeBytes += chunk.length) <= maxBytes) chunks.push(chunk);
   if (sizeBytes > maxBytes)

@@ -15,7 +15,7 @@ export class Sessions {
   /** Differs between nodes, because browsers send a cookie to all ports of a host. */
   readonly cookieName: string;
   readonly #clock: Clock;
-  /** By the digest of the token, oldest first. */
+  /** Map from the SHA-256 digest of a session token to its session, oldest first. */
   readonly #sessions = new Map<string, { readonly login: Login; readonly endMs: number }>();
 
   constructor(clock: Clock, nodeName: string) {
@@ -40,7 +40,8 @@ export class Sessions {
     const token = randomBytes(32).toString('base64url');
     this.#sessions.set(digestOf(token), { login, endMs: this.#clock.monotonicMs() + LIFETIME_MS });
     const isSecure = 'encrypted' in request.socket || request.headers.origin?.startsWith('https:') === true;
-    // Without Path, the cookie belongs to `api/` under whatever prefix a proxy has.
+    // The cookie has no Path attribute, so the browser scopes it to `api/`, including any prefix that a proxy
+    // adds.
     return `${this.cookieName}=${token}; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
   }
 

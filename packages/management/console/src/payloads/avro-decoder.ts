@@ -37,7 +37,7 @@ const PRIMITIVES: Readonly<Record<string, Decoder>> = {
 };
 
 interface Scope {
-  /** By their full name. */
+  /** Map from the full name of each known type to its decoder. */
   readonly types: Map<string, Decoder>;
   readonly namespace: string;
   readonly depth: number;
@@ -83,7 +83,8 @@ function compileDefinition(definition: Definition, scope: Scope): Decoder {
   switch (type) {
     case 'record':
     case 'error': {
-      // Defined before its fields, which may refer to it.
+      // The record type is registered before its fields are compiled, because a field may refer to the type
+      // recursively.
       const decode = define((input, output) =>
         output.nested('{}', () => {
           for (const field of fields) {

@@ -1,9 +1,12 @@
-// Writes decoded values as JSON text, so that no number is rounded. Its limits end the decoder, whatever counts a payload claims.
+// Writes decoded values directly as JSON text, so that no number is rounded. The writer throws at its length
+// and depth limits, which stops the decoder however many items a payload claims to contain.
 
 import { DecodeError } from './decode-error.ts';
 import type { WireReader } from './wire-reader.ts';
 
-/** Throws DecodeError. */
+/**
+ * Reads one value from `input` and writes it to `output`. Throws DecodeError if the value cannot be decoded.
+ */
 export type Decoder = (input: WireReader, output: JsonWriter) => void;
 
 export interface DecodedText {

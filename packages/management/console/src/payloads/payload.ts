@@ -22,7 +22,10 @@ export type RecordContent = z.output<z.ZodObject<typeof contentOutput>>;
 
 export const LIST_BYTES = 1024;
 export const DETAIL_BYTES = 64 * 1024;
-/** Limits the number of empty headers. */
+/**
+ * Each header counts this many extra bytes towards the size limit, so that the number of empty headers is
+ * limited, too.
+ */
 const HEADER_OVERHEAD_BYTES = 32;
 
 export function cutPayload(bytes: Uint8Array | null, maxBytes: number): Payload {

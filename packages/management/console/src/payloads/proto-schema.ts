@@ -16,7 +16,7 @@ export interface ProtoMessage {
   /** Confluent's type for decimal numbers. */
   readonly isDecimal?: boolean;
   readonly fields: Map<number, ProtoField>;
-  /** In the order of their declarations. */
+  /** The nested message types, in the order of their declarations. */
   readonly nested: ProtoMessage[];
 }
 

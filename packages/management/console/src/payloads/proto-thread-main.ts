@@ -71,6 +71,7 @@ for (const name of WELL_KNOWN) {
   for (const type of file.define('google.protobuf').nestedArray)
     if (google.get(type.name) === null) google.add(type);
 }
-// Imported files can have the same package, but their messages do not count.
+// Parses the main file again on its own to find the messages that it declares. `mainPackage` can also contain
+// messages from imported files with the same package.
 const declared = typesIn(parseInto(new protobuf.Root(), files.at(-1)!));
 parentPort!.postMessage(declared.map(({ name }) => messageOf(mainPackage.get(name) as protobuf.Type)));

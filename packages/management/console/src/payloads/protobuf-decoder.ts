@@ -43,10 +43,11 @@ interface WireValue {
   readonly bytes: Buffer;
 }
 
-/** `messages`: the top level of the schema. */
+/** Creates a decoder from the top-level message types of a schema. */
 export function protobufDecoder(messages: readonly ProtoMessage[]): Decoder {
   return (input, output) => {
-    // The payload begins with the indexes that lead to its message. None stands for the first message.
+    // The payload begins with a list of indexes: the path to its message type within the schema. An empty
+    // list selects the first message type.
     const indexCount = Number(input.zigzag());
     let message = messages[indexCount === 0 ? 0 : Number(input.zigzag())];
     for (let at = 1; at < indexCount && message !== undefined; at++)

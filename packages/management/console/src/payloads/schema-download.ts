@@ -15,11 +15,14 @@ const responseSchema = z.object({
   references: z.array(z.object({ subject: z.string().regex(/[^.]/), version: z.int() })).nullish(),
 });
 
-/** Both are for a schema with all of its references. */
+/** This limit and MAX_REFERENCES apply to a schema together with all schemas that it references. */
 const MAX_BYTES = 256 * 1024;
 const MAX_REFERENCES = 50;
 
-/** Each of the `texts` comes after its references. Rejects with DecodeError. */
+/**
+ * Downloads a schema and the schemas that it references. In `texts`, each schema comes after its references.
+ * Rejects with DecodeError.
+ */
 export async function downloadSchema(
   access: RegistryAccess,
   id: number,
@@ -46,7 +49,8 @@ export async function downloadSchema(
     return { type: await visit(`schemas/ids/${id}`, `schema ${id}`), texts };
   } catch (cause) {
     if (cause instanceof DecodeError) throw cause;
-    // The message of the cause could reveal the address or the response.
+    // Shows only the error code, because the original message could reveal the registry's address or
+    // response.
     const code = (cause as { cause?: { code?: string } }).cause?.code;
     const problem =
       cause instanceof TypeError

@@ -30,15 +30,18 @@ const CACHE_MS = { schema: 600_000, failure: 5_000 };
 const LOAD_TIMEOUT_MS = 5_000;
 /** After this time, a request decodes no further payloads. */
 const REQUEST_BUDGET_MS = 5_000;
-/** Binary payloads of another format can all seem to have different schemas. */
+/**
+ * Limits the schemas that one request loads. In binary payloads of another format, arbitrary bytes are read
+ * as the schema ID, so each payload can seem to need a different schema.
+ */
 const MAX_SCHEMAS_PER_REQUEST = 16;
 
 export class SchemaRegistry {
   readonly #access: RegistryAccess;
   readonly #clock: Clock;
-  /** The least recently used comes first. */
+  /** Decoders by schema ID, format and principal. The least recently used entry comes first. */
   readonly #cache = new Map<string, { readonly decoder: Promise<Decoder>; expiresMs: number }>();
-  /** One thread at a time. */
+  /** Ensures that only one thread for parsing Protobuf schemas runs at a time. */
   readonly #parser = new Mutex();
 
   constructor(
@@ -57,7 +60,10 @@ export class SchemaRegistry {
     return this.#access.url === '' ? [] : formatSchema.options;
   }
 
-  /** For the payloads of one request, one after the other. `maxLength` limits the characters of each result. */
+  /**
+   * Returns a function that decodes the payloads of one request. Call it sequentially. `maxLength` limits the
+   * characters of each result.
+   */
   decoderFor(
     principal: string,
     maxLength: number,
@@ -65,7 +71,7 @@ export class SchemaRegistry {
     const deadlineMs = this.#clock.monotonicMs() + REQUEST_BUDGET_MS;
     const ids = new Set<number>();
     return async (payload, format) => {
-      // The broker has more urgent work.
+      // Yields to the event loop before each payload, so that the broker's more urgent work can run.
       await setImmediate();
       try {
         if (this.formats.length === 0)
