@@ -45,6 +45,9 @@ describe('consumer groups over the Kafka protocol', () => {
     await broker.createTopic('orders', 4);
     const { topics } = await broker.call(clusterService.GetMetadata, { topics: [{ name: 'orders' }] });
     topicId = topics[0]!.topicId;
+    // The first lookup of a coordinator creates the offsets topic, which every test needs.
+    const first = await member(0, 'first');
+    await first.send(messages.findCoordinator, { key: 'first', keyType: 0, coordinatorKeys: [] });
   });
   afterEach(() => {
     for (const client of clients.splice(0)) client.close();
