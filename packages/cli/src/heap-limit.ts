@@ -1,7 +1,7 @@
 // Gives a server in a small container a smaller heap than Node does, so that its buffers fit beside it.
 
 const MIB = 1024 * 1024;
-/** What a server needs besides its old objects; see docs/reference/memory.md. */
+/** Memory that a server needs in addition to V8's old generation; see docs/reference/memory.md. */
 const OTHER_MIB = 640;
 const MIN_HEAP_MIB = 256;
 const MAX_HEAP_MIB = 4096;
@@ -18,8 +18,10 @@ export const isHeapLimitGiven = (): boolean =>
   /--max[-_]old[-_]space[-_]size/.test([...process.execArgv, process.env['NODE_OPTIONS']].join(' '));
 
 /**
- * The limit of a running process cannot change, so this replaces the process, which keeps its ID and its standard
- * streams. That needs Node 22.15, and would close a channel to the parent. Call it before anything is opened.
+ * Restarts the server with a lower heap limit if its container needs one. The limit of a running process
+ * cannot change, so `execve` replaces the process, which keeps its ID and standard streams. This requires
+ * Node 22.15, and is skipped if it would close an IPC channel to the parent. Call it before opening any file
+ * or socket.
  */
 export function restartWithSmallerHeap(): void {
   const { execve } = process as { execve?: (file: string, args: string[], env: NodeJS.ProcessEnv) => never };

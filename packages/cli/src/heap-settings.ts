@@ -5,7 +5,10 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { collectBuffersEarly } from './buffer-collection.ts';
 import { restartWithSmallerHeap } from './heap-limit.ts';
 
-/** Both semi-spaces. Node 20 lets them grow to 32 MiB and Node 24 to 128 MiB, mostly while it loads modules. */
+/**
+ * Target size of V8's young generation (both semi-spaces together). By default, it grows to 32 MiB in Node 20
+ * and to 128 MiB in Node 24, mostly while modules are loaded.
+ */
 const YOUNG_GENERATION_BYTES = 16 * 1024 * 1024;
 const SERVER_GROWTH_PERCENT = 50;
 
@@ -22,7 +25,10 @@ export function tuneHeap(isServer: boolean): void {
   if (isServer) collectBuffersEarly(SERVER_GROWTH_PERCENT);
 }
 
-/** The maximum size cannot be changed in a running process, but the factor by which it grows can. */
+/**
+ * Stops the young generation from growing once it is near YOUNG_GENERATION_BYTES. Its maximum size cannot be
+ * changed in a running process, so its growth factor is set to 1 instead.
+ */
 function limitYoungGeneration(): void {
   let factor = 2;
   new PerformanceObserver(() => {

@@ -6,14 +6,17 @@ import type { CommandContext } from './command-context.ts';
 
 /** Faster lookups fit into every default timeout, in ms. */
 const SLOW_LOOKUP_MS = 200;
-/** A request may need lookups for the first broker, for probes of all addresses, and for the controller. Node runs two at a time. */
+/**
+ * Estimate of how many DNS lookups a request waits for in sequence. It may need lookups for the first broker,
+ * for probes of all addresses and for the controller, and Node runs only two at a time.
+ */
 const LOOKUPS_IN_SEQUENCE = 5;
 
 export async function extendTimeoutsForSlowDns(context: CommandContext): Promise<CommandContext> {
   const { cluster } = context;
   if (cluster.patient) return context;
   const host = cluster.brokers[0]!.replace(/^\[|\]?:\d+$/g, '');
-  // On a busy machine, even the lookup of an IP address can take long.
+  // IP addresses are not measured: they need no DNS, but their lookup can still take long on a busy machine.
   if (isIP(host) !== 0) return context;
   const startedMs = performance.now();
   // If the lookup fails, the client reports that.

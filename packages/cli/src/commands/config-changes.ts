@@ -4,7 +4,7 @@ import { parseKeyValue } from '../command-context.ts';
 import { usageFailure } from '../exit.ts';
 import type { Column } from '../output/report.ts';
 
-/** Values by name. Null resets a setting. */
+/** Returns a map from setting name to new value. Settings from `--unset` get null, which resets them. */
 export function configChanges(
   set: readonly string[],
   unset: readonly string[],

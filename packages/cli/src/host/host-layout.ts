@@ -21,7 +21,7 @@ export interface MachineInfo {
   readonly cores: number;
   readonly memoryBytes: number;
   readonly hostName: string;
-  /** The names in `log.dirs`. */
+  /** Names of the files and folders in the data directory (`log.dirs`). */
   readonly entries: readonly string[];
 }
 
@@ -37,7 +37,10 @@ const MIN_BROKER_BYTES = 1024 ** 3;
 /** The settings of internal topics whose defaults are lower for a node that is alone. */
 const INTERNAL_TOPIC_SETTING = /\.(replication\.factor|min\.isr)$/;
 
-/** The value of `host.brokers`, with 0 replaced. */
+/**
+ * Returns the number of brokers to run on this host. If `host.brokers` is 0, that is one per core, limited by
+ * the memory, but enough to include every broker that already has a directory.
+ */
 export function brokerCount(config: BrokerConfig, { cores, memoryBytes, entries }: MachineInfo): number {
   if (config.get('host.brokers') > 0) return config.get('host.brokers');
   const ids = nodeIdsWithDirectory(entries);
@@ -64,7 +67,8 @@ export function hostBrokers(config: BrokerConfig, machine: MachineInfo, httpPort
       ...listener,
       port: portOf(config, listener, index),
     });
-    // Only the supervisor reads the HTTP listener of a broker. Others get the address of the host's.
+    // Each broker's HTTP listener binds to a free loopback port, because only the supervising process reads
+    // it. The broker advertises the host's shared HTTP listener instead.
     const own = brokerListeners(config).map((each) =>
       each.kind === 'HTTP' ? { ...each, host: '127.0.0.1', port: 0 } : shifted(each),
     );
@@ -82,7 +86,10 @@ export function hostBrokers(config: BrokerConfig, machine: MachineInfo, httpPort
   });
 }
 
-/** If the first broker is the only controller, the configuration does not name it. */
+/**
+ * Returns extra settings for the additional brokers if the first broker is a standalone controller. The
+ * configuration then lists no voters, so they need its address, and its settings for internal topics.
+ */
 function quorumSettings(config: BrokerConfig, advertised: readonly Listener[]): Record<string, string> {
   if (nodeRole(config).membership !== 'alone') return {};
   const peer = advertised.find(({ kind }) => kind === 'PEER');

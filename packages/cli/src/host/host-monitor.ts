@@ -9,7 +9,10 @@ export interface MonitoredBroker {
   readonly restarts: number;
 }
 
-/** Below the 3 s of the image's health check. */
+/**
+ * Timeout for one broker's health check. It is shorter than the 3 s that the Docker image's health check
+ * allows.
+ */
 const CHECK_TIMEOUT_MS = 2_000;
 /** Below Prometheus' default scrape timeout, so that one frozen broker does not hide the others. */
 const METRICS_TIMEOUT_MS = 4_000;
@@ -20,7 +23,10 @@ export class HostMonitor {
   /** Concurrent requests share one check, so that clients cannot multiply the load on the brokers. */
   readonly #running = new Map<HealthCheck, Promise<HealthReasons>>();
 
-  /** The reasons have the node ID as a prefix. A broker that is being restarted fails only `/readyz`. */
+  /**
+   * Runs the check on all brokers, and returns the reasons for failure, each prefixed with the node ID. A
+   * broker that is being restarted fails only `/readyz`.
+   */
   check(path: HealthCheck): Promise<HealthReasons> {
     const running = this.#running.get(path) ?? this.#check(path).finally(() => this.#running.delete(path));
     this.#running.set(path, running);

@@ -12,7 +12,10 @@ import { hostBrokers, type MachineInfo } from './host-layout.ts';
 import { HostMonitor } from './host-monitor.ts';
 import { SupervisedBroker, type HostLogger } from './supervised-broker.ts';
 
-/** How long the first broker stays for the others at a shutdown. Together with its own 30 s, this fits the documented grace period of 45 s. */
+/**
+ * At shutdown, the first broker keeps running for up to this long while the other brokers stop. Together with
+ * the 30 s for its own shutdown, this fits the documented grace period of 45 s.
+ */
 const CONTROLLER_WAIT_MS = 10_000;
 
 export function detectMachine(config: BrokerConfig): MachineInfo {

@@ -85,7 +85,8 @@ export class SupervisedBroker implements MonitoredBroker {
     const { config, log } = this.#host;
     const restart = async (): Promise<void> => {
       if (config.get('cluster.id') === '') this.#clusterId ??= await storedClusterId(config);
-      // The process has logged the cause, and `onExit` follows.
+      // A failed start can be ignored here: the broker has logged the cause, and `restartOnExit` handles its
+      // exit.
       await this.start().catch(() => undefined);
     };
     if (!isStarted && (await Promise.race([stopped, restart()])) === 'aborted') return;
@@ -111,7 +112,10 @@ export class SupervisedBroker implements MonitoredBroker {
   }
 }
 
-/** A cluster of one node generates its ID. Undefined until the first broker has stored it. */
+/**
+ * Reads the cluster ID that a standalone first broker has generated. Returns undefined until that broker has
+ * written it to meta.properties.
+ */
 async function storedClusterId(config: BrokerConfig): Promise<string | undefined> {
   const text = await readFile(join(config.get('log.dirs')[0]!, 'meta.properties'), 'utf8').catch(() => '');
   return parseProperties(text).find(({ name }) => name === 'cluster.id')?.value;

@@ -25,7 +25,8 @@ export function findProfile(
   environment: CommandIo['environment'],
   { name: named = environment['TIDEMARK_PROFILE'] || undefined, brokers, directory = '.' }: Lookup = {},
 ): FoundProfile | undefined {
-  // A script with an unset variable must not change the cluster of another profile.
+  // Rejects an empty name, so that a script with an unset variable does not fall back to another profile and
+  // change the wrong cluster.
   if (named === '') throw usageFailure('--profile is empty');
   const store = new ProfileStore(environment);
   const name = named ?? (existsSync(resolve(directory, LOCAL_PROFILE)) ? LOCAL_PROFILE : store.current());
@@ -34,7 +35,8 @@ export function findProfile(
   const profile = { name, path, ...readProfile(path) };
   if (named !== undefined) return profile;
   const foreign = brokers?.filter((address) => !profile.brokers.includes(address)) ?? [];
-  // The command is meant for another cluster, which must not get this login.
+  // None of the given brokers is in the profile, so the command is meant for another cluster, which must not
+  // receive the profile's credentials.
   if (foreign.length === brokers?.length) return undefined;
   if (foreign.length > 0) {
     throw usageFailure(

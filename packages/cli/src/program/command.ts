@@ -161,7 +161,8 @@ async function makeContext(
 ): Promise<CommandContext> {
   const { output, progress = false, yes } = options;
   const context = { io, interruption, output, progress, yes, cluster: DEFAULT_CLUSTER };
-  // The `--brokers` of `dev` is a number.
+  // Only commands that connect to a cluster need its settings. The check includes the placeholder, because
+  // `tidemark dev` also has `--brokers`, but as a count.
   if (!command.options.some(({ flags }) => flags.startsWith('--brokers <host'))) return context;
   const { extendTimeoutsForSlowDns } = await import('../slow-dns.ts');
   return extendTimeoutsForSlowDns({ ...context, cluster: await clusterSettings(io, options) });
@@ -182,7 +183,7 @@ export function setLazyAction<Options extends object>(
     try {
       host.setExitCode((await run(context, command.args, options)) ?? 0);
     } catch (error) {
-      // `TIDEMARK_DEBUG` prints the stack, which must lead to the operation.
+      // Keeps the original stack, so that `TIDEMARK_DEBUG` shows where the operation failed.
       throw isOperationError(error) ? Object.assign(toCommandFailure(error), { stack: error.stack }) : error;
     }
   });

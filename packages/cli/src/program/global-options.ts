@@ -3,7 +3,10 @@
 import type { Command } from 'commander';
 import { globalOptions } from './command.ts';
 
-/** `args` are the arguments after `tidemark`. An option that was behind the name already stays later, and so takes precedence. */
+/**
+ * Moves global options from before the command's name to directly after it. `args` are the arguments after
+ * `tidemark`. Options that already followed the name come later in the result, so they take precedence.
+ */
 export function moveGlobalOptions(program: Command, args: readonly string[]): string[] {
   const options = globalOptions();
   const names: string[] = [];

@@ -31,7 +31,8 @@ export function declareRecordsCommands(host: ProgramHost, program: Command): voi
     host,
     withClusterOptions(program.command('consume'), ['jsonl', 'json', 'table'])
       .description('Print records, as lines of JSON by default')
-      // Optional for `--format help`.
+      // The topic is shown as required but declared as optional, so that `--format help` works without a
+      // topic.
       .usage('[options] <topic...>')
       .addArgument(new Argument('[topic...]', 'name of a topic; with -g or -q several'))
       .option('-g, --group <group>', 'read as a member of this group and commit offsets')

@@ -95,7 +95,10 @@ export function recoverQuorum(
   });
 }
 
-/** A recovery would exclude the nodes of a working quorum. */
+/**
+ * Throws if an active controller responds, because a recovery would exclude the nodes of that working quorum
+ * from the cluster.
+ */
 async function checkNoLeader({ cluster, io }: CommandContext): Promise<void> {
   const timeoutMs = cluster.patient ? cluster.timeoutMs : PROBE_MS;
   const quorum = await withAdmin(cluster, (admin) => admin.cluster.describeQuorum({ timeoutMs })).catch(

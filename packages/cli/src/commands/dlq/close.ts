@@ -18,9 +18,9 @@ import { confirm } from '../confirmation.ts';
 
 interface CloseOptions {
   readonly all?: boolean;
-  /** Only for queues. */
+  /** IDs of dead jobs from `--id`. Only the queue commands have this option. */
   readonly id?: readonly string[];
-  /** Only for share groups. */
+  /** `--force` also redelivers records without an open dead letter. Only `dlq redeliver` has this option. */
   readonly force?: boolean;
 }
 

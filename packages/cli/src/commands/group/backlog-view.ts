@@ -13,7 +13,10 @@ import { hangingIndent } from '../../output/wrap.ts';
 
 type ExplainedCause = BacklogCause & { readonly command: string | undefined };
 
-/** The causes complement other output, so an error is only a warning. */
+/**
+ * Returns the reasons why the group is behind. They only supplement other output, so an error from the
+ * cluster is printed as a warning.
+ */
 export async function fetchCauses(
   { io, cluster }: CommandContext,
   admin: Admin,

@@ -49,7 +49,10 @@ const partitionColumns: readonly Column<GroupPartitionRow>[] = [
   { header: 'metadata', cell: ({ metadata }) => orDash(metadata), wide: true },
 ];
 
-/** Several members can read a partition of a share group. */
+/**
+ * Partition columns for a share group. There is no member column, because several members can read the same
+ * partition.
+ */
 const shareColumns: readonly Column<GroupPartitionRow>[] = [
   { header: 'topic', cell: ({ topic }) => topic },
   { header: 'partition', cell: ({ partition }) => partition, align: 'right' },

@@ -1,4 +1,5 @@
-// What both hooks need to change a cluster whose nodes may be starting or restarting.
+// Helpers for the Helm hooks `prepare` and `reconcile`, which change a cluster whose nodes may be starting or
+// restarting.
 import { setTimeout } from 'node:timers/promises';
 import { TidemarkError } from '@tidemark/core';
 import type { ScalingOptions } from '@tidemark/operations';
@@ -17,7 +18,10 @@ export const scalingOptions = (context: CommandContext, { throttle }: Release): 
   onProgress: printProgress(context),
 });
 
-/** Repeats `step` while it returns what it is waiting for, or fails with a retriable error. The Job has the time limit. */
+/**
+ * Repeats `step` as long as it returns a string that describes what it is waiting for, or fails with a
+ * retriable error. There is no timeout here, because the hook's Kubernetes Job has one.
+ */
 export async function repeatUntilDone(
   { io, interruption: { signal } }: CommandContext,
   step: () => Promise<string | undefined> | Promise<void>,

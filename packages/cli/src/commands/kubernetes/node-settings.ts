@@ -8,7 +8,7 @@ export interface Pod {
   readonly nodeId: number;
   readonly podIp: string;
   readonly hostIp: string;
-  /** Empty if unknown. */
+  /** The value for `broker.rack`, or an empty string if it is unknown. */
   readonly rack: string;
   /** The subject of the certificate that all nodes share. Only used with TLS. */
   readonly subject: string;
@@ -18,7 +18,7 @@ interface PodListener {
   readonly name: string;
   readonly port: number;
   readonly protocol: string;
-  /** Default: the Service of the pod. */
+  /** The advertised `host:port`. Default: the address of the pod's Service. */
   readonly advertised?: string;
 }
 
@@ -46,7 +46,8 @@ export function nodeProperties(node: NodeTemplate, pod: Pod): string {
       'remove it from config',
     );
   }
-  // By default, these depend on how many brokers have started when a topic is created.
+  // Sets all replication factors explicitly, because their defaults depend on how many brokers have started
+  // when a topic is created.
   const factors = Object.keys(brokerConfigs.specs)
     .filter((name) => name.endsWith('.replication.factor'))
     .map((name) => [name, node.replicationFactor] as const);
@@ -72,7 +73,8 @@ function identitySettings(node: NodeTemplate, { nodeId }: Pod): Settings {
     'cluster.id': node.clusterId,
     'process.roles': roles.filter(Boolean).join(),
     'controller.quorum.voters': node.voters.map((id) => `${id}@${serviceHost(node, id)}:${PEER_PORT}`).join(),
-    // Below the root of the volume, which belongs to root and has a lost+found.
+    // The data is in a subdirectory, because the volume's top directory belongs to the user root and contains
+    // lost+found.
     'log.dirs': '/var/lib/tidemark/data',
     'host.brokers': 1,
   };
@@ -129,7 +131,8 @@ function securitySettings(node: NodeTemplate, { subject }: Pod, superUsers: stri
     'listener.name.peer.ssl.client.auth': 'required',
     'listener.name.peer.ssl.principal.mapping.rules': 'DEFAULT',
     'listener.name.client_admin.ssl.client.auth': 'required',
-    // Rejects all other certificates of the authority.
+    // This rule matches only the subject of the nodes' certificate, so all other certificates from the same
+    // authority are rejected.
     'listener.name.client_admin.ssl.principal.mapping.rules': `RULE:(${subject.replace(/[$()*+./?[\\\]^{|}]/g, '\\$&')})/$1/`,
     ...(hasAuthentication && { 'authorizer.class.name': 'StandardAuthorizer' }),
   };

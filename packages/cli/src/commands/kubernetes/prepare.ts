@@ -44,7 +44,10 @@ export async function prepareRelease(
   });
 }
 
-/** `reconcile` would refuse such definitions only after Helm has replaced the pods. */
+/**
+ * Throws if the release's topic or queue definitions conflict with the cluster. Without this early check,
+ * `reconcile` would reject them only after Helm has replaced the pods.
+ */
 async function requireApplicableDefinitions(
   { io }: CommandContext,
   admin: Admin,
@@ -66,8 +69,9 @@ async function requireApplicableDefinitions(
 }
 
 /**
- * A StatefulSet replaces its pods from the highest ordinal down, even while a lower one is unavailable. So all nodes before the first
- * unavailable one must be restartable now. The roll then waits for that one.
+ * Waits until a rolling restart is safe, and throws otherwise. A StatefulSet replaces its pods from the
+ * highest ordinal down, even while a lower pod is unavailable, and waits only when it reaches that pod. So
+ * every node from the highest ordinal down to the first unavailable node must be restartable now.
  */
 async function requireSafeRoll(context: CommandContext, admin: Admin, release: Release): Promise<void> {
   const { io, cluster, interruption } = context;
@@ -80,7 +84,8 @@ async function requireSafeRoll(context: CommandContext, admin: Admin, release: R
     const remaining = brokers.filter(({ id }) => id <= release.brokers);
     const lastFenced = Math.max(0, ...remaining.filter(({ fenced }) => fenced).map(({ id }) => id));
     const restarted = brokerIds(release).filter((id) => id >= lastFenced);
-    // If the highest controller can be stopped, so can each of the others when it is back.
+    // Only the controller with the highest ID is checked. If it can be stopped, each other controller can be
+    // stopped too once it has restarted.
     if (release.node.hasSeparateControllers) restarted.push(Math.max(...release.node.voters));
     const rows = await checkRestart(admin, responseTimeoutMs(cluster), true);
     return rows.filter(({ nodeId }) => restarted.includes(nodeId));

@@ -24,7 +24,7 @@ export async function checkRelease(release: Release, { environment }: CommandIo)
       fileName: 'config',
       environment,
       ignoredVariables: COMMAND_VARIABLES,
-      // Only the nodes mount such files.
+      // Uses a placeholder, because secret files are mounted only in the nodes' pods, not in this hook.
       readSecretFile: () => 'secret',
     });
     if (!resolved.ok) throw usageFailure(describeProblems(resolved.problems));

@@ -13,14 +13,16 @@ export interface NodeTemplate {
   readonly voters: readonly number[];
   readonly hasSeparateControllers: boolean;
   readonly replicationFactor: number;
-  /** Has `tls.crt`, `tls.key` and `ca.crt`. Absent without TLS. */
+  /** The directory that contains `tls.crt`, `tls.key` and `ca.crt`. Absent without TLS. */
   readonly tlsDirectory?: string;
   readonly hasAuthentication: boolean;
   readonly hasConsole: boolean;
   /** The label of the Kubernetes node that becomes `broker.rack`. Absent if pods may not read nodes. */
   readonly rackNodeLabel?: string;
   readonly external?: {
-    /** May contain `{id}` and `{hostIP}`. */
+    /**
+     * The host name advertised to external clients. It may contain the placeholders `{id}` and `{hostIP}`.
+     */
     readonly host: string;
     readonly kafkaPort: number;
     readonly clientPort: number;
@@ -34,15 +36,15 @@ export interface Release {
   /** Brokers have the IDs from 1 to this number. */
   readonly brokers: number;
   readonly node: NodeTemplate;
-  /** Changes if the pods are restarted. */
+  /** A checksum that differs between two releases if upgrading from one to the other restarts the pods. */
   readonly podChecksum: string;
   readonly isOffline: boolean;
   readonly terminationGracePeriodSeconds: number;
   readonly requireHealthy: boolean;
   readonly rebalance: boolean;
-  /** Per second, such as `50MiB`. Empty for no limit. */
+  /** Limit for moving replicas, as a size per second such as `50MiB`. Empty for no limit. */
   readonly throttle: string;
-  /** Has a file with the password of each user. */
+  /** A directory with one file per user, which is named after the user and contains the password. */
   readonly usersDirectory?: string;
   /** A manifest, as for `tidemark topic apply`. */
   readonly definitions: unknown;

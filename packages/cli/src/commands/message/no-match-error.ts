@@ -21,7 +21,8 @@ export async function noMatchError(
     topic,
     spans.map(({ partition }) => partition),
   );
-  // The range goes back to the start of the log, but not to the first record that was ever written.
+  // Finds the partitions that were searched from their log start offset, but whose earlier records have been
+  // deleted.
   const cut = spans.filter(({ fromOffset, startOffset }) => startOffset > 0 && fromOffset === startOffset);
   const skipped = skippedBytes === 0 ? '' : `, ${formatBytes(skippedBytes)} skipped by index`;
   const isEmpty = searchedRecords === 0 && skippedBytes === 0;

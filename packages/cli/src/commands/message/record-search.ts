@@ -23,9 +23,9 @@ export interface FindOptions {
 
 export interface RecordSearch {
   readonly topic: string;
-  /** For messages, such as `with key "alice"`. */
+  /** Describes the search in messages, such as `with key "alice"`. */
   readonly condition: string;
-  /** A record must match all of them. In the language of `share.filter.selector`. */
+  /** Conditions in the language of `share.filter.selector`. A record must match all conditions. */
   readonly selectors: readonly string[];
   readonly key: Uint8Array | undefined;
 }

@@ -86,7 +86,8 @@ async function completeChange(
   try {
     await generatePasswords(admin, users, (each) => passwords.push(each));
   } finally {
-    // The passwords that were stored before an error cannot be shown later.
+    // Prints the generated passwords even after an error, because they are already in effect and cannot be
+    // retrieved later.
     const lines = passwords.map(({ user, password }) => `password of ${user} (SCRAM-SHA-256): ${password}\n`);
     await writeWithBackpressure(
       io.stdout,

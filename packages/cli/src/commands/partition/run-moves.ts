@@ -68,7 +68,8 @@ export async function runMoves(
   if (dryRun) return false;
   await requireNoMoves(admin);
   await confirm(context, `Move ${what}?`);
-  // From here on Ctrl-C ends the command only where it can say what continues.
+  // Reading `signal` installs the Ctrl-C handler. From here on, Ctrl-C no longer exits immediately, so the
+  // command can report that the moves continue.
   const { signal } = context.interruption;
   await prepare();
   const result = await executeMoves(

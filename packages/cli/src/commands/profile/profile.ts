@@ -38,7 +38,8 @@ export async function createProfile(
   const { cluster, io } = context;
   if (options.user === undefined && options.passwordFile !== undefined)
     throw usageFailure('--password-file needs --user');
-  // The new profile would contain the certificate or token of the other one.
+  // Rejects a second login method, because the new profile would otherwise inherit the certificate or token
+  // of the profile in use.
   if (options.user !== undefined && Object.keys(cluster.clientConfig).some((key) => OTHER_LOGIN.test(key))) {
     throw usageFailure(
       '--user is given, but the settings already have a certificate, token or JAAS login',
@@ -119,7 +120,7 @@ export function showProfile(context: CommandContext, [name]: readonly string[]):
   for (const variable of OVERRIDING_VARIABLES.filter((each) => (context.io.environment[each] ?? '') !== '')) {
     context.io.stderr.write(`WARNING: ${variable} takes precedence, unless a command has --profile\n`);
   }
-  // An unknown name could be the mistyped one of a secret.
+  // Values of unknown settings are redacted too, because the name could be a misspelling of a secret setting.
   const specs: Readonly<Record<string, { readonly sensitive: boolean }>> = adminConfigs.specs;
   const settings = Object.entries(profile.config).map(
     ([key, value]) => [key, specs[key]?.sensitive === false ? value : REDACTED] as const,

@@ -82,7 +82,10 @@ export async function alterQueue(
   return show(context, name!, validateOnly ? 'would be altered' : 'altered', changes);
 }
 
-/** A queue whose partitions are offline can still be deleted. */
+/**
+ * Describes the jobs that deleting the queue would lose. An error from the cluster becomes part of the text,
+ * so that a queue with offline partitions can still be deleted.
+ */
 async function lostJobs(admin: Admin, name: string): Promise<string> {
   try {
     const { counts } = await admin.queues.status(name);
@@ -97,7 +100,8 @@ async function lostJobs(admin: Admin, name: string): Promise<string> {
 export async function deleteQueue(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
   await withAdmin(context.cluster, async (admin) => {
     const { id } = await requireQueue(admin, name!, { allowStale: false });
-    // Counting the jobs needs further permissions and available partitions.
+    // With `-y`, the jobs are not counted, because that needs additional permissions and available
+    // partitions.
     if (context.yes !== true)
       await confirm(context, `Delete the queue ${name!} and all its jobs (${await lostJobs(admin, name!)})?`);
     await admin.queues.delete(name!, { id });

@@ -8,7 +8,7 @@ import { ByteSink } from '../../format/byte-sink.ts';
 import type { RecordOutputStyle } from './record-output.ts';
 import type { ConsumeOptions } from './record-printer.ts';
 
-/** Options that select records, while the group decides which ones a worker gets. */
+/** Options that cannot be combined with `-q`, because the share group decides which records a worker gets. */
 const EXCLUDED = {
   group: '-g',
   commitInterval: '--commit-interval',
@@ -91,7 +91,10 @@ function print(
   return writeWithBackpressure(io.stdout, sink.take());
 }
 
-/** Users expect to see existing records. */
+/**
+ * Warns if the share group is new and starts at the end of the log, because users expect to see the existing
+ * records.
+ */
 async function warnOfNewGroup(context: CommandContext, groupId: string): Promise<void> {
   const name = 'share.auto.offset.reset';
   const isLatest = await withAdmin(context.cluster, async (admin) => {

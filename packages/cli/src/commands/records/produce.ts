@@ -128,7 +128,10 @@ class Production {
     this.stop.abort();
   }
 
-  /** If false, await `findPartition()` before sending the record. */
+  /**
+   * Returns false if the record names a partition that is not known yet. The caller must then await
+   * `findPartition()` before sending it.
+   */
   hasPartition({ partition = this.#fixed.partition }: ParsedRecord): boolean {
     return partition === undefined || partition < this.#partitionCount;
   }
@@ -148,7 +151,10 @@ class Production {
     );
   }
 
-  /** Also looks up the leaders, so that the first record is sent without delay. */
+  /**
+   * Refreshes the topic's partition count. This also looks up the leaders, so that the first record is sent
+   * without delay.
+   */
   async learnPartitions(): Promise<void> {
     this.#partitionCount = (await this.producer.partitionsFor(this.#topic)).length;
   }
@@ -192,7 +198,8 @@ class Production {
   }
 
   async close(): Promise<void> {
-    // `abandon` can end a flush, but not a close that has already begun without a limit.
+    // Flushes before closing, because `abandon` can interrupt a flush, but not a `close` that was started
+    // without a timeout.
     await this.producer.flush();
     const report = await this.producer.close();
     if (report.unsentRecords > 0) this.fail(report.firstError);
@@ -277,7 +284,10 @@ function summary(production: Production, startedMs: number): string {
   return `Produced ${formatCount(recordsAcknowledged)} ${noun}, ${formatBytes(production.bytes)} in ${formatMs(ms)} (${rate}/s)${failed}.\n`;
 }
 
-/** `verify` cannot tell a record that compaction has removed from a lost one. A user who may not describe the settings is not stopped. */
+/**
+ * Rejects `--receipts` for a compacted topic, because `verify` would report compacted records as lost. The
+ * check passes if the user may not read the topic's settings.
+ */
 async function requireUncompacted({ cluster }: CommandContext, name: string): Promise<void> {
   const [described] = await withAdmin(cluster, (admin) =>
     admin.configs.describeMany([{ type: 'topic', name }], ['cleanup.policy']),

@@ -112,7 +112,9 @@ export class RecordPrinter {
     );
   }
 
-  /** Writes what comes before the first record, because it may take long to arrive. */
+  /**
+   * Writes the table header or opening bracket immediately, because the first record may take long to arrive.
+   */
   async begin(): Promise<void> {
     await this.#output.flush();
   }

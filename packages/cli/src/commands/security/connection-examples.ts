@@ -7,7 +7,7 @@ interface Login {
   /** Undefined if the user has kept its password, which the cluster does not know. */
   readonly password: string | undefined;
   readonly mechanism: string;
-  /** Undefined if the system trusts the certificates of the brokers. */
+  /** Path of the CA certificate. Undefined if the system already trusts the brokers' certificates. */
   readonly authorityFile: string | undefined;
 }
 

@@ -85,7 +85,7 @@ interface RotateOptions {
   readonly passwordFile?: string;
   readonly password?: string | true;
   readonly mechanism?: ScramMechanism;
-  /** In ms. */
+  /** How long the old password stays valid, in ms. */
   readonly keepOld: number;
 }
 

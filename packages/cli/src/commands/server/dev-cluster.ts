@@ -30,7 +30,7 @@ export async function prepareDevSettings(data: string): Promise<Readonly<Record<
   return {
     // Assigns partitions to the first member of a group without delay.
     'group.initial.rebalance.delay.ms': '0',
-    // As in Kafka. Many examples for Kafka clients rely on it.
+    // Topics are created automatically, as in Kafka, because many examples for Kafka clients rely on that.
     'auto.create.topics.enable': 'true',
     'remote.log.storage.url': pathToFileURL(objects).href,
     // The store is beside the data, which has the same password hashes, so a real secret would protect nothing.
@@ -57,7 +57,10 @@ export async function devKafkaPorts(
   return Promise.all(wanted.map(async (each, at) => ((await isFreePort(each)) ? each : any[at]!)));
 }
 
-/** The port after that of HTTP, or undefined for any free one. No program depends on it, so a port in use is no reason to fail. */
+/**
+ * Returns the console's port, which follows the HTTP port, or undefined to use any free port. No program
+ * depends on this port, so it is not an error if it is in use.
+ */
 export async function devConsolePort(
   clientPort: number,
   kafkaPorts: readonly number[],
@@ -71,9 +74,9 @@ export async function devConsolePort(
 export interface DevClusterOptions {
   readonly brokers: number;
   readonly port: number;
-  /** One for each server. */
+  /** The port for Kafka clients of each server. */
   readonly kafkaPorts: readonly number[];
-  /** Absolute path. */
+  /** Absolute path of the folder with the data of all servers. */
   readonly data: string;
   readonly isKept: boolean;
 }

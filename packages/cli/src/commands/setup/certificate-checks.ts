@@ -45,7 +45,10 @@ export function certificationPath(chain: string, trusted: string): readonly X509
   return undefined;
 }
 
-/** Also checks the key, the chain and the dates. `trusted` is the text of ca.pem. */
+/**
+ * Like `usageProblem`, but also checks the private key, the chain and the validity dates. `trusted` is the
+ * text of ca.pem.
+ */
 export function identityProblem(
   identity: Identity,
   hosts: readonly string[],

@@ -21,7 +21,10 @@ export interface CertificateOptions {
 export interface CertificateSource {
   /** The text of ca.pem. */
   readonly trusted: string;
-  /** The files of the authority that belong in the cluster's folder, unless they were read from there. */
+  /**
+   * The certificate authority's files to write to the cluster's folder. Empty if they were read from that
+   * folder.
+   */
   readonly files: Files;
   admin(): Promise<Identity>;
   node(host: Host, altNames: readonly string[]): Promise<Identity>;

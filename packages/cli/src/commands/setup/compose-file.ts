@@ -106,7 +106,8 @@ export class ComposeFile {
     // Compose would take a dollar sign for the start of a variable.
     const escape = (text: string): string => text.split('$').join('$$');
     file.#set('node.principals', escape(nodePrincipals));
-    // The second one is for the console. It cannot log in until the administrator gives it a password.
+    // `User:superuser` is meant for the web console. This user cannot log in until the administrator gives it
+    // a password.
     file.#set('super.users', `${escape(adminPrincipal)};User:superuser`);
     return file;
   }
@@ -128,7 +129,8 @@ export class ComposeFile {
     // The name of the project selects the volumes. A new one keeps the node from starting with stale data that
     // an earlier node has left on the same host.
     copy.#document.set('name', `tidemark-${host.nodeId}-${randomBytes(3).toString('hex')}`);
-    // Only the successor of a node takes over its place in the assignment of replicas.
+    // `broker.rack` and `host.id` affect where replicas are placed, so they are copied only to a replacement
+    // host with the same node ID.
     if (this.#document.getIn(settingPath('node.id')) !== host.nodeId) {
       for (const setting of ['broker.rack', 'host.id']) copy.#document.deleteIn(settingPath(setting));
     }

@@ -19,7 +19,10 @@ export function parseName(text: string): string {
   );
 }
 
-/** Also requires that other hosts can reach the name, and that it is none of `others`. */
+/**
+ * Like `parseName`, but also rejects names that other hosts cannot reach, such as localhost, and names that
+ * are already in `others`.
+ */
 export function parseHostName(text: string, others: readonly string[]): string {
   const name = parseName(text);
   if (/(^|\.)localhost$/.test(name) || (isIPv4(name) && /^(127|0)\./.test(name))) {

@@ -53,7 +53,8 @@ export async function initCluster(
   if (!/^[a-z\d][\w./:@-]*\w$/i.test(image)) {
     throw usageFailure(`"${image}" is not the name of an image`, 'use a name such as tidemark:local');
   }
-  // The image starts in its data directory, which is removed with the container.
+  // The image's working directory is its data directory. Files written there would be removed with the
+  // container.
   if (resolve(dir) === context.io.environment['KAFKA_LOG_DIR']) {
     throw usageFailure(`${resolve(dir)} is the data directory of a node, not a folder of yours`, MOUNT_HINT);
   }
@@ -103,7 +104,10 @@ function parseHosts(text: string): readonly Host[] {
   return names.map((name, index) => ({ name, nodeId: index + 1, isController: index < voters }));
 }
 
-/** The operator's authority also certifies others, so by default only the subjects of these nodes are accepted. */
+/**
+ * Returns the value of `node.principals`. An operator's own authority also issues certificates to other
+ * parties, so with `--certificates` the default accepts only the subjects of these nodes.
+ */
 function chooseNodePrincipals(
   { certificates, nodePrincipals }: InitOptions,
   nodes: readonly Identity[],

@@ -83,7 +83,10 @@ export async function replaceHost(
   );
 }
 
-/** The host gets the settings of `model`, and the additional names in its certificate. */
+/**
+ * Writes the new host's folder. The host inherits the settings of `model` and the alternative names in the
+ * certificate of `model`.
+ */
 async function writeHost(
   options: CertificateOptions,
   host: Host,

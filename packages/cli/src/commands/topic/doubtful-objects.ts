@@ -39,7 +39,8 @@ export async function deleteDoubtful(context: CommandContext, names: readonly st
   await withAdmin(context.cluster, async (admin) => {
     const rows = await show(context, admin, names);
     if (rows.length === 0) return;
-    // A new cluster with the ID of a lost one would otherwise delete all its topics at once.
+    // Objects without a topic are deleted only if the user names the topic. Otherwise, a new cluster that
+    // reuses the ID of a lost cluster would delete all stored topics of the lost cluster at once.
     const isSelected = ({ reason }: Row): boolean => reason === 'conflict' || names.length > 0;
     const wanted = rows.filter((row) => row.keepReason === '' && isSelected(row));
     if (!rows.every(isSelected))
@@ -91,7 +92,10 @@ async function show(
   return rows;
 }
 
-/** The names in the folder of this cluster, which does not exist before its first upload. */
+/**
+ * Returns the topic names in this cluster's folder in the object store. Before the first upload, the folder
+ * does not exist, and the list is empty.
+ */
 async function ownTopics(admin: Admin): Promise<readonly string[]> {
   const { clusterId } = await admin.cluster.describe();
   try {

@@ -14,9 +14,12 @@ export interface RestoreRow extends Omit<RestoredTopic, 'result'> {
 interface RestoreOutcome {
   readonly sourceCluster: string;
   readonly dryRun: boolean;
-  /** Undefined if the command has dealt only with single topics. */
+  /**
+   * The result of restoring the cluster's backup. Undefined if the command has handled only individual
+   * topics.
+   */
   readonly cluster: ClusterReport | undefined;
-  /** Why it has, although it named none. */
+  /** Explains why only individual topics were handled although the user asked for the whole cluster. */
   readonly note: string | undefined;
   /** The topics that were restored or taken over one by one. */
   readonly topics: readonly RestoreRow[];
@@ -25,7 +28,10 @@ interface RestoreOutcome {
 }
 
 interface Invocation {
-  /** Only tiered topics keep reading the objects of the source. Default: true. */
+  /**
+   * Whether the source cluster has tiered topics. Only tiered topics keep reading the source's objects after
+   * a restore. Default: true.
+   */
   readonly hasTieredTopics?: boolean;
   /** Whether the command named topics. */
   readonly isSelection: boolean;
@@ -63,7 +69,8 @@ export function renderRestore(format: OutputFormat, outcome: RestoreOutcome, inv
   const isRestored = cluster === undefined && topics.some(({ result }) => result === 'restored');
   const document = { ...outcome, notRestored: cluster === undefined ? NOT_RESTORED : [] };
   return renderDocument(format, document, (wide) => {
-    // After the restore of a cluster, most of its topics have nothing to add.
+    // After a cluster restore, topics that were already restored or taken over without warnings get no row,
+    // except with `-o wide`.
     const isRoutine = ({ result, warnings }: RestoreRow): boolean =>
       cluster !== undefined &&
       !wide &&
@@ -140,7 +147,8 @@ function nextSteps(
   if (lossFlags.length > 1)
     return ['To accept all these losses, repeat the command with:', `  ${lossFlags.join(' ')}`];
   const borrowing = topics.filter(
-    // A topic with another name usually stands beside one that reads the same objects, and then cannot take over.
+    // `--take-over` is not suggested for a topic that was restored under another name. Usually, a second
+    // topic reads the same objects, which prevents the take-over.
     ({ result, ownsObjects, topic, storedTopic }) =>
       !ownsObjects && topic === storedTopic && (result === 'restored' || result === 'already-restored'),
   );

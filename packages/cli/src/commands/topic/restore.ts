@@ -21,7 +21,10 @@ export interface RestoreCommandOptions extends Omit<
   readonly dryRun?: boolean;
 }
 
-/** Has `cluster` if a backup was used, and else a `note` if one was looked for. */
+/**
+ * The result of restoring the cluster's backup. `cluster` is set if a backup was used. If the command tried
+ * but could not use a backup, `note` explains why.
+ */
 interface ClusterStep {
   readonly cluster?: RestoredCluster;
   readonly note?: string;
@@ -74,7 +77,8 @@ export async function restore(
       cluster !== undefined || detach ? tiered : [...new Set([...tiered, ...backedUpTopics])].sort();
     const wanted = isSelection ? [...new Set(names)] : remainingTopics(stored, cluster, takeOver && !dryRun);
     const skipped = isSelection || detach ? new Set<string>() : await missingEventLogs(admin, stored);
-    // The jobs of a queue that the backup lacks are all later than the backup, and such work is always repeated.
+    // After a cluster restore, repeated jobs need no consent. If a queue is not in the backup, all its jobs
+    // are newer than the backup, and jobs that finished after the backup always run again.
     const allowRepeatedJobs = cluster?.contents !== undefined || options.allowRepeatedJobs;
     const generation = (name: string): string | undefined =>
       options.generation ?? (isSelection || !tiered.includes(name) ? options.backup : undefined);
@@ -90,7 +94,7 @@ export async function restore(
     }
     const results = new Set(rows.map(({ result }) => result));
     const hasFailed = results.has('failed') || results.has('incomplete') || cluster?.result === 'incomplete';
-    // This comes last, because the restore of the topics reads the backup.
+    // The source's backups are deleted last, because restoring the topics reads them.
     const isDone = cluster !== undefined && !hasFailed && rows.length === wanted.length;
     const sourceBackups =
       takeOver && !dryRun && isDone ? await pruneSource(context, admin, request) : undefined;
@@ -112,10 +116,12 @@ export async function restore(
         hint: 'run the command again',
       });
     if (hasFailed) return exitCodes.failure;
-    // A name is taken if its topic was tiered only after the backup, or is a new one of the restored cluster.
+    // After a cluster restore, the result `exists` is not a failure. It occurs if a topic became tiered only
+    // after the backup, or if the restored cluster has a new topic with that name.
     if (cluster !== undefined) return exitCodes.ok;
     if (results.has('exists') && !detach) return exitCodes.failure;
-    // The folder of a deleted topic can remain in the bucket.
+    // Unless the user named topics, individual `not-found` results are tolerated, because the folder of a
+    // deleted topic can remain in the bucket.
     const isMissing = isSelection
       ? results.has('not-found')
       : rows.every(({ result }) => result === 'not-found');
@@ -141,7 +147,10 @@ async function restoreCluster(admin: Admin, options: ClusterRestoreOptions): Pro
   }
 }
 
-/** Returns the text for the report. Backups that stay only take space, so they do not fail the take-over. */
+/**
+ * Deletes the source cluster's backups, and returns the text for the report. An error from the cluster does
+ * not fail the take-over, because leftover backups only take space.
+ */
 async function pruneSource(context: CommandContext, admin: Admin, options: RestoreOptions): Promise<string> {
   try {
     return prunedText(await admin.backups.prune({ ...options, onWaiting: waitReporter(context) }));
@@ -151,13 +160,16 @@ async function pruneSource(context: CommandContext, admin: Admin, options: Resto
   }
 }
 
-/** The stored topics that the step for the cluster has left to do. */
+/**
+ * Returns the stored topics that must still be restored or taken over individually after the cluster restore.
+ */
 function remainingTopics(
   stored: readonly string[],
   cluster: RestoredCluster | undefined,
   takesOver: boolean,
 ): readonly string[] {
-  // Any topic would keep the next attempt from restoring the cluster.
+  // Restores no topics after an incomplete cluster restore, because the next attempt requires a cluster
+  // without topics.
   if (cluster?.result === 'incomplete') return [];
   if (cluster === undefined) return stored;
   const restored = cluster.topics.filter(({ hasRecords }) => hasRecords && !takesOver);
@@ -168,7 +180,10 @@ function remainingTopics(
 const EVENT_LOG_NOTE =
   'The event log of a queue is restored only with a backup that has the queue. To read it, name it and add --as NAME.';
 
-/** As plain topics, these would keep their queues from being created. */
+/**
+ * Returns the stored event logs of queues that this cluster lacks. They are skipped, because restoring them
+ * as plain topics would prevent the creation of their queues.
+ */
 async function missingEventLogs(admin: Admin, stored: readonly string[]): Promise<ReadonlySet<string>> {
   const [existing, all] = [new Set(await admin.topics.listNames()), new Set(stored)];
   return new Set(

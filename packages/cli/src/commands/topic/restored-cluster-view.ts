@@ -18,13 +18,13 @@ interface StoredRecords {
 export interface ClusterReport extends RestoredCluster {
   /** The time since `takenMs`, or -1. */
   readonly ageMs: number;
-  /** The oldest upload first. */
+  /** The stored records of each topic or queue, sorted by the time of the last upload, oldest first. */
   readonly records: readonly StoredRecords[];
-  /** Their records are not in the bucket. A queue is listed if its jobs are not. */
+  /** The topics whose records, and the queues whose jobs, are not in the bucket. */
   readonly withoutRecords: { readonly topics: readonly string[]; readonly queues: readonly string[] };
 }
 
-/** For each list of the format `table`. */
+/** Maximum number of rows that each list shows without `-o wide`. */
 const MAX_ROWS = 20;
 const MAX_NAMES = 100;
 const LINE_WIDTH = 120;

@@ -245,7 +245,8 @@ export async function alterTopic(
       { validateOnly: dryRun },
     );
     if (!(MIN_ISR in changes)) return;
-    // The permission to alter settings does not include the one to describe.
+    // The warning is skipped if the topic cannot be described, because a user may be allowed to alter its
+    // settings but not to describe it.
     const [topic] = await admin.topics.describeMany([name!]);
     if (topic!.error === undefined)
       warnOfUnreachableMinIsr(context, name!, changes[MIN_ISR], topicRow(topic!).replicationFactor);
