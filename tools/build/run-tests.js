@@ -4,12 +4,11 @@
 //   node tools/build/run-tests.js [PATTERN...]              the tests without `@extended` in their title or in that of their suite
 //   node tools/build/run-tests.js --extended [PATTERN...]   the other tests
 //   node tools/build/run-tests.js --fast                    like the first form, with only the tests on a simulated clock
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { parseArgs, promisify } from 'node:util';
 import { lookupFiles } from 'mocha/lib/cli/lookup-files.js';
+import { runInTestProcess } from './test-process.js';
 
 /** These patterns are not in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`. */
 const ALL = ['{packages,packages/*,tools}/*/test/**/*.test.ts', 'test/integration/**/*.test.ts'];
@@ -43,8 +42,9 @@ const REAL_TIME = ['--conditions=@tidemark/bundle'];
 /** These tests wait for about half of the time, so two processes and one simulation fill two cores. */
 const REAL_TIME_PROCESSES = 2;
 
-/** The last line of the output for a file. */
-const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
+/** Time that a test process gets beyond the timeout of a test, and for exiting after its last file. */
+const GRACE_MS = 60_000;
+
 const NAMED = /^(?:SLOW|SKIPPED|FAILED) /;
 
 const totals = { passed: 0, failed: 0, skipped: 0 };
@@ -60,42 +60,23 @@ function inOrder(patterns) {
 }
 
 /**
- * Runs files in one process until `next` has no more. If the process dies, its file fails and another process continues.
+ * Runs files until `next` returns undefined, and prints their results.
  * @param {Kind} kind
  * @param {() => string | undefined} next
  */
 async function work(kind, next) {
-  let file = next();
-  if (file === undefined) return;
-  const options = JSON.stringify({ ...TIER, timeout: mocha.timeout });
-  const args = [...NODE_OPTIONS, ...kind, 'tools/build/test-worker.js', options];
-  const worker = spawn(process.execPath, args);
-  const closed = once(worker, 'close');
-  const output = [];
-  worker.stdin.on('error', (error) => output.push(String(error)));
-  createInterface({ input: worker.stderr }).on('line', (line) => output.push(line));
-  worker.stdin.write(`${file}\n`);
-  for await (const line of createInterface({ input: worker.stdout })) {
-    const counts = COUNTS.exec(line);
-    if (counts === null) {
-      if (line !== '') (NAMED.test(line) ? named : output).push(line);
-      continue;
-    }
-    totals.passed += Number(counts[1]);
-    totals.failed += Number(counts[2]);
-    totals.skipped += Number(counts[3] ?? 0);
-    const printed = output.splice(0);
-    if (line !== '0 passed, 0 failed') write(['', file, ...printed]);
-    file = next();
-    if (file === undefined) worker.stdin.end();
-    else worker.stdin.write(`${file}\n`);
+  const options = {
+    nodeOptions: [...NODE_OPTIONS, ...kind],
+    mocha: { ...TIER, timeout: mocha.timeout },
+    graceMs: GRACE_MS,
+  };
+  for await (const { file, lines, passed, failed, skipped } of runInTestProcess(next, options)) {
+    totals.passed += passed;
+    totals.failed += failed;
+    totals.skipped += skipped;
+    named.push(...lines.filter((line) => NAMED.test(line)));
+    if (passed + failed + skipped > 0) write(['', file, ...lines.filter((line) => !NAMED.test(line))]);
   }
-  const [code, signal] = await closed;
-  write(output);
-  if (code === 0 && file === undefined) return;
-  totals.failed++;
-  named.push(`FAILED ${file ?? 'after the last file'}: the test process exited with ${code ?? signal}`);
-  await work(kind, next);
 }
 
 async function fastTests() {
@@ -112,7 +93,10 @@ async function allTests(patterns) {
   const onSimulatedTime = filesOf([SIMULATED]);
   const simulated = files.filter((file) => onSimulatedTime.has(file));
   const real = files.filter((file) => !onSimulatedTime.has(file));
-  const bundled = promisify(execFile)(process.execPath, ['tools/build/bundle-command.js']);
+  const bundled = promisify(execFile)(process.execPath, ['tools/build/bundle-command.js'], {
+    timeout: mocha.timeout,
+    killSignal: 'SIGKILL',
+  });
   const workInRealTime = () => bundled.then(() => work(REAL_TIME, () => real.shift()));
   const inRealTime = Array.from({ length: REAL_TIME_PROCESSES }, workInRealTime);
   await Promise.all([
