@@ -13,32 +13,36 @@ import { runInTestProcess } from './test-process.js';
 /** These patterns are not in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`. */
 const ALL = ['{packages,packages/*,tools}/*/test/**/*.test.ts', 'test/integration/**/*.test.ts'];
 const SIMULATED =
-  '{packages/*,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,coordinators,delivery,node,simulation}/test/**/*.test.ts';
+  '{packages/*,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,tiering,coordinators,delivery,node,simulation}/test/**/*.test.ts';
 /**
  * The order of the queues. Long files come first, so that all processes end at about the same time. Files that run the same code are
  * neighbors, so that only one process has to optimize it.
  */
 const FIRST = [
   'tools/simulation/test/**/*.test.ts',
-  'packages/engine/{node,coordinators,delivery,replica,quorum}/test/**/*.test.ts',
+  'packages/engine/{node,tiering,coordinators,delivery,replica,quorum}/test/**/*.test.ts',
   'packages/engine/log/test/**/*.test.ts',
   'test/integration/**/*.test.ts',
   'packages/{testing,server/kafka,server/broker}/test/**/*.test.ts',
 ];
 
 const { mocha } = JSON.parse(readFileSync('package.json', 'utf8'));
-const NODE_OPTIONS = mocha['node-option'].map((option) => `--${option}`);
 const { values: flags, positionals } = parseArgs({
   options: { extended: { type: 'boolean' }, fast: { type: 'boolean' } },
   allowPositionals: true,
 });
 /** One filter and its inverse, so that each test is in exactly one tier. Only extended tests may be skipped. */
 const TIER = { fgrep: '@extended', invert: !flags.extended, forbidPending: !flags.extended };
-/** @typedef {readonly string[]} Kind The options of Node for a kind of tests. */
-/** Most objects of a simulation are short-lived. A larger young generation halves the cost of garbage collection. */
-const SIMULATED_TIME = ['--max-semi-space-size=64'];
-/** With this condition, `@tidemark/cli/command` is the result of `bundle-command.js`. */
-const REAL_TIME = ['--conditions=@tidemark/bundle'];
+const NODE_OPTIONS = [
+  ...mocha['node-option'].map((option) => `--${option}`),
+  // With this condition, `@tidemark/cli/command` is the result of `bundle-command.js`.
+  '--conditions=@tidemark/bundle',
+  // Most objects of a test are short-lived, so a larger heap avoids most of the cost of garbage collection.
+  '--min-semi-space-size=64',
+  '--max-semi-space-size=64',
+  '--initial-old-space-size=512',
+  '--no-flush-bytecode',
+];
 /** These tests wait for about half of the time, so two processes and one simulation fill two cores. */
 const REAL_TIME_PROCESSES = 2;
 
@@ -61,12 +65,11 @@ function inOrder(patterns) {
 
 /**
  * Runs files until `next` returns undefined, and prints their results.
- * @param {Kind} kind
  * @param {() => string | undefined} next
  */
-async function work(kind, next) {
+async function work(next) {
   const options = {
-    nodeOptions: [...NODE_OPTIONS, ...kind],
+    nodeOptions: NODE_OPTIONS,
     mocha: { ...TIER, timeout: mocha.timeout },
     graceMs: GRACE_MS,
   };
@@ -81,11 +84,11 @@ async function work(kind, next) {
 
 async function fastTests() {
   const files = inOrder([SIMULATED]);
-  await Promise.all([work(SIMULATED_TIME, () => files.shift()), work(SIMULATED_TIME, () => files.pop())]);
+  await Promise.all([work(() => files.shift()), work(() => files.pop())]);
 }
 
 /**
- * A process whose queue is empty makes room for one that helps with the other queue.
+ * A process whose queue is empty takes files from the end of the other queue, where the short files are.
  * @param {readonly string[]} patterns
  */
 async function allTests(patterns) {
@@ -97,12 +100,10 @@ async function allTests(patterns) {
     timeout: mocha.timeout,
     killSignal: 'SIGKILL',
   });
-  const workInRealTime = () => bundled.then(() => work(REAL_TIME, () => real.shift()));
-  const inRealTime = Array.from({ length: REAL_TIME_PROCESSES }, workInRealTime);
+  const workInRealTime = () => bundled.then(() => work(() => real.shift() ?? simulated.pop()));
   await Promise.all([
-    ...inRealTime,
-    work(SIMULATED_TIME, () => simulated.shift()).then(workInRealTime),
-    Promise.race(inRealTime).then(() => work(SIMULATED_TIME, () => simulated.pop())),
+    ...Array.from({ length: REAL_TIME_PROCESSES }, workInRealTime),
+    work(() => simulated.shift() ?? (bundled.child.exitCode === 0 ? real.pop() : undefined)),
   ]);
 }
 
