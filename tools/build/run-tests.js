@@ -8,6 +8,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { parseArgs, promisify } from 'node:util';
 import { lookupFiles } from 'mocha/lib/cli/lookup-files.js';
+import { isExtendedFile } from './extended-files.js';
 import { runInTestProcess } from './test-process.js';
 
 /** These patterns are not in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`. */
@@ -60,7 +61,9 @@ const filesOf = (/** @type {readonly string[]} */ patterns) =>
 /** @param {readonly string[]} patterns */
 function inOrder(patterns) {
   const files = filesOf(patterns);
-  return [...filesOf([...FIRST, ...patterns])].filter((file) => files.has(file));
+  return [...filesOf([...FIRST, ...patterns])].filter(
+    (file) => files.has(file) && (flags.extended || !isExtendedFile(file)),
+  );
 }
 
 /**

@@ -6,6 +6,7 @@ import { writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setInterval } from 'node:timers';
 import Mocha from 'mocha';
+import { isExtendedFile } from './extended-files.js';
 import reporter from './mocha-reporter.cjs';
 import { childPids, describeOpenHandles } from './open-handles.js';
 
@@ -45,7 +46,12 @@ Mocha.Runnable.prototype.run = function (done) {
 /** @param {string} file */
 async function runFile(file) {
   beginStep('while loading the file', options.timeout, file);
-  const mocha = new Mocha({ reporter, forbidOnly: true, ...options });
+  const mocha = new Mocha({
+    reporter,
+    forbidOnly: true,
+    ...options,
+    ...(isExtendedFile(file) && { fgrep: undefined }),
+  });
   await mocha.addFile(file).lazyLoadFiles(true).loadFilesAsync();
   if (mocha.suite.total() === 0) throw new Error(`${file} has no tests`);
   let timedOut;
