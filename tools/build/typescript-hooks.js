@@ -28,3 +28,10 @@ export function load(url, context, nextLoad) {
   }
   return { format: 'module', source: readFileSync(cached, 'utf8'), shortCircuit: true };
 }
+
+/** Node's resolver asks the file system several times for every import. A relative import of a source file needs none of that work. */
+export function resolve(specifier, context, nextResolve) {
+  if (!/^\.\.?\/.*\.ts$/.test(specifier) || !context.parentURL?.startsWith('file:'))
+    return nextResolve(specifier, context);
+  return { url: new URL(specifier, context.parentURL).href, format: 'module', shortCircuit: true };
+}
