@@ -1,6 +1,6 @@
 // Creates test certificates: an authority and the certificates that it signs, as PEM files in a directory. Uses Node.js for the keys and
 // node-forge for the certificates, so `openssl` is not needed.
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, sign } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import forge from 'node-forge';
@@ -27,7 +27,6 @@ export interface Identity {
 
 interface KeyPair {
   readonly publicKey: forge.pki.PublicKey;
-  readonly privateKey: forge.pki.rsa.PrivateKey;
   readonly pem: string;
 }
 
@@ -36,7 +35,6 @@ function keyPair(): KeyPair {
   const pem = pair.privateKey.export({ type: 'pkcs1', format: 'pem' }) as string;
   return {
     publicKey: forge.pki.publicKeyFromPem(pair.publicKey.export({ type: 'spki', format: 'pem' }) as string),
-    privateKey: forge.pki.privateKeyFromPem(pem),
     pem,
   };
 }
@@ -54,6 +52,15 @@ function certificate(key: KeyPair, spec: CertificateSpec): forge.pki.Certificate
     { shortName: 'CN', value: spec.commonName },
   ]);
   return made;
+}
+
+/** Computes the signature with Node.js, because the RSA code of node-forge is written in JavaScript and is far slower. */
+function signCertificate(made: forge.pki.Certificate, key: KeyPair): void {
+  made.signatureOid = forge.pki.oids['sha256WithRSAEncryption']!;
+  made.siginfo.algorithmOid = made.signatureOid;
+  const [signedPart] = forge.pki.certificateToAsn1(made).value as forge.asn1.Asn1[];
+  const bytes = Buffer.from(forge.asn1.toDer(signedPart!).getBytes(), 'binary');
+  made.signature = sign('sha256', bytes, key.pem).toString('binary');
 }
 
 export class Authority {
@@ -74,7 +81,7 @@ export class Authority {
       { name: 'basicConstraints', cA: true, critical: true },
       { name: 'keyUsage', keyCertSign: true, cRLSign: true, critical: true },
     ]);
-    this.#certificate.sign(this.#key.privateKey, forge.md.sha256.create());
+    signCertificate(this.#certificate, this.#key);
     this.file = join(folder, `${name}.pem`);
     writeFileSync(this.file, forge.pki.certificateToPem(this.#certificate));
   }
@@ -95,7 +102,7 @@ export class Authority {
         ),
       },
     ]);
-    made.sign(this.#key.privateKey, forge.md.sha256.create());
+    signCertificate(made, this.#key);
     const identity = {
       certificate: join(this.#folder, `${this.#name}-${file}.crt`),
       key: join(this.#folder, `${this.#name}-${file}.key`),
