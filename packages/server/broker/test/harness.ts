@@ -38,6 +38,11 @@ export function testConfig(folder: string, settings: Readonly<Record<string, str
     options: {
       'log.dirs': folder,
       listeners: 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0,HTTP://127.0.0.1:0',
+      // Creating and deleting the default of up to 50 partitions for each internal topic takes longer than most tests.
+      'offsets.topic.num.partitions': '3',
+      'transaction.state.log.num.partitions': '3',
+      'share.coordinator.state.topic.num.partitions': '3',
+      'schedules.topic.num.partitions': '3',
       ...settings,
     },
   });
