@@ -2,10 +2,13 @@
 .DEFAULT_GOAL := help
 .PHONY: help build format generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack release-files publish clean
 # The steps of `verify` and `test`, which run in parallel.
-.PHONY: check-format check-build check-lint check-types run-tests
+.PHONY: check-build check-format check-generated check-lint check-types run-tests
 BIN := node_modules/.bin
 # The native compiler. The package `typescript` is only for tools that need the compiler's JavaScript API.
-TSC := node node_modules/typescript-native/bin/tsc
+# GOGC lets the compiler, a Go program, collect garbage less often.
+TSC := GOGC=400 node node_modules/typescript-native/bin/tsc
+# Packages are already compiled in parallel. More checkers for each package would only repeat work.
+BUILD := $(TSC) -b --stopBuildOnErrors --checkers 1
 TSX := node --import=tsx --conditions=@tidemark/source
 # Only the command line sets these. Some systems have NAME in the environment.
 NAME :=
@@ -25,7 +28,7 @@ node_modules/.package-lock.json: package-lock.json .npmrc
 	@touch $@
 
 build: node_modules/.package-lock.json ## Compile all packages
-	$(TSC) -b --stopBuildOnErrors
+	$(BUILD)
 	node tools/build/bundle-console.js
 	@chmod +x packages/cli/dist/main.js
 
@@ -48,12 +51,12 @@ docs: build ## Write the API reference of the client to dist/api
 	$(BIN)/typedoc --options tools/build/typedoc.json
 
 verify: node_modules/.package-lock.json ## Check formatting, generated files, types and lint
-	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint check-types
+	@$(MAKE) --no-print-directory -j2 check-build check-format check-generated check-lint check-types
 
 check-format:
 	$(BIN)/oxfmt --check .
 
-check-build:
+check-generated:
 	node tools/build/sync-layers.js --check
 	node tools/build/sync-requests.js --check
 	node tools/build/sync-chart.js --check
@@ -61,7 +64,9 @@ check-build:
 	node tools/build/sync-grpc-reference.js --check
 	$(BIN)/buf lint proto
 	node packages/transport/grpc/generate.js --check
-	$(TSC) -b --stopBuildOnErrors
+
+check-build:
+	$(BUILD)
 	node tools/build/bundle-console.js
 	node packages/foundation/config/generate-config-docs.js --check
 	node --import=tsx packages/server/kafka/test/differential/generate-docs.ts --check
@@ -74,7 +79,7 @@ check-types: check-build
 
 # Lint and the types of the tests are left to `verify`: they would add a quarter to the time.
 test: node_modules/.package-lock.json ## Build, and run the tests that need only Node
-	@$(MAKE) --no-print-directory -j2 check-format check-build run-tests
+	@$(MAKE) --no-print-directory -j2 check-build check-format check-generated run-tests
 
 run-tests: check-build
 	node tools/build/run-tests.js
