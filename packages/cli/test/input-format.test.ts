@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { CommandFailure, compileInputFormat, RecordSplitter, type ParsedRecord } from '@tidemark/cli';
+import { itRepeatedly } from '../../../test/repeated.ts';
 
 function cut(pattern: string, chunks: readonly Buffer[], maxRecordBytes = 1_000): ParsedRecord[] {
   const format = compileInputFormat(pattern);
@@ -116,7 +117,7 @@ describe('input format', () => {
     expect(() => cut('%v\\r\\n', [line, line])).to.throw(CommandFailure, 'longer than 1000 bytes');
   });
 
-  it('splits records independently of the chunk size', () => {
+  itRepeatedly('splits records independently of the chunk size', 2_000, (numRuns) => {
     const letters = fc.constantFrom('a', '\n', '-', ' ');
     fc.assert(
       fc.property(
@@ -135,7 +136,7 @@ describe('input format', () => {
           expect(attempt(inChunks(bytes, sizes))).to.deep.equal(attempt([bytes]));
         },
       ),
-      { numRuns: 2_000 },
+      { numRuns },
     );
   });
 });

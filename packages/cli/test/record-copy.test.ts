@@ -13,6 +13,7 @@ import {
 } from '@tidemark/cli';
 import type { RecordView } from '@tidemark/operations';
 import fc from 'fast-check';
+import { itRepeatedly } from '../../../test/repeated.ts';
 
 const MAX_BYTES = 100_000;
 
@@ -101,7 +102,7 @@ describe('copying records from consume to produce', () => {
     );
   });
 
-  it('preserves everything in a format with JSON fields', () => {
+  itRepeatedly('preserves everything in a format with JSON fields', 1_000, (numRuns) => {
     const pattern = '%p\\t%T\\t%h{json}\\t%k{json}\\t%v{json}\\n';
     const { terminator, terminatorsPerRecord, parse } = compileInputFormat(pattern);
     fc.assert(
@@ -110,7 +111,7 @@ describe('copying records from consume to produce', () => {
         const splitter = new RecordSplitter(terminator, terminatorsPerRecord, MAX_BYTES);
         expect(content(cut(printed, 50, splitter, parse))).to.deep.equal(content(records));
       }),
-      { numRuns: 1_000 },
+      { numRuns },
     );
   });
 

@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { stringDeserializer, type Consumer, type ResumedTruncation } from '@tidemark/client';
+import { itRepeatedly } from '../../../../test/repeated.ts';
 import { batchOf } from '../batches.ts';
 import type { FakePartition } from '../fakes/fake-cluster.ts';
 import { quiet, until } from '../fakes/test-clock.ts';
@@ -297,7 +298,7 @@ describe('consumer fault handling', () => {
   /** The seek reaches the broker after the cut, while records are still waiting to be sent. */
   const lateSeek = ['write', 'write', 'write', 'write', 'write', 'write', 'read', 'seek', 'cut'] as const;
 
-  it('reads every record once and in order despite random faults', async () => {
+  itRepeatedly('reads every record once and in order despite random faults', 40, async (numRuns) => {
     await fc.assert(
       fc.asyncProperty(fc.array(event, { maxLength: 40 }), async (events) => {
         const run = await startFixture(2);
@@ -343,7 +344,7 @@ describe('consumer fault handling', () => {
           await run.stop();
         }
       }),
-      { numRuns: 40, examples: [[[...lateSeek]]] },
+      { numRuns, examples: [[[...lateSeek]]] },
     );
   });
 });

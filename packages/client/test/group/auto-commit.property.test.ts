@@ -1,6 +1,7 @@
 // Property: automatic commits never exceed the records that the application has finished processing, and never move backwards.
 import { expect } from 'chai';
 import fc from 'fast-check';
+import { itRepeatedly } from '../../../../test/repeated.ts';
 import { quiet } from '../fakes/test-clock.ts';
 import { startFixture, type Fixture } from '../fixture.ts';
 import { GroupScenario } from './group-scenario.ts';
@@ -38,7 +39,7 @@ describe('auto-commit', () => {
   });
   after(() => fixture.stop());
 
-  it('never commits beyond the processed records', async () => {
+  itRepeatedly('never commits beyond the processed records', RUNS, async (numRuns) => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(step, { minLength: 5, maxLength: 25 }),
@@ -94,7 +95,7 @@ describe('auto-commit', () => {
           check('close');
         },
       ),
-      { numRuns: RUNS, endOnFailure: true },
+      { numRuns, endOnFailure: true },
     );
   });
 });

@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import type { Producer, Receipt } from '@tidemark/client';
+import { itRepeatedly } from '../../../../test/repeated.ts';
 import type { Fault } from '../fakes/fake-cluster.ts';
 import { quiet, until } from '../fakes/test-clock.ts';
 import { numbered, rejection, startFixture, type Fixture } from '../fixture.ts';
@@ -598,45 +599,49 @@ describe('producer fault handling', () => {
     },
   );
 
-  it('stores every record exactly once and in order under random faults and elections', async () => {
-    await fc.assert(
-      fc.asyncProperty(
-        fc.array(fault, { maxLength: 60 }),
-        fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 4 }),
-        async (faults, elections) => {
-          const run = await startFixture(2);
-          try {
-            run.cluster.addTopic('orders', 2);
-            const partitions = run.cluster.topics.get('orders')!.partitions;
-            run.cluster.onProduce = ({ attempt, partition }) => {
-              if (elections.includes(attempt)) {
-                const elected = partitions[partition]!;
-                elected.electLeader(3 - elected.leaderId);
-                run.cluster.announce();
+  itRepeatedly(
+    'stores every record exactly once and in order under random faults and elections',
+    40,
+    async (numRuns) => {
+      await fc.assert(
+        fc.asyncProperty(
+          fc.array(fault, { maxLength: 60 }),
+          fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 4 }),
+          async (faults, elections) => {
+            const run = await startFixture(2);
+            try {
+              run.cluster.addTopic('orders', 2);
+              const partitions = run.cluster.topics.get('orders')!.partitions;
+              run.cluster.onProduce = ({ attempt, partition }) => {
+                if (elections.includes(attempt)) {
+                  const elected = partitions[partition]!;
+                  elected.electLeader(3 - elected.leaderId);
+                  run.cluster.announce();
+                }
+                return faults[attempt - 1] ?? 'store';
+              };
+              const producer = run.producer({ config: { 'batch.size': 120 } });
+              const sent = numbered(60).map((value, index) =>
+                producer.send({ topic: 'orders', partition: index % 2, value }),
+              );
+              const receipts: Receipt[] = await Promise.all(sent);
+              for (const [partition, { values }] of [0, 1].map(
+                (at) => [at, { values: partitions[at]!.values() }] as const,
+              )) {
+                const expected = numbered(60).filter((_, index) => index % 2 === partition);
+                expect(values).to.deep.equal(expected);
+                const offsets = receipts
+                  .filter((receipt) => receipt.partition === partition)
+                  .map(({ offset }) => offset);
+                expect(offsets).to.deep.equal(expected.map((_, at) => at));
               }
-              return faults[attempt - 1] ?? 'store';
-            };
-            const producer = run.producer({ config: { 'batch.size': 120 } });
-            const sent = numbered(60).map((value, index) =>
-              producer.send({ topic: 'orders', partition: index % 2, value }),
-            );
-            const receipts: Receipt[] = await Promise.all(sent);
-            for (const [partition, { values }] of [0, 1].map(
-              (at) => [at, { values: partitions[at]!.values() }] as const,
-            )) {
-              const expected = numbered(60).filter((_, index) => index % 2 === partition);
-              expect(values).to.deep.equal(expected);
-              const offsets = receipts
-                .filter((receipt) => receipt.partition === partition)
-                .map(({ offset }) => offset);
-              expect(offsets).to.deep.equal(expected.map((_, at) => at));
+            } finally {
+              await run.stop();
             }
-          } finally {
-            await run.stop();
-          }
-        },
-      ),
-      { numRuns: 40 },
-    );
-  });
+          },
+        ),
+        { numRuns },
+      );
+    },
+  );
 });

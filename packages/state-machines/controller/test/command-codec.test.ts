@@ -9,6 +9,7 @@ import {
   type ControllerCommand,
 } from '@tidemark/controller';
 import { failure, type BrokerEpoch, type BrokerId, type Offset } from '@tidemark/core';
+import { itRepeatedly } from '../../../../test/repeated.ts';
 import { anyFailure, commandOf, commandTypes, responseOf } from './arbitraries.ts';
 
 const heartbeat: ControllerCommand = {
@@ -28,18 +29,18 @@ function errorOf(bytes: Uint8Array) {
 
 describe('the encoding of controller commands', () => {
   for (const type of commandTypes) {
-    it(`round-trips ${type} and its response`, () => {
+    itRepeatedly(`round-trips ${type} and its response`, 200, (numRuns) => {
       fc.assert(
         fc.property(commandOf(type), responseOf(type), anyFailure, (command, response, error) => {
           expect(decodeCommand(encodeCommand(command))).to.deep.equal({ ok: true, command });
           expect(decodeResponse(type, encodeResponse(type, response))).to.deep.equal(response);
           expect(decodeResponse(type, encodeResponse(type, error))).to.deep.equal(error);
         }),
-        { numRuns: 200 },
+        { numRuns },
       );
     });
 
-    it(`rejects truncated or surplus bytes in ${type} and its response`, () => {
+    itRepeatedly(`rejects truncated or surplus bytes in ${type} and its response`, 50, (numRuns) => {
       fc.assert(
         fc.property(
           commandOf(type),
@@ -57,7 +58,7 @@ describe('the encoding of controller commands', () => {
             }
           },
         ),
-        { numRuns: 50 },
+        { numRuns },
       );
     });
   }

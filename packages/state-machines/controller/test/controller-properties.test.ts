@@ -15,6 +15,7 @@ import {
   type TopicImage,
 } from '@tidemark/controller';
 import type { BrokerId } from '@tidemark/core';
+import { itRepeatedly } from '../../../../test/repeated.ts';
 import { SESSION_MS, TestCluster } from './cluster.ts';
 
 const BROKERS = [1, 2, 3, 4];
@@ -336,25 +337,29 @@ describe('random cluster histories', () => {
     );
   });
 
-  it('leave every partition with a leader and an active ISR once all brokers are back', () => {
-    fc.assert(
-      fc.property(fc.array(anyStep, { maxLength: 40 }), (steps) => {
-        const life = new Life();
-        for (const step of steps) life.take(step);
-        const { cluster } = life;
-        cluster.pass(SESSION_MS + 1);
-        for (const id of BROKERS) cluster.register(id, '', 5000 + id, cluster.image.broker(id)!.epoch);
-        for (const id of BROKERS) cluster.heartbeat(id);
-        cluster.runDueTasks();
-        for (const { topic, partition } of life.partitions()) {
-          expect(partition.leader, topic.name).to.not.equal(-1);
-          expect(partition.isr.every((id) => cluster.image.isActive(id))).to.equal(true);
-        }
-        for (const id of BROKERS) expect(cluster.image.isActive(id as BrokerId)).to.equal(true);
-      }),
-      { numRuns: 100 },
-    );
-  });
+  itRepeatedly(
+    'leave every partition with a leader and an active ISR once all brokers are back',
+    100,
+    (numRuns) => {
+      fc.assert(
+        fc.property(fc.array(anyStep, { maxLength: 40 }), (steps) => {
+          const life = new Life();
+          for (const step of steps) life.take(step);
+          const { cluster } = life;
+          cluster.pass(SESSION_MS + 1);
+          for (const id of BROKERS) cluster.register(id, '', 5000 + id, cluster.image.broker(id)!.epoch);
+          for (const id of BROKERS) cluster.heartbeat(id);
+          cluster.runDueTasks();
+          for (const { topic, partition } of life.partitions()) {
+            expect(partition.leader, topic.name).to.not.equal(-1);
+            expect(partition.isr.every((id) => cluster.image.isActive(id))).to.equal(true);
+          }
+          for (const id of BROKERS) expect(cluster.image.isActive(id as BrokerId)).to.equal(true);
+        }),
+        { numRuns },
+      );
+    },
+  );
 });
 
 function plainImage(image: MetadataImage) {

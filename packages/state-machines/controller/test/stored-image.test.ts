@@ -27,6 +27,7 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
+import { itRepeatedly } from '../../../../test/repeated.ts';
 import { anyHistory } from './history.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
@@ -116,7 +117,7 @@ const wide = (topics: number, partitions: number): MetadataImage =>
   );
 
 describe('a stored metadata image', () => {
-  it('round-trips for any history', () => {
+  itRepeatedly('round-trips for any history', 300, (numRuns) => {
     fc.assert(
       fc.property(anyHistory, (records) => {
         const image = imageOf(records);
@@ -128,7 +129,7 @@ describe('a stored metadata image', () => {
         for (const { name } of image.topics())
           expect(again.topicByName(name)).to.deep.equal(image.topicByName(name));
       }),
-      { numRuns: 300 },
+      { numRuns },
     );
   });
 

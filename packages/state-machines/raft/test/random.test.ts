@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { itRepeatedly } from '../../../../test/repeated.ts';
 import { RandomRun } from './random-run.ts';
 import type { Cheat } from './replica-group.ts';
 import { SafetyViolation } from './safety-checker.ts';
@@ -9,12 +10,14 @@ const first = Number(process.env['FIRST_SEED'] ?? 1);
 const count = Number(process.env['SEEDS'] ?? 300);
 const seeds = only === undefined ? Array.from({ length: count }, (_, at) => first + at) : [Number(only)];
 
-describe('random faults', () => {
-  it('never violate a safety property, and all replicas agree at the end', function () {
-    this.timeout(0);
+describe('random faults', function () {
+  // SEEDS can ask for any number of runs.
+  this.timeout(0);
+
+  itRepeatedly('never violate a safety property, and all replicas agree at the end', count, (runs) => {
     const failed: string[] = [];
     const total = { committed: 0, terms: 0, snapshots: 0, voterChanges: 0, reads: 0 };
-    for (const seed of seeds) {
+    for (const seed of seeds.slice(0, runs)) {
       try {
         const result = new RandomRun(seed).run();
         for (const key of Object.keys(total) as (keyof typeof total)[]) total[key] += result[key];
@@ -25,7 +28,7 @@ describe('random faults', () => {
     expect(failed.slice(0, 10).join('\n')).equals('');
     if (only !== undefined) return;
     // Runs without activity would find no bugs.
-    for (const [what, times] of Object.entries(total)) expect(times, what).above(count / 20);
+    for (const [what, times] of Object.entries(total)) expect(times, what).above(runs / 20);
   });
 
   const planted: readonly (readonly [Cheat, RegExp])[] = [

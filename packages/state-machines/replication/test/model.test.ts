@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { itRepeatedly } from '../../../../test/repeated.ts';
 import { ModelCluster, type ModelOptions } from './model-cluster.ts';
 
 /** Runs the model with `count` seeds and adds up the event counts. */
@@ -29,11 +30,15 @@ describe('the replication model with the real controller (P1, P2, P7, P8, P9, P1
     );
   });
 
-  it('loses no acknowledged record without syncs if only one broker crashes at a time', () => {
-    runs(1000, { flush: 'os' });
-  });
+  itRepeatedly(
+    'loses no acknowledged record without syncs if only one broker crashes at a time',
+    1000,
+    (count) => {
+      runs(count, { flush: 'os' });
+    },
+  );
 
-  it('converges even after unclean elections', () => {
-    runs(500, { flush: 'os', isUnclean: true });
+  itRepeatedly('converges even after unclean elections', 500, (count) => {
+    runs(count, { flush: 'os', isUnclean: true });
   });
 });

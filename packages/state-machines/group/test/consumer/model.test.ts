@@ -4,6 +4,7 @@
 
 import { expect } from 'chai';
 import type { ConsumerHeartbeatResponse } from '@tidemark/group';
+import { itRepeatedly } from '../../../../../test/repeated.ts';
 import { SeededPrng } from '../seeded-prng.ts';
 import { ConsumerScenario, groupId, namesOf } from './consumer-scenario.ts';
 
@@ -139,8 +140,8 @@ class Model {
 }
 
 describe('a group with the consumer protocol under random faults', () => {
-  it(`never gives a partition to two members, and converges (${RUNS} seeds)`, () => {
-    for (let seed = 1; seed <= RUNS; seed++) {
+  itRepeatedly('never gives a partition to two members, and converges', RUNS, (runs) => {
+    for (let seed = 1; seed <= runs; seed++) {
       const model = new Model(seed);
       try {
         model.add();

@@ -3,6 +3,7 @@
 
 import { expect } from 'chai';
 import type { ConsumerHeartbeatResponse } from '@tidemark/group';
+import { itRepeatedly } from '../../../../../test/repeated.ts';
 import { namesOf } from '../consumer/consumer-scenario.ts';
 import { SeededPrng } from '../seeded-prng.ts';
 import { ShareScenario } from './share-scenario.ts';
@@ -111,8 +112,8 @@ class Model {
 }
 
 describe('a share group under random faults', () => {
-  it(`assigns only partitions with a share state, and in the end all of them (${RUNS} seeds)`, () => {
-    for (let seed = 1; seed <= RUNS; seed++) {
+  itRepeatedly('assigns only partitions with a share state, and in the end all of them', RUNS, (runs) => {
+    for (let seed = 1; seed <= runs; seed++) {
       const model = new Model(seed);
       try {
         for (let step = 0; step < 250; step++) model.step();
