@@ -191,7 +191,7 @@ describe('completion', () => {
       .map((line) => line.split('\t')[0]!);
   };
 
-  it('suggests commands, subcommands and options with the typed prefix', async () => {
+  it('suggests commands, subcommands and options with the typed prefix @extended', async () => {
     expect(await words('co')).to.deep.equal(['consume', 'connection', 'completion']);
     expect(await words('topic', '')).to.include.members(['create', 'list', 'describe', 'alter', 'delete']);
     expect(await words('quorum', '')).to.deep.equal([

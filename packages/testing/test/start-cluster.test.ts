@@ -98,7 +98,7 @@ describe('startCluster', () => {
     }
   });
 
-  it('rejects an invalid number of brokers and the isolation of a single broker', async () => {
+  it('rejects an invalid number of brokers and the isolation of a single broker @extended', async () => {
     const error = await startCluster({ brokers: 0 }).catch((thrown: unknown) => thrown);
     expect(String(error)).to.equal('RangeError: brokers is 0; it must be an integer from 1 to 9');
     const cluster = await startCluster();

@@ -74,7 +74,7 @@ describe('every command', () => {
     expect(await code('-y topic delete old')).to.equal(0);
   });
 
-  it('takes - for standard input or output if its help says so, and refuses it for other files', async () => {
+  it('takes - for standard input or output if its help says so, and refuses it for other files @extended', async () => {
     const checked = new Set<string>();
     for (const [path, command] of leaves(program)) {
       for (const { name, acceptsDash } of fileParameters(command)) {

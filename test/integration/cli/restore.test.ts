@@ -8,7 +8,7 @@ import { Admin } from '@tidemark/client/admin';
 import { until } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
-describe('tidemark restore', () => {
+describe('tidemark restore @extended', () => {
   let bucket: string;
   let source: ServerProcess;
   let target: ServerProcess;
@@ -59,7 +59,7 @@ describe('tidemark restore', () => {
     expect(await run(target, `${takeOver} --yes`)).to.include('taken-over');
   });
 
-  it('has commands that take, show and verify its backup @extended', async () => {
+  it('has commands that take, show and verify its backup', async () => {
     await run(source, 'topic create orders -p 1');
     await run(source, 'topic create scratch -p 1 -c backup.enable=false');
     await run(source, 'produce orders', 'a\n');
@@ -87,7 +87,7 @@ describe('tidemark restore', () => {
   const dryRun = async (...args: string[]) =>
     (await target.cli(['restore', ...args, '--dry-run', '-o', 'json'])).stdout;
 
-  it('brings back the whole cluster, and the topics that were created after its backup @extended', async () => {
+  it('brings back the whole cluster, and the topics that were created after its backup', async () => {
     const tiered = '-c remote.storage.enable=true -c remote.upload.interval.ms=100';
     await run(source, `topic create orders -p 1 ${tiered}`);
     for (const name of ['clicks', 'audit']) await run(source, `topic create ${name} -p 1`);
@@ -137,7 +137,7 @@ describe('tidemark restore', () => {
     expect(await run(target, 'backup prune --yes')).to.include('no earlier backups');
   });
 
-  it('restores only topics into a cluster that has some, and no event log without its queue @extended', async () => {
+  it('restores only topics into a cluster that has some, and no event log without its queue', async () => {
     await run(source, 'queue create mails');
     await run(source, 'topic alter mails --set remote.storage.enable=true');
     await setBackupInterval(1_000);
@@ -158,7 +158,7 @@ describe('tidemark restore', () => {
     await run(target, 'queue create mails --adopt');
   });
 
-  it('deletes records only after it has named them @extended', async () => {
+  it('deletes records only after it has named them', async () => {
     await run(
       source,
       'topic create logs -p 1 -c remote.storage.enable=true -c remote.upload.interval.ms=100',

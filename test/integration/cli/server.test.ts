@@ -67,7 +67,7 @@ describe('tidemark server', () => {
     }
   });
 
-  it('rejects unknown settings from every source', async () => {
+  it('rejects unknown settings from every source @extended', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'tidemark-cli-'));
     try {
       const file = join(folder, 'server.properties');

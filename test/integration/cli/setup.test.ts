@@ -90,7 +90,7 @@ describe('the files of a cluster on several hosts', () => {
     expect(new Set(keys.map(read)).size).to.equal(5);
   });
 
-  it('are not overwritten, or written for hosts that cannot work', async () => {
+  it('are not overwritten, or written for hosts that cannot work @extended', async () => {
     await expectRefused('init --hosts a,b', 'needs 3 hosts');
     await expectRefused('init --hosts a,b,A', 'already a host');
     await expectRefused('init --hosts a,b,127.0.0.1', 'cannot reach');
@@ -104,7 +104,7 @@ describe('the files of a cluster on several hosts', () => {
     await expectRefused('replace-host d e', 'a, b, c');
   });
 
-  it('pass edited settings on to new hosts, but the rack only to a successor', async () => {
+  it('pass edited settings on to new hosts, but the rack only to a successor @extended', async () => {
     await cluster('init --hosts a,b,c --alt-names proxy');
     const added = '$&\n      TIDEMARK_NUM_PARTITIONS: 7\n      TIDEMARK_BROKER_RACK: east';
     fs.writeFileSync(
@@ -132,7 +132,7 @@ describe('the files of a cluster on several hosts', () => {
     expect(read('tidemark.profile')).to.contain('=a:9294,b:9294,10.0.0.4:9294,e:9294\n');
   });
 
-  it('name the current voters on all hosts, because a node with a new disk knows no others', async () => {
+  it('name the current voters on all hosts, because a node with a new disk knows no others @extended', async () => {
     await cluster('init --hosts a,b,c');
     const before = read('hosts/a/compose.yaml');
     await cluster('replace-host b d');
@@ -141,7 +141,7 @@ describe('the files of a cluster on several hosts', () => {
     expect(Object.values(snapshot())).to.include(before);
   });
 
-  it('keep the names, the authority and the old files when certificates are renewed', async () => {
+  it('keep the names, the authority and the old files when certificates are renewed @extended', async () => {
     await cluster('init --hosts a,b,c --alt-names 10.0.0.9 --days 1');
     const before = snapshot();
     const authority = new X509Certificate(read('ca.pem'));
@@ -210,7 +210,7 @@ describe('the files of a cluster on several hosts', () => {
     expect(warning('ca.pem')).to.equal('');
   });
 
-  it('update one host at a time, and stop at the first failure', async () => {
+  it('update one host at a time, and stop at the first failure @extended', async () => {
     await cluster('init --hosts a,b,c');
     const bin = fs.mkdtempSync(join(root, 'bin-'));
     const calls = { tidemark: 'call="check ${!#}"', ssh: 'cat >/dev/null; call="apply $1"' };

@@ -196,7 +196,7 @@ describe('tidemark topic, cluster, log and bench', () => {
     expect(await cli(['topic', 'create', 'here', '--if-not-exists'])).to.include({ code: 0 });
   });
 
-  it('prints no colors into a pipe, also in CI', async () => {
+  it('prints no colors into a pipe, also in CI @extended', async () => {
     const { stderr } = await runCommand(['topic', 'create', '../x', '--brokers', server.address], {
       environment: { CI: 'true' },
     });

@@ -18,7 +18,7 @@ const RETRIABLE: ReadonlySet<string> = new Set([
   'NOT_COORDINATOR',
 ]);
 
-describe('consumer groups in a cluster', function () {
+describe('consumer groups in a cluster @extended', function () {
   this.timeout(300_000);
   let cluster: Cluster;
 
@@ -49,7 +49,7 @@ describe('consumer groups in a cluster', function () {
     });
   }
 
-  it('read new topics and partitions well before metadata.max.age.ms @extended', async () => {
+  it('read new topics and partitions well before metadata.max.age.ms', async () => {
     const members = [1, 2].map(
       () =>
         new Consumer({

@@ -58,7 +58,7 @@ class Writers {
   }
 }
 
-describe('failover of a killed broker', () => {
+describe('failover of a killed broker @extended', () => {
   let cluster: Cluster;
   let admin: Admin;
   let writers: Writers;
@@ -138,7 +138,7 @@ describe('failover of a killed broker', () => {
   }
 
   for (const who of ['another node', 'the active controller'] as const) {
-    it(`lets writes continue after a kill of ${who}${who === 'the active controller' ? '' : ' @extended'}`, async () => {
+    it(`lets writes continue after a kill of ${who}`, async () => {
       const gapsMs: number[] = [];
       const backMs: number[] = [];
       for (let round = 0; round < KILLS; round++) {
@@ -154,7 +154,7 @@ describe('failover of a killed broker', () => {
     });
   }
 
-  it('lets a broker restart before the session of its previous process expires @extended', async () => {
+  it('lets a broker restart before the session of its previous process expires', async () => {
     await whole();
     const active = await cluster.leader();
     const victim = cluster.nodes.find((node) => node !== active)!;

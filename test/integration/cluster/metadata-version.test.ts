@@ -25,7 +25,7 @@ const contents = (folder: string): readonly string[] =>
     return `${name} ${stats.mtimeMs} ${hash}`;
   });
 
-describe('the metadata.version of a data directory', () => {
+describe('the metadata.version of a data directory @extended', () => {
   let cluster: Cluster;
   let node: ClusterNode;
 
@@ -54,7 +54,7 @@ describe('the metadata.version of a data directory', () => {
     }
   });
 
-  it('allows a rollback until it is raised @extended', async () => {
+  it('allows a rollback until it is raised', async () => {
     const restart = async (command: readonly string[]): Promise<void> => {
       await node.server.stop();
       await node.server.start(command);

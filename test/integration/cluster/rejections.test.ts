@@ -11,7 +11,7 @@ import { runCommand, ServerProcess, type CommandResult } from '../start-server.t
 const ANYWHERE = 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0';
 const VOTERS = '1@127.0.0.1:19,2@127.0.0.1:20,3@127.0.0.1:21';
 
-describe('startup of a cluster node', () => {
+describe('startup of a cluster node @extended', () => {
   let folder: string;
   let started = 0;
 
@@ -31,7 +31,7 @@ describe('startup of a cluster node', () => {
     ]);
   };
 
-  it('rejects an invalid configuration with a hint @extended', async () => {
+  it('rejects an invalid configuration with a hint', async () => {
     const several = { 'cluster.id': 'c', 'controller.quorum.voters': VOTERS };
     const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
       [{ 'controller.quorum.voters': VOTERS }, /cluster\.id is not set.*set the same cluster\.id/],
@@ -63,7 +63,7 @@ describe('startup of a cluster node', () => {
     }
   });
 
-  it('rejects a broker of another cluster, and the log directory of another node @extended', async () => {
+  it('rejects a broker of another cluster, and the log directory of another node', async () => {
     const cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
       settings: ONLY_KILLS_FAIL_OVER,

@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
-describe('records in the console, for a user who may only read one topic', () => {
+describe('records in the console, for a user who may only read one topic @extended', () => {
   let server: ServerProcess;
   const get = async (path: string): Promise<unknown> =>
     (await fetch(`http://${server.listeners.CONSOLE!}/api/${path}`)).json();

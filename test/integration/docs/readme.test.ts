@@ -14,7 +14,7 @@ grpcurl() {
     $buf curl --protocol grpc --http2-prior-knowledge -d @- "http://$address/$method"
 }`;
 
-describe('the walk-through of the README', function () {
+describe('the walk-through of the README @extended', function () {
   this.timeout(300_000);
   let cluster: Cluster;
 

@@ -162,7 +162,7 @@ describe('Kafka clients', () => {
     });
   });
 
-  it('kafkajs authenticates with a certificate, which the ACLs know', async () => {
+  it('kafkajs authenticates with a certificate, which the ACLs know @extended', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'tidemark-kafka-tls-'));
     const authority = new Authority(folder, 'authority');
     const node = authority.issue({ commonName: 'node-1', names: ['127.0.0.1'] });

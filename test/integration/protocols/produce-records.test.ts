@@ -91,7 +91,7 @@ describe('producing over plain gRPC', () => {
     expect(await send(5_999_950).catch(String)).to.match(/MESSAGE_TOO_LARGE: .*socket.request.max.bytes/);
   });
 
-  it('lets streams and calls wait while the memory for writes is in use', async () => {
+  it('lets streams and calls wait while the memory for writes is in use @extended', async () => {
     const { client } = broker.caller('CLIENT');
     const write = { topic: 'large', records: [{ value: Buffer.alloc(600_000) }] };
     await produce(client, write);

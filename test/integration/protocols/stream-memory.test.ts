@@ -61,7 +61,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
       { timeoutMs, headers: { [CLIENT_ID_HEADER]: clientId } },
     );
 
-  it('refuses idle workers visibly, and still serves writers', async () => {
+  it('refuses idle workers visibly, and still serves writers @extended', async () => {
     const openWorker = () => open(queueService.ProcessJobs, { start: { queue: 'mails', slots: 1 } });
     const workers = await Promise.all(Array.from({ length: 50 }, openWorker));
     while (workers.at(-1)!.error === undefined) workers.push(await openWorker());
@@ -81,7 +81,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
     await until(async () => (await openWorker()).error === undefined);
   });
 
-  it('serves calls whose deadlines exceed the range of a timer', async () => {
+  it('serves calls whose deadlines exceed the range of a timer @extended', async () => {
     for (const days of [30, 365, 36_500]) await addJob('shop', days * 86_400_000);
   });
 
@@ -90,7 +90,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
     expect(await readMetric('tidemark_request_latency_seconds_count{rpc="InitProducerId"}')).to.equal(1);
   });
 
-  it('refuses new producers rather than forget those that may still retry', async () => {
+  it('refuses new producers rather than forget those that may still retry @extended', async () => {
     const produce = async (producerId: number) => {
       const batches = batchOf(['a'], { producerId, producerEpoch: 0, baseSequence: 0 });
       const { results } = await channel.unary(logService.Produce, {

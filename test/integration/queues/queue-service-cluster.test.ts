@@ -5,7 +5,7 @@ import { eventually } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
 import { GrpcQueue, textOf, type GrpcWorker } from './grpc-queue.ts';
 
-describe('QueueService in a cluster', () => {
+describe('QueueService in a cluster @extended', () => {
   let cluster: Cluster;
   const callers: TestCaller[] = [];
 
@@ -56,7 +56,7 @@ describe('QueueService in a cluster', () => {
   });
 
   for (const end of ['stop', 'kill'] as const) {
-    it(`resumes on another broker after a ${end} of its own, which has led the queue @extended`, async () => {
+    it(`resumes on another broker after a ${end} of its own, which has led the queue`, async () => {
       const { leader, others } = await start(3_600_000);
       await queueAt(leader).add('kept', 'unseen');
       const first = queueAt(leader).work(2);

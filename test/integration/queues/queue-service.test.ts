@@ -95,7 +95,7 @@ describe('QueueService', () => {
       expect(results[1]!.error?.message).to.contain('priority is -1');
     });
 
-    it('rejects an invalid call as a whole', async () => {
+    it('rejects an invalid call as a whole @extended', async () => {
       const failure = (jobs: readonly string[]) =>
         caller
           .call(queueService.AddJobs, {
@@ -119,7 +119,7 @@ describe('QueueService', () => {
       expect(await topicNames()).to.deep.equal([]);
     });
 
-    it('waits for a full queue until its deadline, and limits the memory of the waiting jobs', async () => {
+    it('waits for a full queue until its deadline, and limits the memory of the waiting jobs @extended', async () => {
       await declare({ maxBacklog: { jobs: 1 } });
       await queue.add('a');
       await until(
@@ -215,7 +215,7 @@ describe('QueueService', () => {
       worker.call.cancel();
     });
 
-    it('tells the worker that its job is cancelled, and applies maxActive and debouncing', async () => {
+    it('tells the worker that its job is cancelled, and applies maxActive and debouncing @extended', async () => {
       await declare({ maxActive: 1 });
       await queue.add({ data: 'running', id: 'one' }, { data: 'replaced', id: 'two', debounceMs: 3_600_000 });
       const worker = queue.work(2);
@@ -235,7 +235,7 @@ describe('QueueService', () => {
       worker.call.cancel();
     });
 
-    it('sends few jobs to a worker that does not read, and uses no attempt for the others', async () => {
+    it('sends few jobs to a worker that does not read, and uses no attempt for the others @extended', async () => {
       const total = 40;
       for (let at = 0; at < total; at += 4)
         await queue.add(...new Array<string>(4).fill('x'.repeat(MIB / 2)));
@@ -248,7 +248,7 @@ describe('QueueService', () => {
       for (const each of [worker, other]) each.call.cancel();
     });
 
-    it('ends the stream after an invalid request', async () => {
+    it('ends the stream after an invalid request @extended', async () => {
       const start = { queue: queue.name };
       const errorsOf = (first: ProcessJobsRequest, second: ProcessJobsRequest = { heartbeat: {} }) => {
         const worker = new GrpcWorker(caller, first);
@@ -275,7 +275,7 @@ describe('QueueService', () => {
         expect(await errors).to.deep.equal(['INVALID_REQUEST']);
     });
 
-    it('responds to the requests of the client library', async () => {
+    it('responds to the requests of the client library @extended', async () => {
       const worker = queue.work();
       const ask = async (outcome: JobResult) => {
         const reply = tidemark.queue(queue.name).request('tea', { timeout: '2m' }).catch(String);
@@ -312,7 +312,7 @@ describe('QueueService', () => {
     expect([await runNow(), await worker.stop()]).to.deep.equal([false, []]);
   });
 
-  it('returns results and events as the worker has sent them', async () => {
+  it('returns results and events as the worker has sent them @extended', async () => {
     const { results } = await caller.call(queueService.AddJobs, { queue: queue.name, jobs: [{}, {}] });
     const [first, second] = results.map(({ id }) => ({ queue: queue.name, id }));
     const waits = [first!, second!].map(
@@ -347,7 +347,7 @@ describe('QueueService', () => {
     worker.call.cancel();
   });
 
-  it('adds a flow, shows what its parent waits for, and returns the results of the children', async () => {
+  it('adds a flow, shows what its parent waits for, and returns the results of the children @extended', async () => {
     const job = (data: string, id = '') => ({ queue: queue.name, job: { data: Buffer.from(data), id } });
     const addFlow = () =>
       caller.call(queueService.AddFlow, { jobs: [job('all', 'root'), job('a', 'a'), job('b')] });
@@ -383,7 +383,7 @@ describe('QueueService', () => {
     await worker.stop();
   });
 
-  it('takes over no topic, and lets a dead child fail its parent', async () => {
+  it('takes over no topic, and lets a dead child fail its parent @extended', async () => {
     const job = (id: string) => ({ queue: queue.name, job: { id } });
     await broker.operator.topics.create({ name: queue.name });
     const added = caller.call(queueService.AddJobs, { queue: queue.name, jobs: [{}] });
@@ -464,13 +464,13 @@ describe('QueueService', () => {
     worker.call.cancel();
   });
 
-  it('ends a list of large jobs before it exceeds what gRPC clients accept', async () => {
+  it('ends a list of large jobs before it exceeds what gRPC clients accept @extended', async () => {
     for (let at = 0; at < 6; at++) await queue.add('x'.repeat(0.9 * MIB));
     const request = { queue: queue.name, state: 'QUEUE_JOB_STATE_WAITING' } as const;
     expect((await caller.call(queueService.ListQueueJobs, request)).jobs.length).to.be.within(1, 2);
   });
 
-  it('creates a queue only to add or process jobs, also after it was deleted', async () => {
+  it('creates a queue only to add or process jobs, also after it was deleted @extended', async () => {
     const expectEmpty = async (): Promise<void> => {
       const request = { queue: queue.name, id: 'one', all: true, state: 'QUEUE_JOB_STATE_DEAD' } as const;
       expect(await queue.counts()).to.equal('');
@@ -494,7 +494,7 @@ describe('QueueService', () => {
     expect(await queue.counts()).to.equal('waiting 1');
   });
 
-  it('ends the worker of a deleted queue, whose result completes no job of a new one', async () => {
+  it('ends the worker of a deleted queue, whose result completes no job of a new one @extended', async () => {
     await queue.add('old');
     const worker = queue.work(1);
     const old = await worker.next();
@@ -551,7 +551,7 @@ describe('QueueService', () => {
     expect((await worker.ended).at(-1)).to.equal('TOPIC_AUTHORIZATION_FAILED');
   });
 
-  it('stores reports and results, and commits new jobs and records with a result', async () => {
+  it('stores reports and results, and commits new jobs and records with a result @extended', async () => {
     await queue.add('a', 'b');
     const next = new GrpcQueue(caller, `${queue.name}-next`);
     const worker = queue.work();
@@ -695,7 +695,7 @@ describe('QueueService', () => {
       rmSync(own.folder, { recursive: true, force: true });
     });
 
-    it('keeps the jobs of a worker through a restart', async () => {
+    it('keeps the jobs of a worker through a restart @extended', async () => {
       const mails = await start({});
       await mails.add('running', 'waiting');
       const worker = mails.work();

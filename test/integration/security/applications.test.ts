@@ -28,7 +28,7 @@ interface Access {
 /** The lines below a title of the output. */
 const section = (output: string, title: string): string => output.split(`${title}:\n`)[1]!.split('\n\n')[0]!;
 
-describe('app create', () => {
+describe('app create @extended', () => {
   let folder: string;
   let secured: SecuredBroker;
   let errors: string[];
@@ -85,7 +85,7 @@ describe('app create', () => {
     return caller;
   }
 
-  it('prints a program that runs @extended', async () => {
+  it('prints a program that runs', async () => {
     const output = await run('app create demo --produce news --consume news --add-jobs chores --work chores');
     const child = spawn(process.execPath, ['--input-type=module', '-e', section(output, 'Node.js')]);
     cleanUp.push(() => child.kill('SIGKILL'));
@@ -110,7 +110,7 @@ describe('app create', () => {
     expect(await run('topic export invoicing-dead')).to.match(/retention.ms\W+-1/);
   });
 
-  it('allows requests, flows, options and follow-up records of a queue @extended', async () => {
+  it('allows requests, flows, options and follow-up records of a queue', async () => {
     const web = client(await create('web --add-jobs mails -p 1'));
     const mailer = client(await create('mailer --work mails --produce sent'));
     const mails = web.queue('mails');
@@ -133,7 +133,7 @@ describe('app create', () => {
     expect(errors).to.deep.equal(['Error: no', 'Error: no']);
   });
 
-  it('allows records, transactions and jobs with plain gRPC @extended', async () => {
+  it('allows records, transactions and jobs with plain gRPC', async () => {
     const source = await grpcCaller('source --produce raw --add-flows images -p 1');
     const sink = await grpcCaller('sink --consume raw --produce clean --work images');
     const data = Buffer.from('1');
@@ -184,7 +184,7 @@ describe('app create', () => {
     expect(await run('app create member --produce team.orders', 2)).to.contain('belongs to a namespace');
   });
 
-  it('allows the transactions of a Kafka client @extended', async () => {
+  it('allows the transactions of a Kafka client', async () => {
     const text = section(await run('app create java --produce clicks'), 'Kafka clients for Java');
     const settings = new Map(parseProperties(text).map(({ name, value }) => [name, value]));
     const [, username = '', password = ''] = /username="(.*)" password="(.*)";$/.exec(
@@ -203,7 +203,7 @@ describe('app create', () => {
     await transaction.commit();
   });
 
-  it('prints the settings of librdkafka @extended', async function () {
+  it('prints the settings of librdkafka', async function () {
     needs(this, 'kcat', spawnSync('kcat', ['-V']).error === undefined);
     const [settings, record] = [join(folder, 'kcat.conf'), join(folder, 'record')];
     writeFileSync(
@@ -262,7 +262,7 @@ describe('app create', () => {
     expect(await altered.catch(String)).to.contain(DEAD_LETTER_TOPIC_CONFIG);
   });
 
-  it('changes nothing in a dry run, or if the application would not work or get too much @extended', async () => {
+  it('changes nothing in a dry run, or if the application would not work or get too much', async () => {
     await run('topic create stream');
     await run('acl add --deny User:* --topic secret --operation all');
     const state = async () => (await run('topic export')) + (await run('user list'));

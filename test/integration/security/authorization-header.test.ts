@@ -147,7 +147,7 @@ describe('the authorization header', () => {
     expect(isOpen(shared)).to.equal(true);
   });
 
-  it('tells the clients of a trusted proxy apart', async () => {
+  it('tells the clients of a trusted proxy apart @extended', async () => {
     const behind = await SecuredBroker.start({ 'trusted.proxies': '127.0.0.1,10.0.0.0/8' });
     const from = (hosts: string, password: string, protocol = 'https'): Promise<string> =>
       outcome(
@@ -173,7 +173,7 @@ describe('the authorization header', () => {
     }
   });
 
-  it('carries the token of the command line from an option, a file or the environment', async () => {
+  it('carries the token of the command line from an option, a file or the environment @extended', async () => {
     const [token, file] = [await sign(), join(folder, 'token')];
     writeFileSync(file, `${token}\n`);
     const list = (args: string[], environment = {}) =>

@@ -282,7 +282,7 @@ describe('a cluster with SASL users', () => {
 });
 
 describe('a producer with a password', () => {
-  it('continues when its session expires', async () => {
+  it('continues when its session expires @extended', async () => {
     const secured = await SecuredBroker.start({
       'connections.max.reauth.ms': '700',
       'super.users': 'User:ANONYMOUS;User:ann',

@@ -44,7 +44,7 @@ describe('a program of scenarios', () => {
     expect(stdout).to.match(/--record-sizes <n,\.\.\.> +in bytes \(default: 1\)/);
   });
 
-  it('rejects invalid options, and lists the names after an unknown one', () => {
+  it('rejects invalid options, and lists the names after an unknown one @extended', () => {
     expect(run('', ['one', '--record-sizes=0']).status).to.equal(2);
     const { status, stderr } = run('', ['two']);
     expect(status).to.equal(2);

@@ -39,7 +39,7 @@ describe('a log after a crash at every step', () => {
     expect(report.states).to.be.greaterThan(500);
   });
 
-  it('produces the same run for the same seed', async () => {
+  it('produces the same run for the same seed @extended', async () => {
     const run = (seed: number): Promise<CrashPointReport> =>
       exploreCrashPoints({ seed, steps: 40, flushPolicy: 'ack', modes: ['nothing'] });
     const [first, second, other] = [await run(3), await run(3), await run(4)];
@@ -54,7 +54,7 @@ describe('the crash-point checker detects', () => {
     ['sync-answers-early', 'a log that acknowledges before the sync has finished'],
     ['directory-sync-does-nothing', 'a log that does not sync its directory'],
     ['short-writes-hidden', 'a log that ignores short writes'],
-    ['truncate-does-nothing', 'a log that does not truncate'],
+    ['truncate-does-nothing', 'a log that does not truncate @extended'],
   ];
   for (const [lie, what] of mutants) {
     it(what, async () => {

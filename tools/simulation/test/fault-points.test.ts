@@ -18,7 +18,7 @@ describe('a log after a failure of every disk operation', () => {
         expect(report.offline / report.runs).to.be.greaterThan(0.2);
       });
 
-      it(`keeps all guarantees and accepts writes again after a full disk with flush.policy=${flushPolicy} (seed ${seed})${flushPolicy === 'ack' ? '' : ' @extended'}`, async () => {
+      it(`keeps all guarantees and accepts writes again after a full disk with flush.policy=${flushPolicy} (seed ${seed}) @extended`, async () => {
         const report = await exploreFaultPoints({ seed, steps: 40, flushPolicy, error: 'ENOSPC', times: 2 });
         expect(report.faults.join('\n')).to.equal('');
         expect(report.runs).to.be.greaterThan(40);

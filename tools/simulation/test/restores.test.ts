@@ -50,7 +50,7 @@ describe('simulated clusters that share a bucket', () => {
     });
   }
 
-  it('leave a deleted topic to its copy in another cluster, until the operator has removed both', async () => {
+  it('leave a deleted topic to its copy in another cluster, until the operator has removed both @extended', async () => {
     const world = new RestoreWorld(scenarioOf(1, []));
     const [{ bucket }, prng] = [world.contents, new SimPrng(1)];
     const steps = new RestoreSteps(world, prng);

@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { Provisioner } from '../../src/connect/provisioner.ts';
 
 describe('the declarations of a client', () => {
-  it('stay for queues that are in use or recent, and for no others', async () => {
+  it('stay for queues that are in use or recent, and for no others @extended', async () => {
     setFlagsFromString('--expose-gc');
     const collectGarbage = runInNewContext('gc') as () => void;
     const provisioner = new Provisioner({ brokers: ['127.0.0.1:1'] });

@@ -173,7 +173,7 @@ describe('a group with more offsets than fit in a batch', () => {
     expect(node.groups.list().groups).to.deep.equal([]);
   });
 
-  it('can have its offsets deleted in one request', async () => {
+  it('can have its offsets deleted in one request @extended', async () => {
     await commitAll();
     const partitions = Array.from({ length: COUNT - 1 }, (_, at) => gone(at));
     const { response } = node.groups.send<'deleteOffsets'>({ type: 'deleteOffsets', groupId, partitions });

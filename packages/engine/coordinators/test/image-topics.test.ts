@@ -24,7 +24,7 @@ describe('a topic pattern', () => {
       .within(100, 200);
   });
 
-  it('can have many repetitions, and can list hundreds of topics', () => {
+  it('can have many repetitions, and can list hundreds of topics @extended', () => {
     const tenant = 'tenant-123e4567-e89b-12d3-a456-426614174000';
     const listed = Array.from({ length: 300 }, (_, at) => `team-${at % 7}.service-${at}.events`);
     for (const [pattern, matched] of [

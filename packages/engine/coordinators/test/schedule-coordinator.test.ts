@@ -97,7 +97,7 @@ describe('a coordinator of scheduled records', () => {
     expect(node.begun).to.have.length(7);
   });
 
-  it('does not keep a batch in memory for one of its records', async () => {
+  it('does not keep a batch in memory for one of its records @extended', async () => {
     const destination = await schedule(0, [0, 1, 2], node.clock.wallMs() + 10_000);
     const read = node.coordinator.respond('read', { destination, offset: 1 as Offset });
     const found = await node.clock.settle(read);

@@ -19,7 +19,7 @@ describe('KeyIndex', () => {
     expect(offsetsOf(index, keyAt(7))).to.deep.equal([2 ** 40, 70_000]);
   });
 
-  it('takes less than 6 MB for a million keys, and rarely confuses them', () => {
+  it('takes less than 6 MB for a million keys, and rarely confuses them @extended', () => {
     const index = new KeyIndex();
     for (let offset = 0; offset < 1_000_000; offset++) index.add(keyAt(offset), offset);
     expect(index.sizeBytes).to.be.below(6_000_000);

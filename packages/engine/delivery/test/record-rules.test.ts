@@ -54,7 +54,7 @@ describe('a share group', () => {
     expect([...node.shares.countsByGroup('filteredCount')]).deep.equal([]);
   });
 
-  it('with a filter stops in the middle of a batch when its stored state has become too large', async () => {
+  it('with a filter stops in the middle of a batch when its stored state has become too large @extended', async () => {
     configure(node, { 'share.filter.tags': 'a' });
     node.settings = { ...node.settings, maxStoredBatches: 1_000 };
     const alternating = Array.from({ length: 12_000 }, (_, at) => (at % 2 === 0 ? { TAGS: 'a' } : {}));
@@ -83,7 +83,7 @@ describe('a share group', () => {
     expect(await node.took('y')).equal('6-6 #1');
   });
 
-  it('with an order reads past many records with a blocked key', async () => {
+  it('with an order reads past many records with a blocked key @extended', async () => {
     configure(node, { 'share.order': 'key' });
     for (let batch = 0; batch < 5; batch++) {
       await node.produce('t', keys(...Array.from({ length: 10_000 }, () => 'a')));

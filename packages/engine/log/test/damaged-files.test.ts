@@ -224,7 +224,7 @@ describe('a log of a version without manifests', () => {
   });
 
   for (const damage of fileDamages) {
-    it(`is restored if an index, partition.metadata or the log start offsets are ${damage}`, async () => {
+    it(`is restored if an index, partition.metadata or the log start offsets are ${damage}${damage === 'zeroed' ? '' : ' @extended'}`, async () => {
       for (const path of filesOf(intact).filter((each) =>
         /\.(time|txn)?index$|metadata$|log-start/.test(each),
       )) {

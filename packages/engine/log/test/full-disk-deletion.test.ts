@@ -57,7 +57,7 @@ describe('deleting records on a full disk', () => {
     });
   }
 
-  it('keeps the segments whose producers cannot be saved, until the others have made room', async () => {
+  it('keeps the segments whose producers cannot be saved, until the others have made room @extended', async () => {
     const { world, log } = await fullLog(0, []);
     await expectNoDuplicates(world.disk, () => world.logManager.runRetention(LATER_MS));
     expect(log.logStartOffset).to.equal(3);

@@ -41,7 +41,7 @@ async function cleaned(compression: CompressionType, records: number, inlineByte
   return { states, pauses, tasks: batchWorker?.taskCount };
 }
 
-describe('compaction with a batch worker', () => {
+describe('compaction with a batch worker @extended', () => {
   for (const compression of compressionTypes) {
     it(`writes the same batches, and pauses within large ones (${compression})`, async () => {
       const { states, pauses, tasks } = await cleaned(compression, 600, 4_096);

@@ -119,7 +119,7 @@ describe('the in-memory tail', () => {
     }
   });
 
-  it('is replaced by a read of little more than the requested batch', async () => {
+  it('is replaced by a read of little more than the requested batch @extended', async () => {
     const world = await openLogManager(undefined, { tailBytes: 0 });
     const log = await openLog(world, { ...smallSegments, segmentBytes: 1e7 });
     for (let index = 0; index < 5; index++) await appended(log, { valueBytes: 600_000 });

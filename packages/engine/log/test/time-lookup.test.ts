@@ -74,7 +74,7 @@ describe('lookup by timestamp', () => {
     );
   });
 
-  it('finds the first record with the largest timestamp, even after the log was reopened', async () => {
+  it('finds the first record with the largest timestamp, even after the log was reopened @extended', async () => {
     await fc.assert(
       fc.asyncProperty(
         times,

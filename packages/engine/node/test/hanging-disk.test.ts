@@ -106,7 +106,7 @@ describe('a node whose disk hangs', () => {
 });
 
 describe('a node whose disk is full', () => {
-  it('starts, and keeps its reserve for the next start', async () => {
+  it('starts, and keeps its reserve for the next start @extended', async () => {
     const { clock, machines } = await startCluster(1, '', { hasRealReserve: true });
     let machine = machines[0]!;
     for (const name of ['a', 'b']) {
@@ -124,7 +124,7 @@ describe('a node whose disk is full', () => {
   });
 
   for (const isController of [false, true]) {
-    it(`is fenced within a second ${isController ? 'as' : 'beside'} the active controller, and returns`, async () => {
+    it(`is fenced within a second ${isController ? 'as' : 'beside'} the active controller, and returns${isController ? '' : ' @extended'}`, async () => {
       const { clock, machines, controller, fenced } = await startCluster(3);
       const { node, setFull } = machines.find((each) => (each === controller()) === isController)!;
       const topic = {

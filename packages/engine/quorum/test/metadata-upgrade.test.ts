@@ -106,7 +106,7 @@ describe('raising metadata.version', () => {
     expect(await levels(group)).to.deep.equal([OLD, OLD, OLD, OLD]);
   });
 
-  it('stops a node with an empty disk that does not support the level', async () => {
+  it('stops a node with an empty disk that does not support the level @extended', async () => {
     const group = await cluster();
     await raise(group, group.node(1));
     await group.clock.settle(group.start(5, { highestLevel: OLD }));

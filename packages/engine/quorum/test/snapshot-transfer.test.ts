@@ -95,7 +95,7 @@ describe('a snapshot', () => {
     await expectAlike(group, [1, 2, 3]);
   });
 
-  it('is released when its receiver has gone', async () => {
+  it('is released when its receiver has gone @extended', async () => {
     const { group, laggard } = await withLaggard();
     await group.clock.settle(group.start(laggard));
     await chunksRead(group, 4);

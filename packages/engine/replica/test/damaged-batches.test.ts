@@ -298,7 +298,7 @@ describe('a replica with a damaged batch', () => {
   });
 
   for (const afterMs of [0, 2, 5, 10, 20]) {
-    it(`is repaired after a power failure ${afterMs} ms into the copy`, async () => {
+    it(`is repaired after a power failure ${afterMs} ms into the copy${afterMs === 5 ? '' : ' @extended'}`, async () => {
       const cluster = await Cluster.start([1, 2, 3], 'controlled.shutdown.enable=false');
       await cluster.flip(1, 5);
       await cluster.read(5);

@@ -75,7 +75,7 @@ describe('the first batches of a producer', () => {
     return failure?.error ?? (receipt!.duplicate ? 'duplicate' : 'ok');
   };
 
-  it('can be resent for a forgotten producer only if the first attempt is too recent to be forgotten', async () => {
+  it('can be resent for a forgotten producer only if the first attempt is too recent to be forgotten @extended', async () => {
     await expire();
     expect([await resent(1, DAY_MS), await resent(1, 5_000)]).deep.equal(['UNKNOWN_PRODUCER_ID', 'ok']);
   });
@@ -149,7 +149,7 @@ describe('the first batches of a producer', () => {
       expect([await sent(4), await sent(3), await sent(4)]).deep.equal([GAP, 'ok', 'ok']);
     });
 
-    it('can continue if another leader has appended the rejected one', async () => {
+    it('can continue if another leader has appended the rejected one @extended', async () => {
       await lead(2);
       expect(await sent(4)).equal('NOT_LEADER_OR_FOLLOWER');
       await lead(SELF);
@@ -157,7 +157,7 @@ describe('the first batches of a producer', () => {
       expect(await sent(6)).equal('ok');
     });
 
-    it('can continue when the rejected one was abandoned', async () => {
+    it('can continue when the rejected one was abandoned @extended', async () => {
       expect(await sent(4, { valueBytes: 2_000 })).equal('MESSAGE_TOO_LARGE');
       await node.clock.advance(120_000);
       expect(await sent(6)).equal('ok');

@@ -28,14 +28,14 @@ async function expectAllInStore(cluster: TieredCluster): Promise<void> {
   expect(cluster.partition.log.localLogStartOffset).to.equal(COUNT);
 }
 
-describe('a detached topic', () => {
+describe('a detached topic @extended', () => {
   for (const offset of [170, COUNT]) {
     it(`keeps the records on its disk although the newer history has deleted those before ${offset}`, async () => {
       await expectAllInStore(await detachedAfter((cluster) => cluster.deleteRecords(offset)));
     });
   }
 
-  it('uploads its records again if the newer history was removing the topic @extended', async () => {
+  it('uploads its records again if the newer history was removing the topic', async () => {
     const cluster = await detachedAfter(async (newer) => {
       await newer.deleteTopic();
       for (const key of newer.keys('/manifests/')) newer.store.bucket.delete(key);
@@ -44,7 +44,7 @@ describe('a detached topic', () => {
   });
 });
 
-describe('the objects that a restored topic borrows', () => {
+describe('the objects that a restored topic borrows @extended', () => {
   for (const index of [0, 5]) {
     it(`show in the health check if segment ${index} is missing`, async () => {
       const source = await withRemoteRecords(COUNT);
@@ -58,7 +58,7 @@ describe('the objects that a restored topic borrows', () => {
     });
   }
 
-  it('are not missing if their owner has deleted them @extended', async () => {
+  it('are not missing if their owner has deleted them', async () => {
     const source = await withRemoteRecords(COUNT);
     const drill = await startBeside(source);
     await restore(drill);

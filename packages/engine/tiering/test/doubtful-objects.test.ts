@@ -49,7 +49,7 @@ async function withConflict(count: number): Promise<TieredCluster> {
   return cluster;
 }
 
-describe('doubtful objects', () => {
+describe('doubtful objects @extended', () => {
   it('do not exist in a healthy topic, in a borrowed prefix, or while a topic is being deleted', async () => {
     const source = await withRemoteRecords(10);
     expect(await resolve(source)).to.deep.equal([]);
@@ -62,7 +62,7 @@ describe('doubtful objects', () => {
     ]);
   });
 
-  it('are the newer history of older volumes, after whose deletion the partition resumes @extended', async () => {
+  it('are the newer history of older volumes, after whose deletion the partition resumes', async () => {
     const cluster = await onOlderVolumes();
     await cluster.upload(1_000, 1_002);
     const keys = cluster.keys('/');

@@ -149,7 +149,7 @@ describe('other features on a tiered topic', () => {
     expect(await succeed(cluster.leader.shareStates.summary(id))).to.include({ startOffset: 20 });
   });
 
-  it('writes dead letters after an outage, and counts remote ones during the next', async () => {
+  it('writes dead letters after an outage, and counts remote ones during the next @extended', async () => {
     cluster = await TieredCluster.start(1, BROKER);
     await cluster.create();
     await cluster.create(TIERED, { name: 'dead' });
@@ -207,7 +207,7 @@ describe('other features on a tiered topic', () => {
     expect(page.jobs.map(({ record }) => record.offset)).to.deep.equal(range(0, 20));
   });
 
-  it('checks job IDs on a new leader during an outage, and frees the disk after their window', async () => {
+  it('checks job IDs on a new leader during an outage, and frees the disk after their window @extended', async () => {
     cluster = await TieredCluster.start(1, BROKER);
     await cluster.create({ ...TIERED, 'share.retention.groups': 't' });
     await startGroup({ 'share.deduplication.window.ms': 10_000 });

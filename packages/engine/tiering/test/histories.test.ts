@@ -31,7 +31,7 @@ async function expectKept(cluster: TieredCluster, keys: readonly string[]): Prom
   expect(cluster.store.bucket.keys()).to.include.members(keys);
 }
 
-describe('a cluster that starts from older volumes', () => {
+describe('a cluster that starts from older volumes @extended', () => {
   for (const [name, act] of Object.entries(DELETIONS)) {
     it(`keeps the objects of one newer upload when it ${name}`, async () => {
       const cluster = await withRemoteRecords(10);
@@ -101,7 +101,7 @@ describe('a cluster that starts from older volumes', () => {
   });
 });
 
-describe('a copy of a running cluster', () => {
+describe('a copy of a running cluster @extended', () => {
   for (const [name, act] of Object.entries(DELETIONS)) {
     it(`deletes nothing of the idle original when it ${name}`, async () => {
       const original = await withRemoteRecords(10);
@@ -140,8 +140,8 @@ describe('a copy of a running cluster', () => {
   });
 });
 
-describe('a deposed leader', () => {
-  it('does not take the commits of its successor for those of another cluster @extended', async () => {
+describe('a deposed leader @extended', () => {
+  it('does not take the commits of its successor for those of another cluster', async () => {
     const cluster = await withRemoteRecords(10, { 'broker.session.timeout.ms': 4_000 }, [2, 3]);
     cluster.network.partition([2 as NodeId], [1, 3] as NodeId[]);
     await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
@@ -151,7 +151,7 @@ describe('a deposed leader', () => {
   });
 });
 
-describe('a leader whose metadata lacks uploads', () => {
+describe('a leader whose metadata lacks uploads @extended', () => {
   /** The metadata of node 1 goes back in time, but the disk of the leader does not. */
   async function withGap(
     uploadedBefore: number,

@@ -33,7 +33,7 @@ async function expectRepaired(cluster: TieredCluster, key: string): Promise<void
 
 describe('objects that disappear from the bucket', () => {
   for (const kind of ['/segments/', '/pages/', '/manifests/', '/']) {
-    it(`are noticed before local retention, and uploaded again: all with ${kind}`, async () => {
+    it(`are noticed before local retention, and uploaded again: all with ${kind}${kind === '/segments/' ? '' : ' @extended'}`, async () => {
       const cluster = await withTwoCopies();
       const keys = cluster.keys(kind);
       await cluster.alter({ 'local.retention.ms': 3 * CLEANUP_DELAY_MS });
@@ -43,7 +43,7 @@ describe('objects that disappear from the bucket', () => {
       await expectRepaired(cluster, kind === '/' ? 'test/t/' : keys[0]!);
     });
 
-    it(`are noticed by a new leader, and uploaded again: all with ${kind}`, async () => {
+    it(`are noticed by a new leader, and uploaded again: all with ${kind}${kind === '/segments/' ? '' : ' @extended'}`, async () => {
       const cluster = await withTwoCopies();
       const keys = cluster.keys(kind);
       for (const key of keys) cluster.store.bucket.delete(key);

@@ -38,7 +38,7 @@ describe('the total retention while the store is unavailable', () => {
     await expectRecovery(cluster, 170);
   });
 
-  it('bounds the disk by time while the store hangs, also if the disk keeps all records', async () => {
+  it('bounds the disk by time while the store hangs, also if the disk keeps all records @extended', async () => {
     const cluster = await TieredCluster.start();
     const configs = { 'retention.ms': 3_000, 'segment.ms': 200, 'remote.upload.interval.ms': 200 };
     await cluster.create({ 'remote.storage.enable': true, ...configs });

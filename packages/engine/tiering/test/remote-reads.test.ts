@@ -124,7 +124,7 @@ describe('reading a tiered log', () => {
     expect(await cluster.consume()).to.deep.equal([0, 1]);
   });
 
-  it('downloads each block once if a consumer has more partitions than the cache has blocks', async () => {
+  it('downloads each block once if a consumer has more partitions than the cache has blocks @extended', async () => {
     const cluster = await TieredCluster.start(1, { 'remote.log.cache.bytes': 1_024 });
     await cluster.create(TIERED, { partitions: 12 });
     for (const at of range(0, 12)) await cluster.produce(range(0, 4), { address: addressOf('t', at) });

@@ -50,7 +50,7 @@ describe('a restore', () => {
     expect(cluster.store.bucket.keys()).to.deep.equal(keys);
   });
 
-  it('follows a running source that deletes segments and pages, and does not take over from it', async () => {
+  it('follows a running source that deletes segments and pages, and does not take over from it @extended', async () => {
     const source = await withRemoteRecords(400);
     const drill = await startBeside(source);
     await restore(drill);
@@ -160,7 +160,7 @@ describe('a restore', () => {
     expect(await cluster.consume()).to.deep.equal(range(0, 10));
   });
 
-  it('needs consent if objects are missing, and does not take an outage for that', async () => {
+  it('needs consent if objects are missing, and does not take an outage for that @extended', async () => {
     const source = await TieredCluster.start();
     await source.create(TIERED, { partitions: 20 });
     await source.upload(0, 10);

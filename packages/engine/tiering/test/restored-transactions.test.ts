@@ -110,7 +110,7 @@ describe('the transactions of a restored topic', () => {
     expect(await warningsAfterLoss(source)).to.include('Their partitions are not known');
   });
 
-  it('name the topics that must be restored with it, and are doubted if the source has moved on in between', async () => {
+  it('name the topics that must be restored with it, and are doubted if the source has moved on in between @extended', async () => {
     const source = await startSource();
     await commit(source, [T0, U0]);
     const drill = await startBeside(source);

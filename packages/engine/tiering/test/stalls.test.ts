@@ -18,7 +18,7 @@ describe('the disk of a tiered partition', () => {
     expect(await cluster.consume()).to.deep.equal([3]);
   });
 
-  it('is freed after an outage has filled it', async () => {
+  it('is freed after an outage has filled it @extended', async () => {
     const cluster = await withRemoteRecords(2, {}, [2]);
     cluster.store.inject({ state: 'down' });
     await cluster.produce(range(2, 200));
@@ -55,7 +55,7 @@ describe('the disk of a tiered partition', () => {
 });
 
 describe('requests to the store', () => {
-  it('upload one small object per task interval at most, even with local.retention.ms=0', async () => {
+  it('upload one small object per task interval at most, even with local.retention.ms=0 @extended', async () => {
     const cluster = await withRemoteRecords(2);
     await cluster.alter({ 'local.retention.ms': 0 });
     cluster.store.inject({ maxDelayMs: 10 });

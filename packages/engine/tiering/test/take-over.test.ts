@@ -35,8 +35,8 @@ async function lostDuringRound(): Promise<TieredCluster> {
   return source;
 }
 
-describe('a take-over', () => {
-  it('names what the source has uploaded since the restore, lets it be saved, and keeps the new records @extended', async () => {
+describe('a take-over @extended', () => {
+  it('names what the source has uploaded since the restore, lets it be saved, and keeps the new records', async () => {
     const source = await withRemoteRecords(10);
     const cluster = await startBeside(source);
     await restore(cluster);
@@ -186,7 +186,7 @@ describe('a take-over', () => {
   });
 });
 
-describe('the restore of a queue', () => {
+describe('the restore of a queue @extended', () => {
   it('needs consent, because finished jobs can run again', async () => {
     const source = await withRemoteRecords(10);
     await source.alter({ 'share.retention.groups': 't' });

@@ -27,7 +27,7 @@ describe('uploads and deletions', () => {
     expect(await cluster.consume()).to.deep.equal(range(0, 100));
   });
 
-  it('leave nothing behind after lost responses and late uploads', async () => {
+  it('leave nothing behind after lost responses and late uploads @extended', async () => {
     const cluster = await withRemoteRecords(10);
     cluster.store.inject({
       lostResponseOneIn: 3,
@@ -56,7 +56,7 @@ describe('uploads and deletions', () => {
     expect(cluster.store.requests).to.deep.equal({ ...requests, list: requests.list + 5 * 3 });
   });
 
-  it('continue after DeleteRecords at every position, which needs no store', async () => {
+  it('continue after DeleteRecords at every position, which needs no store @extended', async () => {
     const cluster = await withRemoteRecords(40);
     let end = 40;
     for (const before of [...range(1, 6), 31, 32, 33, 71, 76, 81, 88]) {

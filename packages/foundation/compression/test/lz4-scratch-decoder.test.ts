@@ -66,7 +66,7 @@ describe('LZ4 decompression into reused memory', () => {
     expect(read(0x1f, 2, 1, 0, ...Array<number>(300).fill(255), 0, 0x10, 3)).equal(undefined);
   });
 
-  it('accepts a damaged frame only if the library does, with the same result', () => {
+  it('accepts a damaged frame only if the library does, with the same result @extended', () => {
     const prng = new SimPrng(2);
     const frames = Array.from({ length: 60 }, (_, at) => framesOf(content(prng, 1 + 10 * at))).flat();
     let accepted = 0;

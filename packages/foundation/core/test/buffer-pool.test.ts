@@ -43,7 +43,7 @@ describe('a buffer pool', () => {
     expect(pool.acquire(5 * SIZE).buffer).to.equal(large.buffer);
   });
 
-  it('never hands out memory that is in use, and stays within its limit', () => {
+  it('never hands out memory that is in use, and stays within its limit @extended', () => {
     const size = fc.oneof(
       fc.nat(3_000),
       fc.nat(150_000),

@@ -64,7 +64,7 @@ describe('the terms of a selector', () => {
     expect(matching.flatMap(termsOf)).deep.equal(['a=2']);
   });
 
-  it('are in every record that matches, for random selectors', () => {
+  it('are in every record that matches, for random selectors @extended', () => {
     let state = 20_261_224;
     const random = (below: number): number => {
       state = (Math.imul(state, 1_103_515_245) + 12_345) & 0x7fffffff;

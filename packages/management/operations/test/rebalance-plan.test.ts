@@ -147,7 +147,7 @@ describe('expansion plan', () => {
     topic: at < 300 ? 'large' : 'small',
   }));
 
-  it('gives new brokers a share of each topic, and keeps a replica in each rack', () => {
+  it('gives new brokers a share of each topic, and keeps a replica in each rack @extended', () => {
     const plan = expansionPlan(before, zoned);
     for (const id of [4, 5]) {
       const received = plan.filter(({ replicas }) => replicas.includes(id));

@@ -222,7 +222,7 @@ describe('receipt verification', () => {
     expect(log.recordsRead).to.equal(101);
   });
 
-  it('finds exactly the planted errors', async () => {
+  it('finds exactly the planted errors @extended', async () => {
     const damage = fc.record({
       offset: fc.integer({ min: 0, max: 99 }),
       kind: fc.constantFrom('hole' as const, 'change' as const),

@@ -50,7 +50,7 @@ describe('a batch worker', () => {
     });
   }
 
-  it('has a thread only while it is needed', async () => {
+  it('has a thread only while it is needed @extended', async () => {
     for (let round = 0; round < 2; round++) {
       expect(thread.status.isRunning).equal(false);
       expect((await thread.run(keysTask())).result.ok).equal(true);
@@ -59,14 +59,14 @@ describe('a batch worker', () => {
     }
   });
 
-  it('copies only a few of the waiting batches', async () => {
+  it('copies only a few of the waiting batches @extended', async () => {
     const running = Array.from({ length: 8 }, () => thread.run(keysTask('none', MIB)));
     expect(thread.status.copiedBytes).within(MIB, 3 * MIB);
     await Promise.all(running);
     expect(thread.status.copiedBytes).equal(0);
   });
 
-  it('fails only the task that ends its thread', async () => {
+  it('fails only the task that ends its thread @extended', async () => {
     const tasks: BatchTask[] = [keysTask(), { ...keysTask(), name: 'check' }, keysTask()];
     const finished = await Promise.all(tasks.map((task) => thread.run(task)));
     expect(finished.map(({ result }) => result.ok)).deep.equal([true, false, true]);

@@ -73,7 +73,7 @@ describe('the permissions of CommitTransaction', () => {
     expect(await notify()).to.equal(undefined);
   });
 
-  it('are not checked for a request with too many items', async () => {
+  it('are not checked for a request with too many items @extended', async () => {
     const deliveryIds = new Array<Uint8Array>(100_001).fill(new Uint8Array());
     expect(await commit({ consumed: { deliveryIds } })).to.include('at most 100000');
   });

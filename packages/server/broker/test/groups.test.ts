@@ -185,7 +185,7 @@ describe('GroupService', () => {
     expect(await committed(call, 'simple')).to.deep.equal({ 'orders-1': 50 });
   });
 
-  it('deletes the committed offsets of a deleted topic', async () => {
+  it('deletes the committed offsets of a deleted topic @extended', async () => {
     await served(broker, 'g');
     await broker.createTopic('gone', 1);
     const outside = new ScenarioMember(call, 'g', []);
@@ -199,7 +199,7 @@ describe('GroupService', () => {
     expect(await committed(call, 'g')).to.deep.equal({ 'orders-0': 6 });
   });
 
-  it('returns NOT_COORDINATOR to a member that waits for a rebalance when the node shuts down', async () => {
+  it('returns NOT_COORDINATOR to a member that waits for a rebalance when the node shuts down @extended', async () => {
     await served(broker, 'g');
     const [one, two] = [new ScenarioMember(call, 'g', ['orders']), new ScenarioMember(call, 'g', ['orders'])];
     await one.join();
@@ -213,7 +213,7 @@ describe('GroupService', () => {
     broker = await TestBroker.start(SETTINGS, broker.folder);
   });
 
-  it('allows clients only to read the offsets topic', async () => {
+  it('allows clients only to read the offsets topic @extended', async () => {
     await served(broker, 'g');
     const { topics } = await call(clusterService.GetMetadata, { topics: [{ name: OFFSETS }] });
     const topicId = topics[0]!.topicId;
@@ -237,7 +237,7 @@ describe('GroupService', () => {
     ]);
   });
 
-  it('binds offsets to the topic ID, not to the name', async () => {
+  it('binds offsets to the topic ID, not to the name @extended', async () => {
     await served(broker, 'g');
     const topicId = async (): Promise<string> => {
       const { topics } = await call(clusterService.GetMetadata, { topics: [{ name: 'orders' }] });
@@ -295,7 +295,7 @@ describe('GroupService', () => {
     expect(refreshed.results.map(({ error }) => error)).to.deep.equal([null]);
   });
 
-  it('rejects requests that would use too much memory or CPU', async () => {
+  it('rejects requests that would use too much memory or CPU @extended', async () => {
     await served(broker, 'g');
     const twice = await call(groupService.DescribeGroups, { groupIds: ['g', 'g'] });
     expect(twice.groups[0]!.error?.name).to.equal('INVALID_REQUEST');

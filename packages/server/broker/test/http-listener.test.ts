@@ -93,7 +93,7 @@ describe('HttpListener', () => {
       return socket;
     }
 
-    it('serves other clients in bounded memory while 40 clients do not read the response', async () => {
+    it('serves other clients in bounded memory while 40 clients do not read the response @extended', async () => {
       const before = process.memoryUsage().rss;
       const slow: Socket[] = [];
       for (let at = 0; at < 40; at++) slow.push(await slowReader());
@@ -107,7 +107,7 @@ describe('HttpListener', () => {
       for (const socket of slow) socket.destroy();
     });
 
-    it('serves other clients while 300 connections are idle', async () => {
+    it('serves other clients while 300 connections are idle @extended', async () => {
       const silent: Socket[] = [];
       for (let at = 0; at < 300; at++) {
         const socket = connect(port, '127.0.0.1');
@@ -140,7 +140,7 @@ describe('HttpListener', () => {
       expect(socket.bytesRead).to.be.below(large.length);
     });
 
-    it('serves many requests on one connection', async () => {
+    it('serves many requests on one connection @extended', async () => {
       const agent = new Agent({ keepAlive: true, maxSockets: 1 });
       for (let at = 0; at < 20; at++) {
         const [response] = (await once(get({ port, path: '/metrics', agent }), 'response')) as [

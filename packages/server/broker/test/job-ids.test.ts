@@ -49,7 +49,7 @@ describe('job IDs on a broker', () => {
     expect(await cancel(bob, 'two', 1)).to.equal('CANCEL_JOB_OUTCOME_CANCELLED');
   });
 
-  it('leave memory for other queues and other users', async () => {
+  it('leave memory for other queues and other users @extended', async () => {
     const fill = async (topic: string) => {
       for (let round = 0; ; round++) {
         const { error } = await add(

@@ -187,7 +187,7 @@ describe('LevelDbStore', () => {
       await store.close();
     }));
 
-  it('rejects all writes after a partial write, and keeps the earlier ones', () =>
+  it('rejects all writes after a partial write, and keeps the earlier ones @extended', () =>
     inFolder(async (folder) => {
       // A file size limit is the only way to simulate a full disk without special privileges.
       const source = new URL('../src/disk/leveldb-store.ts', import.meta.url).href;

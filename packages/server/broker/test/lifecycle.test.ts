@@ -93,7 +93,7 @@ describe('broker lifecycle', () => {
     }
   });
 
-  it('gets a new directory ID if only meta.properties is left', async () => {
+  it('gets a new directory ID if only meta.properties is left @extended', async () => {
     const first = await TestBroker.start();
     const { clusterId } = first.broker;
     const identity = (): string => readFileSync(join(first.folder, 'meta.properties'), 'utf8');

@@ -61,7 +61,7 @@ describe('the object store of a broker', () => {
     expect(await failed.catch(String)).to.match(/^StartupError.*missing\.pem/);
   });
 
-  it('shows what a loss would cost, also before the first backup', async () => {
+  it('shows what a loss would cost, also before the first backup @extended', async () => {
     const folder = temporaryFolder();
     const broker = await TestBroker.start({
       'remote.log.storage.url': pathToFileURL(folder).href,
@@ -90,7 +90,7 @@ describe('the object store of a broker', () => {
     }
   });
 
-  it('creates no topic and serves no Kafka client while an empty cluster has a backup', async () => {
+  it('creates no topic and serves no Kafka client while an empty cluster has a backup @extended', async () => {
     const folder = temporaryFolder();
     mkdirSync(join(folder, 'lost/backups=a/1-b'), { recursive: true });
     writeFileSync(join(folder, 'lost/backups=a/1-b/manifest'), 'x');
@@ -120,7 +120,7 @@ describe('the object store of a broker', () => {
     }
   });
 
-  it('does not delay the start while it is down, and hides its secret', async () => {
+  it('does not delay the start while it is down, and hides its secret @extended', async () => {
     const broker = await TestBroker.start(UNREACHABLE);
     const admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
     try {

@@ -24,7 +24,7 @@ describe('the largest message of a leader', () => {
   });
 
   for (const [what, changes] of Object.entries(settings)) {
-    it(`reaches the follower with ${what}`, async () => {
+    it(`reaches the follower with ${what} @extended`, async () => {
       const strings = Object.entries(changes).map(([name, value]) => [name, String(value)]);
       const config = testConfig('/nowhere', Object.fromEntries(strings) as Record<string, string>);
       const three = await ThreeNodes.start({

@@ -85,7 +85,7 @@ describe('Produce and Fetch', () => {
     expect([next, responses]).to.deep.equal([count, 3]);
   });
 
-  it('count headers towards the limit for decoded records', async () => {
+  it('count headers towards the limit for decoded records @extended', async () => {
     await broker.createTopic('headed', 8);
     const size = 3_000_000;
     const builder = new BatchBuilder({ capacityBytes: size + 100 });

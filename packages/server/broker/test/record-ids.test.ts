@@ -27,7 +27,7 @@ describe('record.ids.max.bytes', () => {
     return error?.name ?? (duplicateJobs.length === 100 ? 'duplicate' : 'stored');
   }
 
-  it('refuses new IDs of a topic instead of forgetting any, and leaves room for other topics and for jobs', async () => {
+  it('refuses new IDs of a topic instead of forgetting any, and leaves room for other topics and for jobs @extended', async () => {
     for (const topic of ['busy', 'quiet', 'next'])
       await broker.createTopic(topic, 1, { 'record.id.window.ms': '600000' });
     let rounds = 0;

@@ -118,7 +118,7 @@ describe('scheduled records on a broker with users', () => {
     expect(await put(ann, 'large', 10_000)).to.equal('MESSAGE_TOO_LARGE');
   });
 
-  it('count against the quota with their size before compression', async () => {
+  it('count against the quota with their size before compression @extended', async () => {
     const zoe = await secured.as('zoe');
     await secured.allow(acl('zoe', 'write'));
     await secured.admin.call(securityService.AlterClientQuotas, {

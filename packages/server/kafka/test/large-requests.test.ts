@@ -84,7 +84,7 @@ describe('large requests of Kafka clients', () => {
     expect(found).deep.equal(Object.entries(wanted));
   });
 
-  it('find and describe any number of transactional IDs', async () => {
+  it('find and describe any number of transactional IDs @extended', async () => {
     const request = { keyType: 1, coordinatorKeys: ids };
     expect(
       await whenLoaded(async () => (await client.send(apis.findCoordinator, 4, request)).coordinators!),
@@ -95,14 +95,14 @@ describe('large requests of Kafka clients', () => {
     expect(codesOf(await describeAll(ids.map(() => 'same')))).deep.equal([42]);
   });
 
-  it('fetch more than 10,000 partitions', async () => {
+  it('fetch more than 10,000 partitions @extended', async () => {
     const partitions = times(12_000, (partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 }));
     const request = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, topics: [{ topic: 'orders', partitions }] };
     const { responses } = await client.send(apis.fetch, 4, request as never);
     expect(codesOf(responses[0]!.partitions)).deep.equal([0, 3]);
   });
 
-  it('delete ACLs with one filter each', async () => {
+  it('delete ACLs with one filter each @extended', async () => {
     const rest = { host: '*', operation: 3, permissionType: 3 };
     const creations = ids.map((resourceName) => ({
       resourceType: 2,
@@ -135,7 +135,7 @@ describe('large requests of Kafka clients', () => {
     expect(itemLimit(apis.alterPartitionReassignments.key, 100_000).max).above(100_000 * 5);
   });
 
-  it('may name more partitions than topics in OffsetFetch, because topics take more memory', () => {
+  it('may name more partitions than topics in OffsetFetch, because topics take more memory @extended', () => {
     const read = (topics: readonly { name: string; partitionIndexes: number[] }[]) => () => {
       const writer = new WireWriter();
       apis.offsetFetch.request.write(writer, 7, { groupId: 'g', topics, requireStable: false });

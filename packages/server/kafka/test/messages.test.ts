@@ -59,7 +59,7 @@ describe('message schemas', () => {
     });
   }
 
-  it('reject damaged requests with a ProtocolError, or read them as another valid one (`make suite NAME=fuzz` runs longer)', () => {
+  it('reject damaged requests with a ProtocolError, or read them as another valid one (`make suite NAME=fuzz` runs longer) @extended', () => {
     const requests = new DamagedRequests(new SeededPrng(1));
     for (let left = 5_000; left > 0; left--) requests.next();
     expect(requests.decoded, 'decoded').to.be.above(200);

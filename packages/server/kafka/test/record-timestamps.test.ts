@@ -120,7 +120,7 @@ describe('timestamps that the broker replaces', () => {
     return `${timestampType} ${maxTimestamp === logAppendTimeMs ? 'of the broker' : maxTimestamp}`;
   }
 
-  it('can have any value with LogAppendTime', async () => {
+  it('can have any value with LogAppendTime @extended', async () => {
     const smallest = (batch: Buffer) => batch.writeBigInt64BE(-(2n ** 63n), BASE_TIMESTAMP_AT);
     const jobId = { key: JOB_ID_HEADER, value: Buffer.from('a') };
     const due = { key: 'tidemark.delay.ms', value: Buffer.from('0') };

@@ -99,7 +99,7 @@ describe('the memory of waiting Kafka requests', () => {
     expect(received.usedBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
   });
 
-  it('counts an assignment once, and small elements many times', async () => {
+  it('counts an assignment once, and small elements many times @extended', async () => {
     const usedBy = async (request: Buffer): Promise<number> => {
       const { received, receive, responded } = connect();
       receive(request);

@@ -74,7 +74,7 @@ describe('the cache of share sessions', () => {
     ]);
   });
 
-  it('limits the number of sessions and of their partitions', () => {
+  it('limits the number of sessions and of their partitions @extended', () => {
     const cache = new ShareSessionCache(10_000);
     const many = Array.from({ length: 10_001 }, (_, index) => index);
     expect(fetch(cache, {}, 0, { added: many })).equal('SHARE_SESSION_LIMIT_REACHED');

@@ -97,7 +97,7 @@ describe('settings of a topic that reject records', () => {
     expect((await fetching).error?.name).to.equal('TOPIC_AUTHORIZATION_FAILED');
   });
 
-  it('forward in the order of the request, from several topics, and within a limit', async () => {
+  it('forward in the order of the request, from several topics, and within a limit @extended', async () => {
     await secured.broker.createTopic('shared');
     for (const topic of ['one', 'two']) await secured.broker.createTopic(topic, 1, { [TARGET]: 'shared' });
     await admin.groups.bind('billing', 'one', 'eu');
@@ -111,7 +111,7 @@ describe('settings of a topic that reject records', () => {
     expect(tooMany.errorMessage).to.include('more than 20000 unroutable records');
   });
 
-  it('forward only while the client that has named the target may move the records itself', async () => {
+  it('forward only while the client that has named the target may move the records itself @extended', async () => {
     for (const topic of ['source', 'target']) await secured.broker.createTopic(topic);
     const ann = await secured.as('ann');
     const acl = (operation: Binding['operation'], resourceName: string): Binding => ({

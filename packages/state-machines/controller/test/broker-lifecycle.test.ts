@@ -263,7 +263,7 @@ describe('a heartbeat', () => {
     expect(cluster.image.broker(1)!.fenced).to.equal(false);
   });
 
-  it('does not unfence a broker before all its partitions have moved', () => {
+  it('does not unfence a broker before all its partitions have moved @extended', () => {
     const cluster = liveCluster(2);
     cluster.create({ name: 'a', partitionCount: 3000, replicationFactor: 2 });
     cluster.fence(1);
@@ -316,7 +316,7 @@ describe('controlled shutdown (rule 13)', () => {
     expect(states(cluster.heartbeat(1, leave))).to.equal('fenced,may stop');
   });
 
-  it('waits until all of many partitions have moved', () => {
+  it('waits until all of many partitions have moved @extended', () => {
     const cluster = liveCluster(2);
     cluster.create({ name: 'a', partitionCount: 5000, replicationFactor: 2 });
     cluster.heartbeat(1, leave);

@@ -38,7 +38,7 @@ describe('periodic tasks of the active controller', () => {
     expect(cluster.runDueTasks()).to.deep.equal(['fenceBroker', 'fenceBroker']);
   });
 
-  it('settle many partitions in bounded batches', () => {
+  it('settle many partitions in bounded batches @extended', () => {
     const cluster = liveCluster(3);
     cluster.create({ name: 'a', partitionCount: 3500, replicationFactor: 3 });
     cluster.fence(1);

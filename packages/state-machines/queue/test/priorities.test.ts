@@ -137,7 +137,7 @@ describe('a share partition with priorities', () => {
     expect(backlog.mostBatches).below(30);
   });
 
-  it('limits the stored state if urgent records fail all over the backlog, and loses none', () => {
+  it('limits the stored state if urgent records fail all over the backlog, and loses none @extended', () => {
     const retryDelayMs = (): number => 60_000;
     const backlog = new Backlog(20_000, (offset) => (offset % 10 === 9 ? 9 : 4), { retryDelayMs });
     backlog.workOff('fail');

@@ -108,7 +108,7 @@ const RULES: Readonly<Record<string, Rules | undefined>> = {
   }),
 };
 
-describe('a record that waits for its retry does not stop later ones', () => {
+describe('a record that waits for its retry does not stop later ones @extended', () => {
   for (const [name, rules] of Object.entries(RULES)) {
     it(`in a group with ${name}, also if some are rejected, and after a change of the leader`, () => {
       const resultOf = (offset: number): AcknowledgeType => (offset % 300 === 299 ? 'reject' : 'accept');
@@ -136,7 +136,7 @@ describe('a record that waits for its retry does not stop later ones', () => {
   });
 });
 
-describe('a wide gap behind an unfinished record', () => {
+describe('a wide gap behind an unfinished record @extended', () => {
   it('is inspected without memory for its offsets', () => {
     const time = { nowMs: 0, timestampMs: 0 };
     const partition = new SharePartition(NEW, { ...settings, inspection: 'priorities' }, time);

@@ -62,7 +62,7 @@ describe('encoded Raft messages', () => {
     );
   });
 
-  it('never crash a replica if they were damaged in transit', () => {
+  it('never crash a replica if they were damaged in transit @extended', () => {
     let taken = 0;
     fc.assert(
       fc.property(message, fc.array(damage, { minLength: 1, maxLength: 3 }), (original, damages) => {

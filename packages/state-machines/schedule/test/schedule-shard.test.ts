@@ -102,7 +102,7 @@ describe('scheduled records', () => {
       expect(schedules.failedOver().cancel(5)).to.equal('CANCELLED');
     });
 
-    it('and are never called delivered when their cancellation is forgotten', () => {
+    it('and are never called delivered when their cancellation is forgotten @extended', () => {
       const before = new Schedules();
       const offsets = Array.from({ length: 2_100 }, (_, at) => 10 + at);
       before.accept(
@@ -240,7 +240,7 @@ describe('scheduled records', () => {
     expect(schedules.delivered).to.deep.equal(['r4']);
   });
 
-  it('are removed with their topic', () => {
+  it('are removed with their topic @extended', () => {
     const schedules = new Schedules();
     schedules.accept(...Array.from({ length: 1_500 }, (_, offset) => record(offset, 10)));
     schedules.repeat('report', '0/10 * * * * ?');

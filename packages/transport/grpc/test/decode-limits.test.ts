@@ -33,7 +33,7 @@ describe('a request with parts of jobs', () => {
     });
   }
 
-  it('has the usual limit for what grows when it is decoded', () => {
+  it('has the usual limit for what grows when it is decoded @extended', () => {
     const acknowledgements = [{ types: new Array<number>(MIB).fill(1) }];
     expect(reasonFor('ShareAcknowledge', { partitions: [{ acknowledgements }] })).to.contain(
       `above the limit of ${MIB}`,

@@ -90,7 +90,7 @@ describe('TcpNetwork', () => {
     await until(() => a.queues().every(({ queuedBytes }) => queuedBytes === 0));
   });
 
-  it('reports a peer that refuses connections, once per attempt', async () => {
+  it('reports a peer that refuses connections, once per attempt @extended', async () => {
     const clock = new ManualClock();
     const [a, b, c] = (await start({ clock })).nodes;
     const refused: number[] = [];
@@ -193,7 +193,7 @@ describe('TcpNetwork', () => {
     await sendUntilHeard(a, b, 9);
   });
 
-  it('connects however long the DNS lookup takes, and later uses the previous address meanwhile', async () => {
+  it('connects however long the DNS lookup takes, and later uses the previous address meanwhile @extended', async () => {
     const clock = new HandClock();
     const lookups: (() => void)[] = [];
     const resolveHost = () =>
@@ -274,7 +274,7 @@ describe('TcpNetwork', () => {
     for (const socket of outbound) socket.destroy();
   });
 
-  it('keeps the connection to a peer that reads slowly, drops what does not fit, and serves other peers', async () => {
+  it('keeps the connection to a peer that reads slowly, drops what does not fit, and serves other peers @extended', async () => {
     const [a, b, c] = (await start({ silenceMs: 100 })).nodes;
     const slow = await server((socket) => {
       socket.once('data', () => {

@@ -14,7 +14,7 @@ async function withRecords(cluster: BackedUpCluster): Promise<void> {
 }
 
 describe('the verification of a backup', () => {
-  it('names each object that is missing, truncated or has a flipped bit', () =>
+  it('names each object that is missing, truncated or has a flipped bit @extended', () =>
     BackedUpCluster.run(async (cluster) => {
       const { backups } = cluster.admin;
       const { bucket } = cluster.fixture.store;

@@ -58,7 +58,7 @@ const offsets = async ({ admin }: BackedUpCluster, group: string) =>
   Object.fromEntries((await admin.groups.listOffsets(group)).map(({ topic, offset }) => [topic, offset]));
 
 describe('an offline partition', () => {
-  it('holds back the partitions that have shared transactions with it, and no others', async () => {
+  it('holds back the partitions that have shared transactions with it, and no others @extended', async () => {
     const lost = await BackedUpCluster.run(async (cluster) => {
       await cluster.createTopics(['debits', 'credits', 'fees', 'ledger'], {});
       await book(cluster, 'a', 'debits', 'credits', 'ledger');

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { addMail, CommitScenario, commitScenario, LOCK_MS } from './commit-scenario.ts';
 import { range } from './distant-cluster.ts';
 
-describe('a job whose next queue is full', () => {
+describe('a job whose next queue is full @extended', () => {
   commitScenario('waits visibly, beyond its lock and its timeouts', async (s, fixture) => {
     const makeSpace = await s.fillMails();
     await s.orders.add('a', { id: 'a', timeout: 100 });
@@ -16,7 +16,7 @@ describe('a job whose next queue is full', () => {
     await s.expectCompletedOnce('a');
   });
 
-  commitScenario('keeps waiting through a restart of the brokers @extended', async (s, fixture) => {
+  commitScenario('keeps waiting through a restart of the brokers', async (s, fixture) => {
     const makeSpace = await s.fillMails();
     await s.orders.add('a', { id: 'a', timeout: 100 });
     s.work((job, tidemark) => (job.signal.throwIfAborted(), addMail(job, tidemark)));
@@ -28,32 +28,29 @@ describe('a job whose next queue is full', () => {
     await s.expectCompletedOnce('a');
   });
 
-  commitScenario(
-    'uses no attempt if its workers are closed, killed or cut off @extended',
-    async (s, fixture) => {
-      const makeSpace = await s.fillMails();
-      const blockedAgain = async (runCount: number): Promise<void> => {
-        await fixture.until(() => s.runs.length === runCount);
-        await s.blocked('a');
-      };
-      await s.add('a');
-      const closed = s.work();
-      await blockedAgain(1);
-      await closed.tidemark.close({ timeout: 100 });
-      const killed = s.work(addMail, { name: 'second' });
-      await blockedAgain(2);
-      killed.process.kill();
-      const { call } = s.workOnStream();
-      await blockedAgain(3);
-      call.stream.cancel();
-      await fixture.pause(10_000);
-      makeSpace();
-      s.work(addMail, { name: 'last' });
-      await s.expectCompleted('a');
-    },
-  );
+  commitScenario('uses no attempt if its workers are closed, killed or cut off', async (s, fixture) => {
+    const makeSpace = await s.fillMails();
+    const blockedAgain = async (runCount: number): Promise<void> => {
+      await fixture.until(() => s.runs.length === runCount);
+      await s.blocked('a');
+    };
+    await s.add('a');
+    const closed = s.work();
+    await blockedAgain(1);
+    await closed.tidemark.close({ timeout: 100 });
+    const killed = s.work(addMail, { name: 'second' });
+    await blockedAgain(2);
+    killed.process.kill();
+    const { call } = s.workOnStream();
+    await blockedAgain(3);
+    call.stream.cancel();
+    await fixture.pause(10_000);
+    makeSpace();
+    s.work(addMail, { name: 'last' });
+    await s.expectCompleted('a');
+  });
 
-  commitScenario('takes a slot of a stream, which gets a warning @extended', async (s, fixture) => {
+  commitScenario('takes a slot of a stream, which gets a warning', async (s, fixture) => {
     const makeSpace = await s.fillMails();
     await s.add('a', 'b');
     s.workOnStream();
@@ -66,7 +63,7 @@ describe('a job whose next queue is full', () => {
     await s.expectCompletedOnce('a', 'b', 'c');
   });
 
-  commitScenario('delays no other commit, and can be cancelled @extended', async (s, fixture) => {
+  commitScenario('delays no other commit, and can be cancelled', async (s, fixture) => {
     await s.fillMails();
     await s.add(...range(40).map(String));
     s.work(
@@ -87,7 +84,7 @@ describe('a job whose next queue is full', () => {
     { names: ['a', 'b', 'c'], isCycle: false },
   ]) {
     const title = isCycle ? 'does not deadlock in a cycle' : 'slows down a whole chain';
-    commitScenario(`${title} of ${names.length} full queues @extended`, async (s, fixture) => {
+    commitScenario(`${title} of ${names.length} full queues`, async (s, fixture) => {
       let endCount = 0;
       const queues = names.map((name) => s.tidemark.queue<number>(name, { maxBacklog: { jobs: 2 } }));
       for (const queue of queues)

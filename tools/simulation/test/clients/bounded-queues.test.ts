@@ -116,7 +116,7 @@ describe('a backlog limit', () => {
     [{ bytes: 10, overflow: 'dead-letter' }, [1000, 2000, 3e10], [3e10], [1000, 2000]],
   ] as const) {
     it(
-      `of ${JSON.stringify(limit)} keeps ${kept.join()} of ${sent.join()} in six partitions`,
+      `of ${JSON.stringify(limit)} keeps ${kept.join()} of ${sent.join()} in six partitions${'jobs' in limit ? '' : ' @extended'}`,
       scenario(limit, 6, async (q, fixture) => {
         await q.send(sent);
         expect([await q.jobs('waiting'), await q.jobs('dead')]).to.deep.equal([kept, dead]);
@@ -149,7 +149,7 @@ describe('a backlog limit', () => {
   }
 
   it(
-    'is rejected if it would have no effect or lose records',
+    'is rejected if it would have no effect or lose records @extended',
     scenario({ jobs: 2 }, 1, async (q, fixture) => {
       const alter = (group: string, name: string, value: string) =>
         failureOf(fixture.configureGroup(group, { [name]: value }));
@@ -164,7 +164,7 @@ describe('a backlog limit', () => {
     }),
   );
 
-  it('of an operator skips no job of a queue that has no settings yet', () =>
+  it('of an operator skips no job of a queue that has no settings yet @extended', () =>
     ClientFixture.run(async (fixture) => {
       const q = new Bounded(fixture, 1);
       await q.tidemark.queue('jobs', { partitions: 1 }).add(1);
@@ -256,7 +256,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'confirms the retry of the batch that has filled it',
+    'confirms the retry of the batch that has filled it @extended',
     scenario({ jobs: 1 }, 1, async (q, fixture) => {
       const producer = new Producer({
         ...fixture.process('sender').options,

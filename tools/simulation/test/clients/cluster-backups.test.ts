@@ -69,7 +69,7 @@ describe('the backups of a cluster', () => {
     }, SECRET);
   });
 
-  it('are deleted when two later ones exist, but never by another cluster', async () => {
+  it('are deleted when two later ones exist, but never by another cluster @extended', async () => {
     const lost = await BackedUpCluster.run(async (cluster) => {
       await withOffsets(cluster);
       await cluster.backUp();

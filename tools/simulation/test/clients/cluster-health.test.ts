@@ -30,7 +30,7 @@ describe('the health of a simulated cluster', () => {
       );
     }));
 
-  it('tells a cut link to the controller from a dead node', () =>
+  it('tells a cut link to the controller from a dead node @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { controller, one } = await prepare(fixture);
       fixture.cutLink(controller, one);
@@ -42,7 +42,7 @@ describe('the health of a simulated cluster', () => {
           .and.not.match(/does not respond|no-controller/);
     }));
 
-  it('names a follower for which writes wait', () =>
+  it('names a follower for which writes wait @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { one, other } = await prepare(fixture);
       const producer = new Producer(fixture.main.options);
@@ -56,7 +56,7 @@ describe('the health of a simulated cluster', () => {
       );
     }));
 
-  it('names a broker that only this client cannot reach, even if it is the controller', () =>
+  it('names a broker that only this client cannot reach, even if it is the controller @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { controller } = await prepare(fixture);
       fixture.network.cut('main', fixture.network.addresses[fixture.hosts.indexOf(controller)]!);

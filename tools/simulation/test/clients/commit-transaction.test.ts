@@ -112,7 +112,7 @@ describe('CommitTransaction with a sequence', () => {
   );
 
   it(
-    'stores nothing if a record is refused, and names that record',
+    'stores nothing if a record is refused, and names that record @extended',
     scenario(async (fixture) => {
       const values = ['1', '2', '3'].map((digit) => digit.repeat(300));
       const refused = numbered(3, write('in', ['d']), write('out', [...values, 'z'.repeat(600)]));
@@ -231,7 +231,7 @@ describe('CommitTransaction with consumed records', () => {
   );
 
   it(
-    'refuses a delivery ID beyond the end of the log, whatever its leader epoch is',
+    'refuses a delivery ID beyond the end of the log, whatever its leader epoch is @extended',
     scenario(async (fixture) => {
       const step = await Step.receive(fixture, 4);
       const { consumed } = step.copy('a');

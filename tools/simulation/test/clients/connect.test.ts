@@ -219,7 +219,7 @@ describe('a queue', () => {
   );
 
   it(
-    'is not created by calls that only look for jobs',
+    'is not created by calls that only look for jobs @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       expect(await queue.counts()).to.include({ waiting: 0, dead: 0 });

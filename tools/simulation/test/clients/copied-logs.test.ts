@@ -81,7 +81,7 @@ async function withTwoChunks(cluster: BackedUpCluster): Promise<void> {
 }
 
 describe('a cluster that has only a bucket configured', () => {
-  it('gets back a compacted topic, and a queue with its results and dead jobs', async () => {
+  it('gets back a compacted topic, and a queue with its results and dead jobs @extended', async () => {
     const lost = await BackedUpCluster.run(async (cluster) => {
       await cluster.createTopics(['accounts'], { 'cleanup.policy': 'compact' });
       await write(cluster, entries(3));

@@ -13,7 +13,7 @@ const scenario = (body: (fixture: ClientFixture, tidemark: Tidemark) => Promise<
 
 describe('a derived job ID', () => {
   it(
-    'stays the same when the job becomes due, dies and is resent',
+    'stays the same when the job becomes due, dies and is resent @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs', { partitions: 3 });
       const { id } = await queue.add('late', { delay: '1s' });

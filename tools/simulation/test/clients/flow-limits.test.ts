@@ -45,7 +45,7 @@ const scenario =
   (test: (app: Awaited<ReturnType<typeof setUp>>) => Promise<void>, options?: FixtureOptions) => () =>
     ClientFixture.run(async (fixture) => test(await setUp(fixture)), options);
 
-describe('a parent that loses a child', () => {
+describe('a parent that loses a child @extended', () => {
   it(
     'is dead although its queue has never had a worker',
     scenario(async ({ uploads, resize, add }) => {
@@ -57,7 +57,7 @@ describe('a parent that loses a child', () => {
   );
 
   it(
-    'is told, because DeleteRecords stops at an unfinished child @extended',
+    'is told, because DeleteRecords stops at an unfinished child',
     scenario(async ({ uploads, resize, add, deleteRecords }) => {
       await add({ delay: '1h', optional: true });
       await resize.add('other');
@@ -72,7 +72,7 @@ describe('a parent that loses a child', () => {
   );
 
   it(
-    'is told, because DeleteRecords stops at a dead child @extended',
+    'is told, because DeleteRecords stops at a dead child',
     scenario(async ({ uploads, resize, add, startWorkers, deleteRecords, fixture }) => {
       startWorkers();
       await add({ data: 'bad' });
@@ -85,7 +85,7 @@ describe('a parent that loses a child', () => {
   );
 
   it(
-    'says that the child is missing if a filter of the group has passed over it @extended',
+    'says that the child is missing if a filter of the group has passed over it',
     scenario(async ({ fixture, uploads, add, startWorkers }) => {
       await fixture.configureGroup('resize', { 'share.filter.selector': "size = 'small'" });
       startWorkers();
@@ -191,7 +191,7 @@ describe('flows @extended', () => {
   );
 });
 
-describe('a flow in a transaction', () => {
+describe('a flow in a transaction @extended', () => {
   it(
     'is added once with the completion of a job, although the handler runs twice',
     scenario(async ({ fixture, tidemark, uploads, resize, flowOf, startWorkers }) => {

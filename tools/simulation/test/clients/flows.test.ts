@@ -53,7 +53,7 @@ const withQueues = (test: (app: Awaited<ReturnType<typeof setUp>>) => Promise<vo
 
 describe('a flow', () => {
   it(
-    'can name a queue that a worker of its client has just begun to create',
+    'can name a queue that a worker of its client has just begun to create @extended',
     withQueues(async ({ tidemark, uploads, add }) => {
       await uploads.wait((await add([])).id);
       tidemark.queue('new').process(() => 'done');
@@ -115,7 +115,7 @@ describe('a flow', () => {
   );
 
   it(
-    'is added once while its root holds the ID, and anew afterwards',
+    'is added once while its root holds the ID, and anew afterwards @extended',
     withQueues(async ({ uploads, resize, add, startResizing, untilState }) => {
       await add([{ data: 'first' }]);
       expect(await add([{ data: 'again' }])).to.deep.equal({ id: 'root', isDuplicate: true });
@@ -131,7 +131,7 @@ describe('a flow', () => {
   );
 
   it(
-    'stores nothing if a part of it is invalid, missing, taken or full',
+    'stores nothing if a part of it is invalid, missing, taken or full @extended',
     withQueues(async ({ fixture, tidemark, uploads, resize, add }) => {
       const cycle = { queue: 'uploads', children: [] as Flow[] };
       cycle.children.push(cycle);
@@ -217,7 +217,7 @@ describe('a flow', () => {
   ];
   for (const [what, options, lose, reason] of losses) {
     it(
-      `has a dead parent if a child is ${what}, which runs when it is resent`,
+      `has a dead parent if a child is ${what}, which runs when it is resent${what === 'cancelled' ? '' : ' @extended'}`,
       withQueues(async (app) => {
         const { uploads, runs, add, untilState } = app;
         await add([{ id: 'lost', ...options }]);
@@ -268,7 +268,7 @@ describe('a flow', () => {
   }
 
   it(
-    'runs a parent without an optional child',
+    'runs a parent without an optional child @extended',
     withQueues(async ({ uploads, resize, add, startResizing }) => {
       await add([{ id: 'lost', optional: true }, {}]);
       await resize.cancel('lost');
@@ -278,7 +278,7 @@ describe('a flow', () => {
   );
 
   it(
-    'counts a dead optional child as ended, once and for good',
+    'counts a dead optional child as ended, once and for good @extended',
     withQueues(async ({ fixture, uploads, resize, state, add, startResizing, runs }) => {
       await add([
         { id: 'broken', data: 'bad', optional: true },
@@ -302,7 +302,7 @@ describe('a flow', () => {
   );
 
   it(
-    'keeps the children of a cancelled parent, and tells the parent above',
+    'keeps the children of a cancelled parent, and tells the parent above @extended',
     withQueues(async ({ uploads, resize, add, startResizing, untilState, runs }) => {
       await add([{ queue: 'uploads', id: 'inner', children: [{ queue: 'resize', id: 'leaf', data: 'a' }] }]);
       await uploads.drain({ delayed: true });
@@ -315,7 +315,7 @@ describe('a flow', () => {
   );
 
   it(
-    'does not involve a queue that was created again',
+    'does not involve a queue that was created again @extended',
     withQueues(async ({ fixture, resize, add, startResizing, runs }) => {
       await add([{ id: 'orphan' }]);
       await fixture.admin.queues.delete('uploads');
@@ -328,7 +328,7 @@ describe('a flow', () => {
   );
 
   it(
-    'counts a child that is completed in a transaction',
+    'counts a child that is completed in a transaction @extended',
     withQueues(async ({ tidemark, uploads, resize, add }) => {
       await add([{}]);
       resize.process(async ({ transaction }) => {
@@ -340,7 +340,7 @@ describe('a flow', () => {
   );
 
   it(
-    'ignores a job that copies the headers of a child, and an operator who moves its parent',
+    'ignores a job that copies the headers of a child, and an operator who moves its parent @extended',
     withQueues(async ({ fixture, uploads, resize, add, startResizing }) => {
       await add([{ id: 'real', delay: '1h' }]);
       const { value } = (await resize.find('real'))!.record.headers.find(
@@ -367,7 +367,7 @@ describe('a child with failParentOnFailure', () => {
   const inner = { queue: 'uploads', id: 'inner', children: [bad] };
 
   it(
-    'fails each level that has the option, and these can be resent only from the bottom up',
+    'fails each level that has the option, and these can be resent only from the bottom up @extended',
     withQueues(async ({ fixture, uploads, resize, runs, state, add, startResizing }) => {
       await add([{ ...inner, failParentOnFailure: true }, {}]);
       startResizing();
@@ -392,7 +392,7 @@ describe('a child with failParentOnFailure', () => {
   );
 
   it(
-    'fails no job above an optional one, and lets its parent be resent after it is discarded',
+    'fails no job above an optional one, and lets its parent be resent after it is discarded @extended',
     withQueues(async ({ uploads, resize, add, startResizing }) => {
       await add([{ ...inner, optional: true }]);
       startResizing();
@@ -405,7 +405,7 @@ describe('a child with failParentOnFailure', () => {
   );
 
   it(
-    'fails a parent in a paused queue without workers, however long its error is',
+    'fails a parent in a paused queue without workers, however long its error is @extended',
     withQueues(async ({ tidemark, resize }) => {
       const idle = tidemark.queue('idle');
       await idle.pause();
@@ -418,7 +418,7 @@ describe('a child with failParentOnFailure', () => {
 
 describe('a waiting parent', () => {
   it(
-    'shows the progress of its children',
+    'shows the progress of its children @extended',
     withQueues(async ({ fixture, uploads, resize, add }) => {
       await add([{}, { delay: '1h' }]);
       resize.process(async (job) => {

@@ -96,7 +96,7 @@ describe('the final event of a cancelled job', () => {
   );
 
   it(
-    'is written once if several callers cancel the job, also after a restart',
+    'is written once if several callers cancel the job, also after a restart @extended',
     scenario(async ({ fixture, queue, ends }) => {
       await queue.add('a', { id: 'x', delay: '1h' });
       const { record } = (await queue.find('x'))!;

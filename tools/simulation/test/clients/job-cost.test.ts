@@ -70,7 +70,7 @@ class Costs {
 }
 
 describe('the cost of a job', () => {
-  it('is two messages each way, and two writes and syncs on each broker, while jobs keep arriving', () =>
+  it('is two messages each way, and two writes and syncs on each broker, while jobs keep arriving @extended', () =>
     ClientFixture.run(async (fixture) => {
       const costs = new Costs(fixture);
       let onStart = (): void => undefined;

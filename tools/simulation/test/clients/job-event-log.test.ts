@@ -88,7 +88,7 @@ describe('the event log of a queue', () => {
       expect(await failureOf(sending)).to.contain('only brokers can write');
     }));
 
-  it('has an end for jobs that are cancelled, drained, dead or discarded', () =>
+  it('has an end for jobs that are cancelled, drained, dead or discarded @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { queue } = await prepare(fixture);
       for (const id of ['a', 'b']) await queue.add(id, { id });
@@ -162,7 +162,7 @@ describe('the event log of a queue', () => {
       ]);
     }));
 
-  it('completes a job whose leader has stopped before its checkpoint', () =>
+  it('completes a job whose leader has stopped before its checkpoint @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { queue } = await prepare(fixture);
       const worker = fixture.process('worker');
@@ -211,7 +211,7 @@ describe('the transaction of a job', () => {
       expect(await failureOf(queue.add('late', { transaction: ended!.transaction }))).to.contain('has ended');
     }));
 
-  it('cannot be committed by a worker that has lost the job', () =>
+  it('cannot be committed by a worker that has lost the job @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { tidemark, queue } = await prepare(fixture, 5);
       const slow = connected(fixture.process('slow'));

@@ -165,7 +165,7 @@ describe('job IDs', () => {
   );
 
   it(
-    'find a dead job, and its copy after a resend',
+    'find a dead job, and its copy after a resend @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { deduplicationWindow: 0 });
       const id = "ann's";
@@ -183,7 +183,7 @@ describe('job IDs', () => {
   );
 
   it(
-    'give the same result if the response to an add is lost',
+    'give the same result if the response to an add is lost @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       await queue.add('old', { id: 'old' });

@@ -51,7 +51,7 @@ async function killLeader(fixture: ClientFixture): Promise<void> {
   fixture.hosts.find(({ id }) => id === topic.partitions[0]!.leaderId)!.end('kill');
 }
 
-describe('maxActive', () => {
+describe('maxActive @extended', () => {
   for (const partitions of [1, 3]) {
     it(`limits all workers of ${partitions} partitions, also after all brokers have restarted`, () =>
       ClientFixture.run(async (fixture) => {
@@ -75,7 +75,7 @@ describe('maxActive', () => {
       }));
   }
 
-  it('holds while one broker after the other fails, among them the coordinator @extended', () =>
+  it('holds while one broker after the other fails, among them the coordinator', () =>
     ClientFixture.run(async (fixture) => {
       await fixture.admin.queues.create('jobs', { partitions: 3, maxActive: 2 });
       const [handlers, producer] = [new Handlers(), new Producer(fixture.main.options)];
@@ -95,7 +95,7 @@ describe('maxActive', () => {
       await fixture.until(() => handlers.running.has('2'));
     }));
 
-  it('keeps the slot of a crashed worker until its lock expires, and follows changes @extended', () =>
+  it('keeps the slot of a crashed worker until its lock expires, and follows changes', () =>
     ClientFixture.run(async (fixture) => {
       await fixture.admin.queues.create('jobs', { partitions: 3, maxActive: 1 });
       await fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '5000' });
@@ -117,7 +117,7 @@ describe('maxActive', () => {
       await fixture.until(() => handlers.running.size === 6);
     }));
 
-  it('counts the jobs that were running when it was set, and those of a bound topic @extended', () =>
+  it('counts the jobs that were running when it was set, and those of a bound topic', () =>
     ClientFixture.run(async (fixture) => {
       const [queue, handlers] = [queueOf(fixture.process('worker'), { partitions: 1 }), new Handlers()];
       await Promise.all([queue.add('a'), queue.add('b')]);
@@ -132,7 +132,7 @@ describe('maxActive', () => {
       await fixture.until(() => handlers.running.has('c'));
     }));
 
-  it('keeps short jobs moving, together with a rate limit @extended', () =>
+  it('keeps short jobs moving, together with a rate limit', () =>
     ClientFixture.run(async (fixture) => {
       const rateLimit = { max: 1_000, per: '1s' } as const;
       await fixture.admin.queues.create('jobs', { partitions: 3, maxActive: 4, rateLimit });
@@ -144,7 +144,7 @@ describe('maxActive', () => {
     }));
 });
 
-describe('a job that is cancelled while it runs', () => {
+describe('a job that is cancelled while it runs @extended', () => {
   it('has its signal aborted, keeps its slot and its key until the handler ends, and is not retried', () =>
     ClientFixture.run(async (fixture) => {
       const [errors, handlers] = [[] as unknown[], new Handlers()];
@@ -169,7 +169,7 @@ describe('a job that is cancelled while it runs', () => {
       expect(await queue.find('x')).to.deep.include({ state: 'cancelled', failures: [] });
     }));
 
-  it('is neither repeated nor dead after its worker and its leader have crashed @extended', () =>
+  it('is neither repeated nor dead after its worker and its leader have crashed', () =>
     ClientFixture.run(async (fixture) => {
       const [handlers, process] = [new Handlers(), fixture.process('crashes')];
       const queue = queueOf(fixture.process('other'), { attempts: 1, partitions: 1 });
@@ -187,7 +187,7 @@ describe('a job that is cancelled while it runs', () => {
       expect([handlers.started, (await queue.counts()).dead]).to.deep.equal([['first', 'second'], 0]);
     }));
 
-  it('is aborted at once by a new leader, from which its busy worker has not fetched @extended', () =>
+  it('is aborted at once by a new leader, from which its busy worker has not fetched', () =>
     ClientFixture.run(async (fixture) => {
       const [queue, handlers] = [queueOf(fixture.process('worker'), { partitions: 1 }), new Handlers()];
       await queue.add('first', { id: 'x' });
@@ -203,7 +203,7 @@ describe('a job that is cancelled while it runs', () => {
     }));
 });
 
-describe('a debounced job', () => {
+describe('a debounced job @extended', () => {
   it('runs once with the last data, and again after data that has arrived during the run', () =>
     ClientFixture.run(async (fixture) => {
       const [queue, handlers] = [queueOf(fixture.process('worker'), { partitions: 3 }), new Handlers()];
@@ -228,7 +228,7 @@ describe('a debounced job', () => {
       expect(handlers.started).to.deep.equal(['c', 'e', 'f']);
     }));
 
-  it('passes its callers on to the job that replaces it @extended', () =>
+  it('passes its callers on to the job that replaces it', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueOf(fixture.process('worker'));
       queue.process(({ data }) => data);
@@ -247,7 +247,7 @@ describe('a debounced job', () => {
       expect(seen).to.deep.equal(['replaced', 'completed']);
     }));
 
-  it('can still be replaced if the previous one has become due during its own add @extended', () =>
+  it('can still be replaced if the previous one has become due during its own add', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueOf(fixture.process('producer'), { partitions: 1 });
       for (let earlyMs = 0; earlyMs < 12; earlyMs++) {
@@ -263,7 +263,7 @@ describe('a debounced job', () => {
       );
     }));
 
-  it('replaces jobs that are added with it, by another process or before a restart @extended', () =>
+  it('replaces jobs that are added with it, by another process or before a restart', () =>
     ClientFixture.run(async (fixture) => {
       const [one, other] = ['one', 'other'].map((name) => queueOf(fixture.process(name))) as [
         Queue<string>,
@@ -282,8 +282,8 @@ describe('a debounced job', () => {
     }));
 });
 
-describe('the dead-letter topic of a queue', () => {
-  it('loses closed dead letters to retention, and no open one, also on followers @extended', () =>
+describe('the dead-letter topic of a queue @extended', () => {
+  it('loses closed dead letters to retention, and no open one, also on followers', () =>
     ClientFixture.run(
       async (fixture) => {
         const queue = queueOf(fixture.process('worker'), { attempts: 1, partitions: 1 });

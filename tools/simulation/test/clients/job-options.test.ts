@@ -69,7 +69,7 @@ describe('the options of one job', () => {
       ]);
     }));
 
-  it('apply to failures that a new leader gets before it has read the jobs', () =>
+  it('apply to failures that a new leader gets before it has read the jobs @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture.main, { attempts: 2, backoff: 0 });
       await queue.add('', { id: 'fewer', attempts: 1 });
@@ -102,7 +102,7 @@ describe('the options of one job', () => {
       expect(available).to.include({ state: 'retrying', attempts: 2 });
     }));
 
-  it('end an attempt after its timeout, also if that is longer than the limit of the worker', () =>
+  it('end an attempt after its timeout, also if that is longer than the limit of the worker @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture.main, { attempts: 1 });
       await Promise.all([queue.add('short', { timeout: '1s' }), queue.add('long', { timeout: '70s' })]);
@@ -121,7 +121,7 @@ describe('the options of one job', () => {
     }));
 
   for (const hasFailover of [false, true]) {
-    it(`make the broker end an attempt whose worker keeps renewing the lock${hasFailover ? ', after a failover' : ''}`, () =>
+    it(`make the broker end an attempt whose worker keeps renewing the lock${hasFailover ? ', after a failover @extended' : ''}`, () =>
       ClientFixture.run(async (fixture) => {
         const queue = queueIn(fixture.main, { backoff: '1h' });
         await queue.add('', { id: 'stuck', timeout: '40s' });
@@ -178,7 +178,7 @@ describe('the options of one job', () => {
 });
 
 describe('the next run of a job', () => {
-  it('is chosen by the handler, with or without using an attempt', () =>
+  it('is chosen by the handler, with or without using an attempt @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture.main, { attempts: 2, backoff: '1h', jitter: 1 });
       await queue.add('', { id: 'hook' });
@@ -212,7 +212,7 @@ describe('the next run of a job', () => {
       expect(await queue.find('hook')).to.include({ attempts: 2, lastError: 'gone' });
     }));
 
-  it('follows when a dead job is resent by its ID', () =>
+  it('follows when a dead job is resent by its ID @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture.main, { attempts: 1 });
       const [{ id }] = await Promise.all([queue.add(''), queue.add('', { id: 'junk' })]);
@@ -224,7 +224,7 @@ describe('the next run of a job', () => {
       expect(await queue.counts()).to.include({ waiting: 1, dead: 0 });
     }));
 
-  it('does not change when the job was added', () =>
+  it('does not change when the job was added @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture.main, { backoff: '1h' });
       const { id } = await queue.add('');
@@ -239,7 +239,7 @@ describe('the next run of a job', () => {
       expect(retrying.addedAt).to.deep.equal(addedAt);
     }));
 
-  it('is now if an operator says so, and that is stored', () =>
+  it('is now if an operator says so, and that is stored @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture.main, { backoff: '1h' });
       await Promise.all([queue.add('', { id: 'later', delay: '1h' }), queue.add('', { id: 'failed' })]);

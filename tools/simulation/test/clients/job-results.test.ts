@@ -132,7 +132,7 @@ describe('find', () => {
 
 describe('wait', () => {
   it(
-    'waits for the current job of an ID that is used again',
+    'waits for the current job of an ID that is used again @extended',
     scenario(async (fixture, app) => {
       const queue = app('app').queue<number, number>('jobs', { deduplicationWindow: 0, partitions: 2 });
       queue.process(({ data }) => fixture.pause(100).then(() => data));
@@ -204,7 +204,7 @@ describe('wait', () => {
 
 describe('events', () => {
   it(
-    'follow one job from its first event to its final one',
+    'follow one job from its first event to its final one @extended',
     scenario(async (_fixture, app) => {
       const queue = app('app').queue<number>('jobs', { attempts: 2, backoff: 0, deduplicationWindow: 0 });
       queue.process((job) => {
@@ -266,7 +266,7 @@ describe('events', () => {
 
 describe('a dead job whose events were deleted', () => {
   it(
-    'is found by wait and by a listener, and has its result after a resend',
+    'is found by wait and by a listener, and has its result after a resend @extended',
     scenario(async (fixture, app) => {
       const queue = app('app').queue('jobs', { attempts: 1, deduplicationWindow: 0 });
       const added = [await queue.add(1), await queue.add(2, { id: 'named' })];
@@ -290,7 +290,7 @@ describe('a dead job whose events were deleted', () => {
 
 describe('a result that JSON would empty', () => {
   it(
-    'makes its job dead after one run',
+    'makes its job dead after one run @extended',
     scenario(async (_, app) => {
       const queue = app('app').queue('jobs');
       queue.process(() => ({ sizes: new Map([[1, 2]]) }));

@@ -24,7 +24,7 @@ const scenario =
 
 const id = 'import';
 
-describe('a job with a taken ID', () => {
+describe('a job with a taken ID @extended', () => {
   it(
     'is reported when a commit drops it',
     scenario(async (tidemark, fixture, errors) => {
@@ -53,7 +53,7 @@ describe('a job with a taken ID', () => {
     [3_600_000, 3],
   ] as const) {
     it(
-      `succeeds the job that adds it, with ${partitions} partitions${partitions > 1 ? ' @extended' : ''}`,
+      `succeeds the job that adds it, with ${partitions} partitions`,
       scenario(async (tidemark, _fixture, errors) => {
         const queue = tidemark.queue('jobs', { deduplicationWindow, partitions });
         const parts = tidemark.queue('parts');
@@ -80,7 +80,7 @@ describe('a job with a taken ID', () => {
   }
 
   it(
-    'follows a dead job once, however often it is added @extended',
+    'follows a dead job once, however often it is added',
     scenario(async (tidemark, fixture) => {
       const queue = tidemark.queue<string>('jobs', { partitions: 3 });
       const correct = async (): Promise<number> => {
@@ -104,7 +104,7 @@ describe('a job with a taken ID', () => {
   );
 
   it(
-    'is added once if two partitions claim its revision @extended',
+    'is added once if two partitions claim its revision',
     scenario(async (tidemark, fixture) => {
       const queue = tidemark.queue('jobs', { partitions: 3 });
       const worker = queue.process(() => undefined);
@@ -139,7 +139,7 @@ describe('a job with a taken ID', () => {
   );
 
   it(
-    'leaves the ID to its predecessor if its transaction is aborted @extended',
+    'leaves the ID to its predecessor if its transaction is aborted',
     scenario(async (tidemark, fixture) => {
       const queue = tidemark.queue('jobs', { partitions: 1, deduplicationWindow: 0 });
       await queue.add(0, { id });
@@ -164,7 +164,7 @@ describe('a job with a taken ID', () => {
   );
 
   it(
-    'continues an endless series through crashes, until it is cancelled @extended',
+    'continues an endless series through crashes, until it is cancelled',
     scenario(async (tidemark, fixture) => {
       const queue = tidemark.queue('jobs', { partitions: 2 });
       let last = 0;

@@ -83,7 +83,7 @@ describe('the jobs of a queue', () => {
   );
 
   it(
-    'are counted exactly once while they become due',
+    'are counted exactly once while they become due @extended',
     scenario(async (_fixture, tidemark) => {
       const queue = tidemark.queue<number>('jobs');
       await Promise.all(numbers(40).map((at) => queue.add(at, { delay: 300 + 13 * at })));

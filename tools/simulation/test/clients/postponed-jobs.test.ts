@@ -22,7 +22,7 @@ async function setUp(fixture: ClientFixture) {
 }
 
 describe('a postponed job', () => {
-  it('is delayed, also after an earlier failure and for the next leader', () =>
+  it('is delayed, also after an earlier failure and for the next leader @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = await setUp(fixture);
       const counts = { delayed: 4, retrying: 1, waiting: 0 };

@@ -176,7 +176,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'cannot close a cycle of dead jobs, and does not lose its binding with the deletion of another queue',
+    'cannot close a cycle of dead jobs, and does not lose its binding with the deletion of another queue @extended',
     scenario(async ({ fixture, tidemark, queue }) => {
       const [second, third] = [tidemark.queue('second'), tidemark.queue('third')];
       await queue.pause();
@@ -304,7 +304,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'cannot be bound to its own topic as a group, or without a binding',
+    'cannot be bound to its own topic as a group, or without a binding @extended',
     scenario(async ({ queue, fixture }) => {
       expect(await failureOf(queue.bind('events', undefined as never))).to.include(
         'undefined is not a binding',
@@ -316,7 +316,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'rejects its own topics',
+    'rejects its own topics @extended',
     scenario(async ({ queue }) => {
       for (const topic of ['mails', 'mails-dead'])
         expect(await failureOf(queue.bind(topic, '#'))).to.include('belongs to the queue mails');

@@ -87,7 +87,7 @@ async function lookupsDuring(action: () => Promise<unknown>): Promise<number> {
   return lookups;
 }
 
-describe('the cost of a queue', () => {
+describe('the cost of a queue @extended', () => {
   it('does not grow with the number of queues, and is almost nothing while it is idle', () =>
     ClientFixture.run(async (fixture) => {
       const application = new Application(fixture);
@@ -148,7 +148,7 @@ describe('the cost of a queue', () => {
     }));
 });
 
-describe('a delayed job', () => {
+describe('a delayed job @extended', () => {
   it('is not early, and does not wait for a job that is due shortly after it', () =>
     ClientFixture.run(async (fixture) => {
       const { tidemark } = new Application(fixture);

@@ -86,7 +86,7 @@ describe('calls that look for jobs', () => {
 
 describe('a stream and its share group', () => {
   it(
-    'become a queue by no call that does not ask for that',
+    'become a queue by no call that does not ask for that @extended',
     scenario(async (fixture, app) => {
       const tidemark = app();
       await tidemark.topic('clicks').send(1);
@@ -118,7 +118,7 @@ describe('a stream and its share group', () => {
 
 describe('a listener that starts before its queue', () => {
   it(
-    'gets the first event, can continue in another process, and ends with its client',
+    'gets the first event, can continue in another process, and ends with its client @extended',
     scenario(async (fixture, app) => {
       const first = async (events: AsyncIterable<unknown>): Promise<unknown> =>
         (await events[Symbol.asyncIterator]().next()).value;
@@ -140,7 +140,7 @@ describe('a listener that starts before its queue', () => {
 
 describe('the options of a queue', () => {
   it(
-    'are those of the newest deployment, whatever old processes do',
+    'are those of the newest deployment, whatever old processes do @extended',
     scenario(async (fixture, app) => {
       const [busy, idle] = [app(), app()];
       await busy.queue('jobs', limited(100)).add(1);
@@ -155,7 +155,7 @@ describe('the options of a queue', () => {
   );
 
   it(
-    'keep the change of an operator through a restart, until the code changes',
+    'keep the change of an operator through a restart, until the code changes @extended',
     scenario(async (fixture, app) => {
       await app().queue('jobs', limited(100)).add(1);
       await fixture.admin.queues.alter('jobs', limited(10));
@@ -185,7 +185,7 @@ describe('the options of a queue', () => {
 
 describe('the parts of a queue', () => {
   it(
-    'are not created by a reader that is first',
+    'are not created by a reader that is first @extended',
     scenario(async (fixture, app) => {
       expect(await failureOf(app().queue('alerts').bind('jobs-dead', '#'))).to.include('UNKNOWN_TOPIC');
       const seen: unknown[] = [];
@@ -201,7 +201,7 @@ describe('the parts of a queue', () => {
   );
 
   it(
-    'cannot be deleted alone, or be taken by a consumer group',
+    'cannot be deleted alone, or be taken by a consumer group @extended',
     scenario(async (fixture, app) => {
       const queue = app().queue('jobs');
       await queue.add(1);
@@ -221,7 +221,7 @@ describe('the parts of a queue', () => {
 
 describe('the offsets of a queue', () => {
   it(
-    'cannot be deleted, so finished jobs do not run again',
+    'cannot be deleted, so finished jobs do not run again @extended',
     scenario(async (fixture, app) => {
       const tidemark = app();
       const queue = tidemark.queue('jobs');
@@ -245,7 +245,7 @@ describe('the offsets of a queue', () => {
 
 describe('a bound queue', () => {
   it(
-    'gives a member that subscribes to the topic only records that a binding has matched',
+    'gives a member that subscribes to the topic only records that a binding has matched @extended',
     scenario(async (fixture, app) => {
       const tidemark = app();
       const [queue, events] = [tidemark.queue('jobs'), tidemark.topic('events')];
@@ -274,7 +274,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'does not answer the requests of another queue',
+    'does not answer the requests of another queue @extended',
     scenario(async (fixture, app) => {
       const tidemark = app();
       const [prices, audit] = [tidemark.queue('prices'), tidemark.queue('audit')];
@@ -289,7 +289,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'can be drained before its worker has subscribed to the topic',
+    'can be drained before its worker has subscribed to the topic @extended',
     scenario(async (fixture, app) => {
       const tidemark = app();
       await tidemark.queue('jobs').pause();
@@ -347,7 +347,7 @@ describe('a deleted queue', () => {
     ));
 
   it(
-    'gives members that keep running no records of a topic that was bound',
+    'gives members that keep running no records of a topic that was bound @extended',
     scenario(async (fixture, app) => {
       const tidemark = app();
       await tidemark.queue('jobs').bind('events', 'paid');
@@ -364,7 +364,7 @@ describe('a deleted queue', () => {
   );
 
   it(
-    'does not take over a plain topic that has replaced it',
+    'does not take over a plain topic that has replaced it @extended',
     scenario(async (fixture, app) => {
       const queue = app().queue('jobs');
       queue.process(() => undefined);
@@ -384,7 +384,7 @@ describe('a deleted queue', () => {
 
 describe('a cron job with a key', () => {
   it(
-    'does not overlap itself or other jobs of the key, and is replaced and removed by its name',
+    'does not overlap itself or other jobs of the key, and is replaced and removed by its name @extended',
     scenario(async (fixture, app) => {
       const queue = app().queue<string>('jobs', { partitions: 4 });
       const everySecond = '* * * * * *';

@@ -38,7 +38,7 @@ describe('record IDs', () => {
   );
 
   it(
-    'survive a failover and a restart, also with an old timestamp or a delay',
+    'survive a failover and a restart, also with an old timestamp or a delay @extended',
     scenario(async (fixture, send) => {
       const delayed = { headers: { [RECORD_ID_HEADER]: 'later', 'tidemark.delay.ms': '4000' } };
       const attempt = async () =>

@@ -45,7 +45,7 @@ async function sendLarge(s: ReadingScenario, count: number, partition = 0): Prom
 
 describe('readers at the same position', () => {
   it(
-    'need one fetch for 30 identities, and each is counted',
+    'need one fetch for 30 identities, and each is counted @extended',
     withTopic(1, async (s) => {
       await s.send(['old']);
       const clients = await Promise.all(

@@ -160,7 +160,7 @@ describe('a topic that forwards unroutable records', () => {
   );
 
   it(
-    'moves only committed records, and decides on a scheduled one when it is due',
+    'moves only committed records, and decides on a scheduled one when it is due @extended',
     scenario(FORWARD, async (fixture, producer) => {
       const transactional = new Producer({ ...fixture.main.options, config: { 'transactional.id': 'shop' } });
       await failureOf(
@@ -182,7 +182,7 @@ describe('a topic that forwards unroutable records', () => {
   );
 
   it(
-    'does not count a moved job or keep its ID',
+    'does not count a moved job or keep its ID @extended',
     scenario(FORWARD, async (fixture) => {
       await fixture.admin.queues.create('orders', {}, { adopt: true });
       const queue = connectTo(fixture).queue('orders');
@@ -194,7 +194,7 @@ describe('a topic that forwards unroutable records', () => {
   );
 
   it(
-    'follows a chain, and allows no cycle',
+    'follows a chain, and allows no cycle @extended',
     scenario(FORWARD, async (fixture, producer) => {
       const { admin } = fixture;
       await admin.topics.create({ name: 'last', configs: REJECT });
@@ -223,7 +223,7 @@ describe('a topic that forwards unroutable records', () => {
   );
 
   it(
-    'rejects what the target cannot take',
+    'rejects what the target cannot take @extended',
     scenario(FORWARD, async (fixture, producer) => {
       const send = (fields = {}) => failureOf(producer.send({ ...record('us.1'), ...fields }));
       await fixture.configureTopic('other', { 'access.mode': 'read-only' });

@@ -73,7 +73,7 @@ describe('a worker that resumes', () => {
       await expectCompletion();
     }));
 
-  it('gets a job that was on its way without an attempt, after a cut that has begun like a half-close', () =>
+  it('gets a job that was on its way without an attempt, after a cut that has begun like a half-close @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { queue, worker, first, other, jobs } = await prepare(fixture, { slots: 2 });
       worker.detach();
@@ -89,7 +89,7 @@ describe('a worker that resumes', () => {
       expect(jobs.map(({ id, attempt }) => `${id} ${attempt}`)).to.deep.equal(['a 1', 'b 1']);
     }));
 
-  it('is not disturbed by an interrupted or a delayed stream', () =>
+  it('is not disturbed by an interrupted or a delayed stream @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { worker, own, other, expectCompletion } = await prepare(fixture);
       const delayed = worker.nextStart();
@@ -103,7 +103,7 @@ describe('a worker that resumes', () => {
       await expectCompletion();
     }));
 
-  it('is told of a cancellation during the gap', () =>
+  it('is told of a cancellation during the gap @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { queue, worker, first, other, jobs, told, confirmed } = await prepare(fixture);
       first.stream.cancel();
@@ -115,7 +115,7 @@ describe('a worker that resumes', () => {
       expect(told.join()).to.match(/^lost: .*the job was cancelled,already ended$/);
     }));
 
-  it('adds a successor with the ID of its job, and learns of dropped jobs', () =>
+  it('adds a successor with the ID of its job, and learns of dropped jobs @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { queue, worker, other, jobs, told } = await prepare(fixture);
       const result = queue.wait('a');
@@ -128,7 +128,7 @@ describe('a worker that resumes', () => {
       expect(await result).to.equal(7);
     }));
 
-  it('gets no more time for its job', () =>
+  it('gets no more time for its job @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { worker, other, told } = await prepare(fixture, { maxProcessingMs: 2_000 });
       await fixture.pause(1_500);
@@ -156,7 +156,7 @@ describe('a worker that resumes', () => {
       expect(await state()).to.equal('waiting 0');
     }));
 
-  it('is refused with a wrong token, number or delivery ID', () =>
+  it('is refused with a wrong token, number or delivery ID @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { worker, other, jobs, expectCompletion } = await prepare(fixture);
       const { resume } = worker.nextStart();
@@ -267,7 +267,7 @@ describe('a worker that resumes', () => {
 });
 
 describe('the job of a worker that does not resume', () => {
-  it('stays locked for resume_timeout_ms, and then uses an attempt', () =>
+  it('stays locked for resume_timeout_ms, and then uses an attempt @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { first, state } = await prepare(fixture, { resumeTimeoutMs: 1_500 });
       first.stream.cancel();

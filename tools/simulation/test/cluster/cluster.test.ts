@@ -36,13 +36,13 @@ describe('a simulated cluster of minimal nodes', () => {
     ['with different images', { imagesDiffer: true }, ['image-equality']],
   ];
   for (const [name, faults, checkers] of mutants) {
-    it(`detects nodes ${name}`, async () => {
+    it(`detects nodes ${name}${faults.votesUnsynced !== true ? '' : ' @extended'}`, async () => {
       const [found] = await complaints(faults, 200);
       expect(checkers).to.include(found);
     });
   }
 
-  it('detects commands that are acknowledged before they are committed', async () => {
+  it('detects commands that are acknowledged before they are committed @extended', async () => {
     const found = await complaints({ respondsEarly: true }, 50);
     expect([...found]).to.satisfy(
       ([checker]: string[]) => checker === 'acknowledged-command-lost' || checker === 'linearizable-read',

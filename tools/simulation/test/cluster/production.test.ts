@@ -16,7 +16,7 @@ describe('a simulated cluster of production nodes', () => {
   });
 
   for (let seed = FIRST; seed < FIRST + COUNT; seed++) {
-    it(`passes all checks with seed ${seed}, makes progress, and recovers${seed % 2 === 0 ? '' : ' @extended'}`, async () => {
+    it(`passes all checks with seed ${seed}, makes progress, and recovers${seed % 4 === 0 ? '' : ' @extended'}`, async () => {
       const result = await runSeed({ seed, factory: productionNodes(seed), minEvents: 8_000 });
       expect(result.violation).to.equal(undefined);
       expect(result.acknowledged).to.be.above(20);

@@ -191,7 +191,7 @@ describe('the writes of a share partition', () => {
       expect(left).to.have.members([...waiting]);
     }));
 
-  it('answer every waiter, and come to rest with a complete checkpoint', () =>
+  it('answer every waiter, and come to rest with a complete checkpoint @extended', () =>
     afterAnySteps((leader) => {
       if (leader.pinnedFrom !== undefined) leader.togglePin();
       for (let round = 0; round < 2; round++) {
