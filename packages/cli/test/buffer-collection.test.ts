@@ -3,42 +3,56 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 
 const SETTINGS = new URL('../dist/heap-settings.js', import.meta.url).href;
-/** Allocates a gigabyte. Each step is a timer as long as that of the collection, so the two take turns. */
-const PROGRAM = `
-  import { setTimeout } from 'node:timers/promises';
-  import { GCProfiler } from 'node:v8';
+/** Replaces the timer of the collector, so that the program decides when the collector polls, however slow the machine is. A full collection starts the polling. */
+const SETUP = `
+  import { setImmediate } from 'node:timers/promises';
   import { tuneHeap } from '${SETTINGS}';
+  let poll;
+  globalThis.setInterval = (callback) => ((poll = callback), { unref: () => 1 });
+  globalThis.clearInterval = () => (poll = undefined);
   tuneHeap(true);
   globalThis.kept = Array.from({ length: 500_000 }, (_, at) => ({ at }));
+  gc();
+  while (poll === undefined) await setImmediate();
+`;
+/** Allocates 1,000 MiB, with one poll after every 4 MiB. Prints the number of full collections, and the MiB that the polls have freed. */
+const BUSY_PROGRAM = `
+  import { GCProfiler, getHeapStatistics } from 'node:v8';
   const profiler = new GCProfiler();
   profiler.start();
+  let freed = 0;
   for (let step = 0; step < 250; step++) {
     for (let read = 0; read < 64; read++) Buffer.allocUnsafeSlow(65_536);
-    await setTimeout(10);
+    await setImmediate();
+    const before = getHeapStatistics().external_memory;
+    poll?.();
+    freed += before - getHeapStatistics().external_memory;
   }
-  console.log(profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length);
+  const full = profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact');
+  console.log(JSON.stringify([full.length, freed / 2 ** 20]));
 `;
-/** Counts the polls that follow a full collection. */
+/** Prints the number of polls until the collector stops its timer. */
 const IDLE_PROGRAM = `
-  import { tuneHeap } from '${SETTINGS}';
-  const { setInterval } = globalThis;
   let polls = 0;
-  setInterval(() => undefined, 10);
-  globalThis.setInterval = (poll, ms) => setInterval(() => (polls++, poll()), ms);
-  globalThis.clearInterval = () => process.stdout.write(String(polls), () => process.exit());
-  tuneHeap(true);
-  gc();
+  for (; poll !== undefined && polls < 1_000; polls++) poll();
+  console.log(JSON.stringify([polls]));
 `;
+
+async function run(program: string): Promise<readonly number[]> {
+  const options = ['--expose-gc', '--input-type=module', '-e', SETUP + program];
+  const { stdout } = await promisify(execFile)(process.execPath, options);
+  return JSON.parse(stdout) as number[];
+}
 
 describe('the heap of a server @extended', () => {
   it('needs few full collections for buffers that die young', async () => {
-    const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', PROGRAM]);
-    expect(Number.parseInt(stdout, 10)).to.be.below(8);
+    const [fullCollections, freedMib] = await run(BUSY_PROGRAM);
+    expect(fullCollections).to.be.below(8);
+    expect(freedMib).to.be.above(500);
   });
 
   it('is hardly watched while the server is idle', async () => {
-    const options = ['--expose-gc', '--input-type=module', '-e', IDLE_PROGRAM];
-    const { stdout } = await promisify(execFile)(process.execPath, options);
-    expect(Number.parseInt(stdout, 10)).to.be.within(1, 40);
+    const [polls] = await run(IDLE_PROGRAM);
+    expect(polls).to.be.within(1, 40);
   });
 });
