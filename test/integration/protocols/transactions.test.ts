@@ -1,7 +1,10 @@
 // Transactions of a real Kafka client in a cluster of three brokers. The coordinators and the partitions are on different brokers.
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
 import { Kafka, logLevel, type EachMessagePayload, type Producer } from 'kafkajs';
 import { PreparedTransactionEnded, Producer as TidemarkProducer } from '@tidemark/client';
+import { Interruption, makeProgram } from '@tidemark/cli';
 import { eventually } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
@@ -115,6 +118,28 @@ describe('transactions in a cluster @extended', () => {
     const rejected = await transaction.commit().catch((error: unknown) => error);
     expect(rejected).to.be.an('error');
     await other.disconnect();
+  });
+
+  it('are not committed if they began while the command waited for confirmation', async () => {
+    const client = new TidemarkProducer({
+      brokers: cluster.addresses(),
+      config: { 'transactional.id': 'busy' },
+    });
+    const prepare = () => client.prepareTransaction((tx) => tx.send({ topic: 'credits', value: 'z' }));
+    const terminal = () => Object.assign(new PassThrough(), { isTTY: true });
+    const io = { stdin: terminal(), stdout: terminal(), stderr: terminal(), environment: {} };
+    const program = makeProgram({ io, interruption: new Interruption(), setExitCode: () => undefined });
+    const first = await prepare();
+    const args = ['transaction', 'commit', 'busy', '--brokers', cluster.addresses().join()];
+    const ended = program.parseAsync(args, { from: 'user' }).catch(String);
+    await once(io.stderr, 'data');
+    await first.abort();
+    const second = await prepare();
+    io.stdin.write('y\n');
+    await ended;
+    expect(await cluster.admin().transactions.describe('busy')).to.include({ state: 'Prepared' });
+    await second.abort();
+    await client.close();
   });
 
   it('are committed with the command line if they are prepared and their application is gone', async () => {

@@ -3,13 +3,18 @@ import { createInterface } from 'node:readline/promises';
 import type { CommandContext } from '../command-context.ts';
 import { CommandFailure, usageFailure } from '../exit.ts';
 
+/** Returns whether `confirm` will wait for an answer, during which the cluster can change. */
+export const willPrompt = ({ io, yes }: CommandContext): boolean =>
+  yes !== true && io.stdin.isTTY === true && io.stderr.isTTY === true;
+
 /** Resolves if the user agrees or has given `-y`. Throws otherwise. */
-export async function confirm({ io, cluster, yes = false }: CommandContext, question: string): Promise<void> {
+export async function confirm(context: CommandContext, question: string): Promise<void> {
+  const { io, cluster, yes = false } = context;
   if (yes) return;
   // The command line does not show which cluster a selected profile stands for.
   if (cluster.profile !== undefined)
     io.stderr.write(`profile ${cluster.profile}: ${cluster.brokers.join()}\n`);
-  if (io.stdin.isTTY !== true || io.stderr.isTTY !== true) {
+  if (!willPrompt(context)) {
     io.stderr.write(`${question}\n`);
     const closed = io.stdin.isTTY === true ? 'stderr' : 'stdin';
     throw usageFailure(`confirmation needed, but ${closed} is not a terminal; add -y`);

@@ -7,7 +7,7 @@ import { exitCodes } from '../../exit.ts';
 import { isoTime } from '../../format/output-format.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
-import { confirm } from '../confirmation.ts';
+import { confirm, willPrompt } from '../confirmation.ts';
 
 const columns: readonly Column<TransactionListing>[] = [
   { header: 'transactional id', cell: ({ transactionalId }) => transactionalId },
@@ -76,13 +76,29 @@ function transactionView(info: TransactionInfo): string {
   ]);
 }
 
+/**
+ * Asks for confirmation, and returns the transaction that was current before the prompt, if there is a prompt.
+ * The producer may begin another transaction while the user decides, and the answer must not apply to that one.
+ */
+async function confirmTransaction(
+  context: CommandContext,
+  transactionalId: string,
+  question: string,
+): Promise<TransactionInfo | undefined> {
+  const current = willPrompt(context)
+    ? await withAdmin(context.cluster, (admin) => admin.transactions.describe(transactionalId))
+    : undefined;
+  await confirm(context, question);
+  return current;
+}
+
 export async function commitTransaction(
   context: CommandContext,
   [transactionalId]: readonly string[],
 ): Promise<undefined> {
   const what = `Commit the prepared transaction of ${transactionalId!}? Its application must have committed its part.`;
-  await confirm(context, what);
-  await withAdmin(context.cluster, (admin) => admin.transactions.commit(transactionalId!));
+  const expected = await confirmTransaction(context, transactionalId!, what);
+  await withAdmin(context.cluster, (admin) => admin.transactions.commit(transactionalId!, expected));
   context.io.stderr.write(`committed the prepared transaction of ${transactionalId!}\n`);
   return undefined;
 }
@@ -92,8 +108,8 @@ export async function abortTransaction(
   [transactionalId]: readonly string[],
 ): Promise<undefined> {
   const what = `Abort the transaction of ${transactionalId!}? Unless it is prepared, its producer must then be restarted.`;
-  await confirm(context, what);
-  await withAdmin(context.cluster, (admin) => admin.transactions.abort(transactionalId!));
+  const expected = await confirmTransaction(context, transactionalId!, what);
+  await withAdmin(context.cluster, (admin) => admin.transactions.abort(transactionalId!, expected));
   context.io.stderr.write(`aborted the transaction of ${transactionalId!}\n`);
   return undefined;
 }
