@@ -111,6 +111,17 @@ describe('tidemark produce and consume', () => {
       expect(stopped).to.include({ code: 1, stdout: '' });
       expect(stopped.stderr).to.include('the scan limit; 0 matched');
     }
+    const inGroup = await cli([
+      'consume',
+      'source',
+      '-g',
+      'scan',
+      '--filter',
+      'key=none',
+      '--scan-limit',
+      '5',
+    ]);
+    expect(inGroup.stderr).to.include('the scan limit; 0 matched');
     const whole = ['consume', 'source', '-e', '--filter', 'key=none', '--scan-limit', '20'];
     expect(await cli(whole)).to.include({ code: 0, stdout: '' });
   });

@@ -95,6 +95,7 @@ export async function consumeInGroup(
       await printer.end();
     }
     await commitPrinted(consumer, [...printed.values()], stderr);
+    printer.requireWholeScan();
     if (!printer.hasAll() && !signal.aborted) reportBlockedRecords(context, blocked);
   } finally {
     signal.removeEventListener('abort', abort);
