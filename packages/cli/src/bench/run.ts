@@ -148,8 +148,8 @@ export async function benchProduce(
 }
 
 /** With --duration alone, the number of records is not limited. */
-const recordsFor = ({ duration }: LoadOptions): number =>
-  duration === undefined ? DEFAULT_RECORDS : Infinity;
+const recordsFor = ({ duration }: LoadOptions, defaultRecords = DEFAULT_RECORDS): number =>
+  duration === undefined ? defaultRecords : Infinity;
 
 export async function benchConsume(
   context: CommandContext,
@@ -206,7 +206,7 @@ export async function benchEndToEnd(
       consumer.assign(places.map((place) => ({ ...place, position: 'end' as const })));
       // The consumer must know the end offsets before the first write. Otherwise it would skip records.
       await Promise.all(places.map((place) => consumer.position(place)));
-      const records = options.records ?? DEFAULT_END_TO_END_RECORDS;
+      const records = options.records ?? recordsFor(options, DEFAULT_END_TO_END_RECORDS);
       const meter = new BenchMeter(context);
       let target = records;
       const read = runReadLoad({
