@@ -131,7 +131,7 @@ function notHeld(acknowledgement: Acknowledgement, context: AcknowledgementConte
   if (first <= lastOffset && first < states.start) return late(first);
   for (let at = first; at <= lastOffset;) {
     const run = states.runAt(at, lastOffset);
-    if ((run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0 && run.marks === 0) {
+    if ((run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0 && run.flags === 0) {
       return failure('INVALID_REQUEST', `record ${at} was not delivered`);
     }
     if (!isHeld(run, acknowledgement)) return late(at);

@@ -32,7 +32,7 @@ export interface AcquisitionLock {
  */
 const RETRY_STEP_MS = 10;
 /** Estimated memory of one lock or delay, including its entries in the maps and the deadline queue. */
-const HOLD_BYTES = 400;
+const LOCK_OR_DELAY_BYTES = 400;
 const MAX_ID = 2 ** 32 - 1;
 
 export class AcquisitionLocks {
@@ -53,7 +53,7 @@ export class AcquisitionLocks {
    * limits them.
    */
   get sizeBytes(): number {
-    return this.#byId.size * HOLD_BYTES;
+    return this.#byId.size * LOCK_OR_DELAY_BYTES;
   }
 
   /**
@@ -61,11 +61,11 @@ export class AcquisitionLocks {
    * when its last record leaves.
    */
   lock(member: string, deadlineMs: number): AcquisitionLock {
-    const hold = this.#open(member, deadlineMs);
+    const lock = this.#open(member, deadlineMs);
     const known = this.#byMember.get(member);
-    if (known === undefined) this.#byMember.set(member, new Set([hold]));
-    else known.add(hold);
-    return hold;
+    if (known === undefined) this.#byMember.set(member, new Set([lock]));
+    else known.add(lock);
+    return lock;
   }
 
   /**
@@ -84,39 +84,39 @@ export class AcquisitionLocks {
     const deadlineMs = Math.ceil(atMs / RETRY_STEP_MS) * RETRY_STEP_MS;
     const known = this.#retries.get(deadlineMs);
     if (known !== undefined) return known;
-    const hold = this.#open(undefined, deadlineMs);
-    this.#retries.set(deadlineMs, hold);
-    return hold;
+    const delay = this.#open(undefined, deadlineMs);
+    this.#retries.set(deadlineMs, delay);
+    return delay;
   }
 
-  add(hold: AcquisitionLock, first: number, last: number): void {
-    const { ranges } = hold;
+  add(lockOrDelay: AcquisitionLock, first: number, last: number): void {
+    const { ranges } = lockOrDelay;
     if (ranges.at(-1) === first - 1) ranges[ranges.length - 1] = last;
     else ranges.push(first, last);
-    hold.size += last + 1 - first;
+    lockOrDelay.size += last + 1 - first;
   }
 
   get(id: number): AcquisitionLock {
-    const hold = this.#byId.get(id);
-    invariant(hold !== undefined, 'a held record has a hold', { id });
-    return hold;
+    const lockOrDelay = this.#byId.get(id);
+    invariant(lockOrDelay !== undefined, 'a locked or waiting record has a lock or a delay', { id });
+    return lockOrDelay;
   }
 
   /** Removes `count` records from a lock or delay, and deletes it when no record is left. */
   leave(id: number, count: number): void {
-    const hold = this.get(id);
-    hold.size -= count;
-    if (hold.size > 0) return;
+    const lockOrDelay = this.get(id);
+    lockOrDelay.size -= count;
+    if (lockOrDelay.size > 0) return;
     this.#byId.delete(id);
-    if (hold.isPinned) this.#pins.delete(hold);
+    if (lockOrDelay.isPinned) this.#pins.delete(lockOrDelay);
     this.#deadlines.set(String(id), Infinity);
-    if (hold.member === undefined) {
-      this.#retries.delete(hold.deadlineMs);
+    if (lockOrDelay.member === undefined) {
+      this.#retries.delete(lockOrDelay.deadlineMs);
       return;
     }
-    const ofMember = this.#byMember.get(hold.member);
-    ofMember?.delete(hold);
-    if (ofMember?.size === 0) this.#byMember.delete(hold.member);
+    const ofMember = this.#byMember.get(lockOrDelay.member);
+    ofMember?.delete(lockOrDelay);
+    if (ofMember?.size === 0) this.#byMember.delete(lockOrDelay.member);
   }
 
   /** Returns the locks of a member, except those that a transaction has pinned. */
@@ -143,7 +143,7 @@ export class AcquisitionLocks {
   #open(member: string | undefined, deadlineMs: number, isPinned = false): AcquisitionLock {
     do this.#lastId = (this.#lastId % MAX_ID) + 1;
     while (this.#byId.has(this.#lastId));
-    const hold: AcquisitionLock = {
+    const lockOrDelay: AcquisitionLock = {
       id: this.#lastId,
       member,
       deadlineMs,
@@ -152,9 +152,9 @@ export class AcquisitionLocks {
       ranges: [],
       size: 0,
     };
-    this.#byId.set(hold.id, hold);
-    if (isPinned) this.#pins.add(hold);
-    else this.#deadlines.set(String(hold.id), deadlineMs);
-    return hold;
+    this.#byId.set(lockOrDelay.id, lockOrDelay);
+    if (isPinned) this.#pins.add(lockOrDelay);
+    else this.#deadlines.set(String(lockOrDelay.id), deadlineMs);
+    return lockOrDelay;
   }
 }

@@ -6,7 +6,7 @@
 // crashed a member) go one by one to members that do not report when they start a record.
 
 import type { RecordPolicies } from './record-policies.ts';
-import { ACQUIRED, AVAILABLE, LOCK_LOST_MARK, type RecordStates, type StateRun } from './record-states.ts';
+import { ACQUIRED, AVAILABLE, LOCK_LOST_FLAG, type RecordStates, type StateRun } from './record-states.ts';
 
 export interface OffsetRange {
   readonly firstOffset: number;
@@ -84,7 +84,7 @@ export interface AcquisitionEffects {
 }
 
 export interface AcquisitionLimits {
-  readonly policies: Pick<RecordPolicies, 'deliveryLimit' | 'evenPart'>;
+  readonly policies: Pick<RecordPolicies, 'deliveryLimit' | 'uniformPrefix'>;
   readonly maxLocks: number;
   /** Hard limit on the records that one call locks, even if that splits a batch. */
   readonly maxRecords: number;
@@ -121,8 +121,8 @@ export function acquireRecords(
     passTo(firstOffset);
     states.extendTo(lastOffset + 1);
     while (at <= lastOffset) {
-      const found = evenPart(states.runAt(at, lastOffset), isWanted);
-      const run = found.state === AVAILABLE ? limits.policies.evenPart(found) : found;
+      const found = uniformPrefix(states.runAt(at, lastOffset), isWanted);
+      const run = found.state === AVAILABLE ? limits.policies.uniformPrefix(found) : found;
       at = run.last + 1;
       if (run.state !== AVAILABLE || isWanted?.(run.first) === false) {
         // Jump to the first available record instead of visiting each run: a record whose retry is due can be
@@ -157,21 +157,21 @@ export function acquireRecords(
 
 function wasDelivered(states: RecordStates, offset: number): boolean {
   if (offset < states.start || offset >= states.end) return false;
-  const { count, marks } = states.runAt(offset, offset);
-  return count > 0 || marks > 0;
+  const { count, flags } = states.runAt(offset, offset);
+  return count > 0 || flags > 0;
 }
 
 function startRule(
-  { count, marks }: StateRun,
+  { count, flags }: StateRun,
   deliveryLimit: number,
   { reportsStarts = false }: ReadRecords,
 ): StartReportMode | undefined {
-  if ((marks & LOCK_LOST_MARK) === 0) return reportsStarts ? 'report' : undefined;
+  if ((flags & LOCK_LOST_FLAG) === 0) return reportsStarts ? 'report' : undefined;
   return reportsStarts && count + 1 < Math.min(ALONE_FROM, deliveryLimit) ? 'confirm' : 'alone';
 }
 
 /** Returns the longest prefix of an available run for which `isWanted` gives the same answer. */
-function evenPart(run: StateRun, isWanted: ((offset: number) => boolean) | undefined): StateRun {
+function uniformPrefix(run: StateRun, isWanted: ((offset: number) => boolean) | undefined): StateRun {
   if (isWanted === undefined || run.state !== AVAILABLE) return run;
   const isFirstWanted = isWanted(run.first);
   let { first: last } = run;

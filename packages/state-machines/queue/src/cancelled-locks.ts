@@ -43,7 +43,7 @@ export class CancelledLocks {
   /** The offsets of the cancelled records that a member holds. */
   ofMember(member: string): readonly number[] {
     return [...this.#offsets].filter(
-      (offset) => this.#locks.get(this.#states.runAt(offset, offset).hold).member === member,
+      (offset) => this.#locks.get(this.#states.runAt(offset, offset).lockOrDelay).member === member,
     );
   }
 }

@@ -2,7 +2,7 @@
 
 import type { ShardTime } from '@tidemark/core';
 import type { AcquisitionLocks } from './acquisition-locks.ts';
-import { deadLetterReasonOf } from './dead-letters.ts';
+import { deadLetterReasonFromCode } from './dead-letters.ts';
 import type { MergedRun } from './merged-runs.ts';
 import type { RecordInspection } from './record-inspection.ts';
 import {
@@ -84,9 +84,9 @@ export class ChangedRecords {
       last: lastOffset,
       state,
       count: deliveryCount,
-      hold,
+      lockOrDelay,
       acknowledgedPriority,
-      marks,
+      flags,
     }: MergedRun,
     { nowMs, timestampMs }: ShardTime,
   ): StateBatch {
@@ -103,9 +103,9 @@ export class ChangedRecords {
         break;
       case ACQUIRED:
       case WAITING: {
-        const { deadlineMs, member } = this.#locks.get(hold);
+        const { deadlineMs, member } = this.#locks.get(lockOrDelay);
         const waitMs = Math.max(0, deadlineMs - nowMs);
-        batch.hold = {
+        batch.lockOrDelay = {
           timestampMs: stepped(timestampMs + waitMs),
           waitMs: stepped(waitMs),
           member: member?.slice(0, MAX_MEMBER_LENGTH),
@@ -120,9 +120,9 @@ export class ChangedRecords {
         break;
       case DEAD:
         batch.state = 'archived';
-        batch.deadLetterReason = deadLetterReasonOf(hold);
+        batch.deadLetterReason = deadLetterReasonFromCode(lockOrDelay);
     }
-    if (marks !== 0) batch.marks = marks;
+    if (flags !== 0) batch.flags = flags;
     return batch;
   }
 }

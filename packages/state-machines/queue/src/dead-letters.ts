@@ -70,4 +70,4 @@ export class DeadLetters {
   }
 }
 
-export const deadLetterReasonOf = (number: number): DeadLetterReason => deadLetterReasons[number]!;
+export const deadLetterReasonFromCode = (number: number): DeadLetterReason => deadLetterReasons[number]!;

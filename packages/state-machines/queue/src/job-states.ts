@@ -14,7 +14,7 @@ import {
   BLOCKED,
   DEAD,
   isFinished,
-  POSTPONED_MARK,
+  POSTPONED_FLAG,
   RecordStates,
   WAITING,
   type StateRun,
@@ -142,18 +142,18 @@ export class JobStates {
     return {
       state,
       deliveryCount: run.count,
-      member: run.state === ACQUIRED ? this.#locks.get(run.hold).member : error?.member,
-      retryAtMs: run.state === WAITING ? this.#locks.get(run.hold).deadlineMs : undefined,
+      member: run.state === ACQUIRED ? this.#locks.get(run.lockOrDelay).member : error?.member,
+      retryAtMs: run.state === WAITING ? this.#locks.get(run.lockOrDelay).deadlineMs : undefined,
       lastError: error?.message,
       blockedBy: this.blocked.reason(offset),
     };
   }
 }
 
-export function jobState({ state, count, marks }: StateRun): JobState | undefined {
+export function jobState({ state, count, flags }: StateRun): JobState | undefined {
   if (isFinished(state)) return undefined;
   if (state === ACQUIRED) return 'active';
   if (state === DEAD) return 'dead';
-  if (count > 0 && (marks & POSTPONED_MARK) === 0) return 'retrying';
+  if (count > 0 && (flags & POSTPONED_FLAG) === 0) return 'retrying';
   return state === WAITING ? 'postponed' : 'waiting';
 }

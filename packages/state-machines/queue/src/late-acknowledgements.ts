@@ -6,7 +6,7 @@
 // The count is persisted, so the rule also works after a leader change.
 
 import type { Acknowledgement } from './acknowledgement.ts';
-import { ACQUIRED, AVAILABLE, LOCK_LOST_MARK, UNSTARTED_MARK, type StateRun } from './record-states.ts';
+import { ACQUIRED, AVAILABLE, LOCK_LOST_FLAG, UNSTARTED_FLAG, type StateRun } from './record-states.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
 
 /**
@@ -31,18 +31,18 @@ export const mayBeLate = (
  * different delivery.
  */
 export function regainedLock(
-  { state, count, marks }: StateRun,
+  { state, count, flags }: StateRun,
   { deliveryCount, types }: Acknowledgement,
   isOwn: boolean,
-): Pick<StateRun, 'count' | 'marks'> | undefined {
+): Pick<StateRun, 'count' | 'flags'> | undefined {
   // Only a lost lock can be regained, and never by `start` or `report`. A delayed `start` could arrive after
   // the member has released the record, and would then count an attempt that no member is running.
-  if ((marks & LOCK_LOST_MARK) === 0 || types.includes('start') || types.includes('report')) return undefined;
-  const isOnlyFetched = state === ACQUIRED && isOwn && (marks & UNSTARTED_MARK) !== 0;
+  if ((flags & LOCK_LOST_FLAG) === 0 || types.includes('start') || types.includes('report')) return undefined;
+  const isOnlyFetched = state === ACQUIRED && isOwn && (flags & UNSTARTED_FLAG) !== 0;
   if (state !== AVAILABLE && !isOnlyFetched) return undefined;
   const used = isOnlyFetched ? count - 1 : count;
   const attempt = deliveryCount ?? Math.max(1, used);
-  if (attempt === used) return { count: attempt, marks: LOCK_LOST_MARK };
+  if (attempt === used) return { count: attempt, flags: LOCK_LOST_FLAG };
   // The lost delivery was not counted, because its start was not reported.
-  return attempt === used + 1 ? { count: attempt, marks: LOCK_LOST_MARK | UNSTARTED_MARK } : undefined;
+  return attempt === used + 1 ? { count: attempt, flags: LOCK_LOST_FLAG | UNSTARTED_FLAG } : undefined;
 }

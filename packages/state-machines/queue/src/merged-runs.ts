@@ -19,14 +19,14 @@ export interface MergedRun extends StateRun {
 
 /**
  * Describes the records from `first` to `last` in few runs, by merging ranges in which a priority threshold
- * separates acknowledged from undelivered records. `levelOf` returns a record's priority, or undefined for an
+ * separates acknowledged from undelivered records. `levelAt` returns a record's priority, or undefined for an
  * offset without a record, which fits into any run.
  */
 export function mergeRuns(
   states: RecordStates,
   first: number,
   last: number,
-  levelOf: (offset: number) => number | undefined,
+  levelAt: (offset: number) => number | undefined,
 ): readonly MergedRun[] {
   const runs: MergedRun[] = [];
   let from = first;
@@ -37,7 +37,15 @@ export function mergeRuns(
       const state = highestOpen < 0 ? ACKNOWLEDGED : AVAILABLE;
       const isMixed = highestOpen >= 0 && lowestAcknowledged < Infinity;
       const acknowledgedPriority = isMixed ? highestOpen + 1 : undefined;
-      runs.push({ first: from, last: offset - 1, state, count: 0, hold: 0, marks: 0, acknowledgedPriority });
+      runs.push({
+        first: from,
+        last: offset - 1,
+        state,
+        count: 0,
+        lockOrDelay: 0,
+        flags: 0,
+        acknowledgedPriority,
+      });
     }
     from = offset;
     highestOpen = -1;
@@ -46,7 +54,7 @@ export function mergeRuns(
   for (let at = first; at <= last;) {
     const run = states.runAt(at, last);
     at = run.last + 1;
-    const isOpen = (run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0 && run.marks === 0;
+    const isOpen = (run.state === AVAILABLE || run.state === BLOCKED) && run.count === 0 && run.flags === 0;
     if (!isOpen && run.state !== ACKNOWLEDGED) {
       endBefore(run.first);
       runs.push(run);
@@ -54,7 +62,7 @@ export function mergeRuns(
       continue;
     }
     for (let offset = run.first; offset <= run.last; offset++) {
-      const level = levelOf(offset);
+      const level = levelAt(offset);
       if (level === undefined) continue;
       if (isOpen ? level >= lowestAcknowledged : level <= highestOpen) endBefore(offset);
       if (isOpen) highestOpen = Math.max(highestOpen, level);

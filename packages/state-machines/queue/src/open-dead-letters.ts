@@ -1,5 +1,5 @@
 // Indexes the open dead letters of one group in one partition of its dead-letter topic. A dead letter is open
-// until it is closed by being resent or discarded.
+// until a resolution (resent or discarded) closes it.
 //
 // The caller calls `add` and `close` in log order. Brokers can write the dead letter of a record twice. Only
 // the latest copy then counts as open, and earlier copies are aliases for it. When the index is full, further

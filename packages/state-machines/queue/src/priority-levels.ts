@@ -101,7 +101,7 @@ export class PriorityLevels {
     for (let at = first; at <= last; at = (blockOf(at) + 1) * OFFSETS_PER_BLOCK) {
       // Create no block for fully acknowledged offsets. Retention can leave a gap of a billion offsets after
       // an old job, and that gap must not take memory.
-      if (this.#states.isBlockAcknowledged(at) && this.#blockOf(at) === undefined) continue;
+      if (this.#states.isBlockAcknowledged(at) && this.#blockAt(at) === undefined) continue;
       const block = this.#open(at, timestampMs);
       block.levels.fill(
         DEFAULT_PRIORITY + 1,
@@ -113,7 +113,7 @@ export class PriorityLevels {
     }
     for (let at = 0; at < offsets.length; at++) {
       const offset = offsets[at]!;
-      const block = offset >= first ? this.#blockOf(offset) : undefined;
+      const block = offset >= first ? this.#blockAt(offset) : undefined;
       if (block !== undefined) block.levels[offset % OFFSETS_PER_BLOCK] = levels[at]! + 1;
     }
     for (const { firstOffset, lastOffset } of absent) {
@@ -121,7 +121,7 @@ export class PriorityLevels {
         // An absent offset that is not acknowledged was delivered before its record was removed from the log,
         // so it keeps a priority.
         if (run.state !== ACKNOWLEDGED) continue;
-        this.#blockOf(run.first)?.levels.fill(
+        this.#blockAt(run.first)?.levels.fill(
           0,
           run.first % OFFSETS_PER_BLOCK,
           (run.last % OFFSETS_PER_BLOCK) + 1,
@@ -138,7 +138,7 @@ export class PriorityLevels {
 
   /** Called after the state of a run has changed to `state`. */
   changed(run: StateRun, state: StateRun['state']): void {
-    const block = this.#blockOf(run.first);
+    const block = this.#blockAt(run.first);
     if (block === undefined) return;
     this.#uncounted.add(block);
     if (run.state === state) return;
@@ -154,17 +154,17 @@ export class PriorityLevels {
   }
 
   /** The priority of a record. Undefined if it was not inspected, or if there is no record at this offset. */
-  levelOf(offset: number): number | undefined {
-    return levelIn(this.#blockOf(offset), offset);
+  levelAt(offset: number): number | undefined {
+    return levelIn(this.#blockAt(offset), offset);
   }
 
   /** The priority of `firstAvailable`, plus the levels that it has gained by its age at the wall-clock time `nowMs`. */
   urgency(nowMs: number): number | undefined {
     const offset = this.firstAvailable;
     if (offset === undefined) return undefined;
-    const { timestampMs } = this.#blockOf(offset)!;
+    const { timestampMs } = this.#blockAt(offset)!;
     const ageMs = timestampMs < 0 ? 0 : Math.max(0, nowMs - timestampMs);
-    return this.levelOf(offset)! + Math.floor(ageMs / this.#agingMs);
+    return this.levelAt(offset)! + Math.floor(ageMs / this.#agingMs);
   }
 
   /**
@@ -172,15 +172,15 @@ export class PriorityLevels {
    * Returns undefined if the offset is not indexed or the block has only one priority, so that runs are
    * stored unmerged.
    */
-  joinedAround(offset: number): readonly MergedRun[] | undefined {
-    const block = offset < this.#end ? this.#blockOf(offset) : undefined;
-    return block?.isMixed === true ? this.#joined(block) : undefined;
+  mergedRunsAround(offset: number): readonly MergedRun[] | undefined {
+    const block = offset < this.#end ? this.#blockAt(offset) : undefined;
+    return block?.isMixed === true ? this.#mergeBlock(block) : undefined;
   }
 
   /** Returns an upper bound on the number of batches that the inspected records take in the stored state. */
   countBatches(): number {
     for (const block of this.#uncounted) {
-      if (block.isMixed) this.#joined(block);
+      if (block.isMixed) this.#mergeBlock(block);
       else this.#counted(block, this.#states.countRunsIn(block.index));
     }
     return this.#batches;
@@ -209,12 +209,12 @@ export class PriorityLevels {
     if (!UNIFORM.includes(block.levels)) this.#mixedBlocks -= 1;
   }
 
-  #blockOf(offset: number): Block | undefined {
+  #blockAt(offset: number): Block | undefined {
     return this.#blocks.get(blockOf(offset));
   }
 
   #open(offset: number, timestampMs: number): Block {
-    let block = this.#blockOf(offset);
+    let block = this.#blockAt(offset);
     if (block === undefined) {
       const available = this.#available.map(() => 0);
       block = {
@@ -265,7 +265,7 @@ export class PriorityLevels {
     }
   }
 
-  #joined(block: Block): readonly MergedRun[] {
+  #mergeBlock(block: Block): readonly MergedRun[] {
     const first = Math.max(block.index * OFFSETS_PER_BLOCK, this.#states.start);
     const end = Math.min((block.index + 1) * OFFSETS_PER_BLOCK, this.#end);
     const runs = mergeRuns(this.#states, first, end - 1, (offset) => levelIn(block, offset));
@@ -275,7 +275,7 @@ export class PriorityLevels {
       runs.length === 1 &&
       only?.state === AVAILABLE &&
       only.count === 0 &&
-      only.marks === 0 &&
+      only.flags === 0 &&
       only.acknowledgedPriority === undefined;
     this.#counted(block, isUntouched ? 0 : runs.length);
     return runs;
@@ -293,7 +293,7 @@ export class PriorityLevels {
    * blocks.
    */
   #count({ first, last }: StateRun, change: 1 | -1): void {
-    const block = this.#blockOf(first)!;
+    const block = this.#blockAt(first)!;
     this.#first = undefined;
     for (let offset = first; offset <= last; offset++) {
       const level = levelIn(block, offset);

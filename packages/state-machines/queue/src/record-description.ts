@@ -55,10 +55,10 @@ export function describeRecord(
   if (offset < states.start) return { state: 'passed', deliveryCount: 0 };
   // The group has not read this far yet.
   if (offset >= states.end) return { state: 'available', deliveryCount: 0 };
-  const { state, count, hold } = states.runAt(offset, offset);
+  const { state, count, lockOrDelay } = states.runAt(offset, offset);
   const described = { state: NAMES[state], deliveryCount: count };
   if (state !== ACQUIRED && state !== WAITING) return described;
-  const { member, deadlineMs } = locks.get(hold);
+  const { member, deadlineMs } = locks.get(lockOrDelay);
   return { ...described, member, deadlineMs };
 }
 
@@ -69,11 +69,11 @@ export function lockedRanges(
   endOffset: number,
 ): readonly LockedRange[] {
   const ranges: LockedRange[] = [];
-  for (const { first, last, state, hold } of states.runsFrom(firstOffset, true)) {
+  for (const { first, last, state, lockOrDelay } of states.runsFrom(firstOffset, true)) {
     if (first >= endOffset) break;
     if (state !== ACQUIRED) continue;
     ranges.push({
-      member: locks.get(hold).member!,
+      member: locks.get(lockOrDelay).member!,
       firstOffset: first,
       lastOffset: Math.min(last, endOffset - 1),
     });

@@ -50,7 +50,7 @@ export interface InspectedRecords {
  * Owns the indexes of keys, expiration times and priorities, and keeps them in step with the record states.
  */
 export class RecordInspection {
-  readonly joined: MergedStateBatches;
+  readonly mergedBatches: MergedStateBatches;
   readonly #states: RecordStates;
   readonly #policies: RecordPolicies;
   /**
@@ -65,7 +65,7 @@ export class RecordInspection {
   constructor(states: RecordStates, policies: RecordPolicies, isNeeded: boolean) {
     this.#policies = policies;
     this.#states = states;
-    this.joined = new MergedStateBatches(states);
+    this.mergedBatches = new MergedStateBatches(states);
     this.#endOffset = isNeeded ? states.start : Infinity;
   }
 
@@ -104,7 +104,7 @@ export class RecordInspection {
   storedRuns(first: number, last: number): readonly MergedRun[] {
     const states = this.#states;
     if (!states.isBlockAcknowledged(first))
-      return this.#levels?.joinedAround(first) ?? [states.runAt(first, last)];
+      return this.#levels?.mergedRunsAround(first) ?? [states.runAt(first, last)];
     // Store the whole acknowledged block, because its other records may so far be stored in a batch merged by
     // priority.
     const base = blockOf(first) * OFFSETS_PER_BLOCK;
@@ -132,8 +132,8 @@ export class RecordInspection {
     const levels = this.#levels;
     const first = levels?.firstAvailable;
     if (levels === undefined || first === undefined) return undefined;
-    const least = levels.levelOf(first)!;
-    return (offset) => (levels.levelOf(offset) ?? 0) >= least;
+    const least = levels.levelAt(first)!;
+    return (offset) => (levels.levelAt(offset) ?? 0) >= least;
   }
 
   /**
@@ -151,9 +151,9 @@ export class RecordInspection {
   /** Adds the results of an inspection to the indexes. The records must be in the window already. */
   add({ endOffset, keyed, expiring, prioritized, withPolicies }: InspectedRecords, time: ShardTime): void {
     const states = this.#states;
-    if (!this.joined.isEmpty) {
-      invariant(prioritized !== undefined, 'records of joined batches are inspected for their priorities');
-      this.joined.resolve(endOffset, prioritized);
+    if (!this.mergedBatches.isEmpty) {
+      invariant(prioritized !== undefined, 'records of merged batches are inspected for their priorities');
+      this.mergedBatches.resolve(endOffset, prioritized);
     }
     if (withPolicies !== undefined) this.#policies.addUpTo(endOffset, withPolicies, time.nowMs);
     if (keyed !== undefined) {

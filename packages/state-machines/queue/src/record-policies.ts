@@ -82,20 +82,20 @@ export class RecordPolicies {
    */
   deliveryLimit(offset: number): number {
     if (!this.isKnown(offset)) return Infinity;
-    return this.#of(offset)?.deliveryLimit ?? this.#settings().deliveryLimit;
+    return this.#policyAt(offset)?.deliveryLimit ?? this.#settings().deliveryLimit;
   }
 
   /** Returns the record's retry delay after this number of failures, before jitter is applied. */
   retryDelayMs(offset: number, failures: number): number {
-    return (this.#of(offset)?.retryDelayMs ?? this.#settings().retryDelayMs)(failures);
+    return (this.#policyAt(offset)?.retryDelayMs ?? this.#settings().retryDelayMs)(failures);
   }
 
   jitter(offset: number): number {
-    return this.#of(offset)?.jitter ?? this.#settings().jitter ?? 0;
+    return this.#policyAt(offset)?.jitter ?? this.#settings().jitter ?? 0;
   }
 
   /** Returns the longest prefix of the run whose records all have the same policy. */
-  evenPart(run: StateRun): StateRun {
+  uniformPrefix(run: StateRun): StateRun {
     if (this.#byId.size === 0 && run.last < this.knownTo) return run;
     const id = this.#idAt(run.first);
     let { first: last } = run;
@@ -109,7 +109,7 @@ export class RecordPolicies {
   eachRun(first: number, last: number, visit: (run: StateRun) => void): void {
     this.#states.eachRun(first, last, (run) => {
       for (let rest = run; ;) {
-        const part = this.evenPart(rest);
+        const part = this.uniformPrefix(rest);
         visit(part);
         if (part.last === run.last) return;
         rest = { ...run, first: part.last + 1 };
@@ -140,7 +140,7 @@ export class RecordPolicies {
   locked({ first, last }: Pick<StateRun, 'first' | 'last'>, nowMs: number): void {
     if (this.#byId.size === 0) return;
     for (const offset of this.#ids.offsets(first, last)) {
-      const { timeoutMs } = this.#of(offset)!;
+      const { timeoutMs } = this.#policyAt(offset)!;
       if (timeoutMs !== undefined) this.#timeouts.set(`${offset}`, nowMs + timeoutMs);
     }
   }
@@ -200,7 +200,7 @@ export class RecordPolicies {
     this.#policyBytes -= bytesOf(shared.policy);
   }
 
-  #of(offset: number): RecordPolicy | undefined {
+  #policyAt(offset: number): RecordPolicy | undefined {
     return this.#byId.size === 0 ? undefined : this.#byId.get(this.#ids.get(offset) ?? 0)?.policy;
   }
 

@@ -37,17 +37,17 @@ export const isTerminal = (state: RecordState): boolean => state === DEAD || isF
  * the member, so later deliveries are tracked more strictly. The flag stays until an attempt reports a
  * result.
  */
-export const LOCK_LOST_MARK = 1;
+export const LOCK_LOST_FLAG = 1;
 /**
  * Flags a locked record whose delivery does not use up an attempt if the lock is lost. Either the member may
  * only have prefetched the record, or the member has reported that the job succeeded.
  */
-export const UNSTARTED_MARK = 2;
+export const UNSTARTED_FLAG = 2;
 /**
  * Flags a record that has failed before, but whose latest delivery was postponed. The flag makes the job
  * count as postponed instead of retrying when jobs are listed or drained.
  */
-export const POSTPONED_MARK = 4;
+export const POSTPONED_FLAG = 4;
 /** Each entry of `Block.counts` holds the delivery count in this many low bits, and the flags above them. */
 const COUNT_BITS = 13;
 
@@ -62,9 +62,9 @@ export interface StateRun {
    * The ID of the records' lock or retry delay in `AcquisitionLocks`, or 0 if they have neither. For `DEAD`
    * records, the field holds the code of the dead-letter cause instead.
    */
-  readonly hold: number;
-  /** A bit set of `LOCK_LOST_MARK`, `UNSTARTED_MARK` and `POSTPONED_MARK`. It is 0 for finished records. */
-  readonly marks: number;
+  readonly lockOrDelay: number;
+  /** A bit set of `LOCK_LOST_FLAG`, `UNSTARTED_FLAG` and `POSTPONED_FLAG`. It is 0 for finished records. */
+  readonly flags: number;
 }
 
 /** The number of offsets in a block. A run never extends beyond its block. */
@@ -88,7 +88,7 @@ interface Block {
  */
 const ALL_AVAILABLE = new Uint8Array(OFFSETS_PER_BLOCK);
 const NO_COUNTS = new Uint16Array(OFFSETS_PER_BLOCK);
-const NO_HOLDS = new Uint32Array(OFFSETS_PER_BLOCK);
+const NO_LOCKS = new Uint32Array(OFFSETS_PER_BLOCK);
 
 /**
  * Estimated memory of a block with its own `states` array. `DELIVERED_BYTES` is the additional memory of its
@@ -100,7 +100,7 @@ const DELIVERED_BYTES = 6 * OFFSETS_PER_BLOCK + 400;
 const emptyBlock = (): Block => ({
   states: ALL_AVAILABLE,
   counts: NO_COUNTS,
-  locks: NO_HOLDS,
+  locks: NO_LOCKS,
   available: 0,
   finished: 0,
   delivered: 0,
@@ -256,11 +256,18 @@ export class RecordStates {
     const to = Math.min(OFFSETS_PER_BLOCK - 1, from + last - first);
     const state = states[from] as RecordState;
     const count = counts[from]!;
-    const hold = locks[from]!;
+    const lockOrDelay = locks[from]!;
     let at = states === ALL_ACKNOWLEDGED.states ? to + 1 : from + 1;
-    while (at <= to && states[at] === state && counts[at] === count && locks[at] === hold) at++;
-    const marks = count >> COUNT_BITS;
-    return { first, last: first + at - 1 - from, state, count: count - (marks << COUNT_BITS), hold, marks };
+    while (at <= to && states[at] === state && counts[at] === count && locks[at] === lockOrDelay) at++;
+    const flags = count >> COUNT_BITS;
+    return {
+      first,
+      last: first + at - 1 - from,
+      state,
+      count: count - (flags << COUNT_BITS),
+      lockOrDelay,
+      flags,
+    };
   }
 
   /**
@@ -293,7 +300,7 @@ export class RecordStates {
   }
 
   /** Sets the state of all records in `run`, which must be a current result of `runAt` or a part of one. */
-  change(run: StateRun, state: RecordState, count: number, hold = 0, marks = run.marks): void {
+  change(run: StateRun, state: RecordState, count: number, lockOrDelay = 0, flags = run.flags): void {
     const { first, last, state: before } = run;
     invariant(!isFinished(before), 'a finished record does not change', { first, last });
     this.observer?.changed(run, state);
@@ -304,8 +311,8 @@ export class RecordStates {
     this.#sizeBytes -= bytesOf(block);
     fill(block, this.#spare, from, size, {
       state,
-      count: isFinished(state) ? 0 : count + (marks << COUNT_BITS),
-      hold,
+      count: isFinished(state) ? 0 : count + (flags << COUNT_BITS),
+      lockOrDelay,
     });
     this.#sizeBytes += bytesOf(block);
     this.#recount(index);
@@ -336,7 +343,7 @@ export class RecordStates {
         fill(block, this.#spare, run.first % OFFSETS_PER_BLOCK, at - run.first, {
           state: ACKNOWLEDGED,
           count: 0,
-          hold: 0,
+          lockOrDelay: 0,
         });
         this.#totals[ARCHIVED]! -= at - run.first;
         this.#totals[ACKNOWLEDGED]! += at - run.first;
@@ -478,7 +485,7 @@ function fill(
   spare: SpareArrays,
   from: number,
   size: number,
-  { state, count, hold }: Pick<StateRun, 'count' | 'hold' | 'state'>,
+  { state, count, lockOrDelay }: Pick<StateRun, 'count' | 'lockOrDelay' | 'state'>,
 ): void {
   block.runs = undefined;
   if (block.states[from] !== state) {
@@ -489,13 +496,13 @@ function fill(
     block.states.fill(state, from, from + size);
   }
   if (block.counts[from]! > 0 || block.locks[from]! > 0) block.delivered -= size;
-  if (count > 0 || hold > 0) block.delivered += size;
+  if (count > 0 || lockOrDelay > 0) block.delivered += size;
   if (block.delivered === 0) {
     if (block.counts === NO_COUNTS) return;
     spare.counts = block.counts.fill(0, from, from + size);
     spare.locks = block.locks.fill(0, from, from + size);
     block.counts = NO_COUNTS;
-    block.locks = NO_HOLDS;
+    block.locks = NO_LOCKS;
     return;
   }
   if (block.counts === NO_COUNTS) {
@@ -504,7 +511,7 @@ function fill(
     spare.counts = spare.locks = undefined;
   }
   block.counts.fill(count, from, from + size);
-  block.locks.fill(hold, from, from + size);
+  block.locks.fill(lockOrDelay, from, from + size);
 }
 
 /**

@@ -24,9 +24,9 @@ import {
   DEAD,
   isTerminal,
   type RecordStates,
-  LOCK_LOST_MARK,
-  POSTPONED_MARK,
-  UNSTARTED_MARK,
+  LOCK_LOST_FLAG,
+  POSTPONED_FLAG,
+  UNSTARTED_FLAG,
   WAITING,
   type StateRun,
 } from './record-states.ts';
@@ -36,7 +36,7 @@ import type { DeadLetterReason, StateBatch, StoredAcquisitionLock } from './stat
 /**
  * Why a member's locks end.
  * - `lost`: the member may have crashed, or its lock expired. Only the records that it had started use an
- *   attempt. Its records become suspects (see `LOCK_LOST_MARK`).
+ *   attempt. Its records become suspects (see `LOCK_LOST_FLAG`).
  * - `closed`: the member closed its session, or gave up the records from an earlier leader. In a queue, this
  *   uses no attempt. In other groups, every delivery counts, as on Kafka.
  */
@@ -59,7 +59,7 @@ export interface RecordTransitionsOptions {
 type FailureCause = Pick<Acknowledgement, 'reason' | 'stack' | 'worker'>;
 
 /** The flags that a record keeps when it becomes available without a failed attempt. */
-const KEPT_MARKS = LOCK_LOST_MARK | POSTPONED_MARK;
+const KEPT_FLAGS = LOCK_LOST_FLAG | POSTPONED_FLAG;
 const LOCK_LOST = 'the lock has expired, or the worker has left the group';
 const TIMED_OUT = 'the attempt took longer than the timeout of the job';
 
@@ -91,31 +91,31 @@ export class RecordTransitions {
   }
 
   restore(batch: StateBatch, time: ShardTime): void {
-    const { firstOffset, lastOffset, state, deliveryCount, hold, deadLetterReason } = batch;
-    const marks = (batch.marks ?? 0) & (KEPT_MARKS | UNSTARTED_MARK);
-    const waitMs = leftMs(hold, time);
+    const { firstOffset, lastOffset, state, deliveryCount, lockOrDelay, deadLetterReason } = batch;
+    const flags = (batch.flags ?? 0) & (KEPT_FLAGS | UNSTARTED_FLAG);
+    const waitMs = leftMs(lockOrDelay, time);
     if (state === 'acknowledged') {
       this.#states.extendTo(firstOffset);
       this.#states.appendAcknowledged(lastOffset + 1);
       return;
     }
     this.#states.extendTo(lastOffset + 1);
-    if (batch.acknowledgedPriority !== undefined) this.#inspection.joined.add(batch);
+    if (batch.acknowledgedPriority !== undefined) this.#inspection.mergedBatches.add(batch);
     this.#states.eachRun(firstOffset, lastOffset, (run) => {
       if (deadLetterReason !== undefined) this.#archive({ ...run, count: deliveryCount }, deadLetterReason);
       else if (state === 'archived') this.#states.change(run, ARCHIVED, 0);
-      else if (waitMs > 0 || hold?.member !== undefined) {
-        const { member } = hold!;
+      else if (waitMs > 0 || lockOrDelay?.member !== undefined) {
+        const { member } = lockOrDelay!;
         const deadlineMs = time.nowMs + waitMs;
         const held =
           member === undefined ? this.#locks.retry(deadlineMs) : this.#locks.lock(member, deadlineMs);
         held.isInherited = true;
-        this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, marks);
+        this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, flags);
         this.#locks.add(held, run.first, run.last);
       } else if (deliveryCount >= this.#policies.deliveryLimit(run.first)) {
         // The delivery limit was lowered after this state was stored, so the records have no attempt left.
         this.deadLetter({ ...run, count: deliveryCount }, 'deliveries exhausted');
-      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & KEPT_MARKS);
+      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, flags & KEPT_FLAGS);
     });
   }
 
@@ -144,14 +144,14 @@ export class RecordTransitions {
         else if (type === 'accept') this.#accept(run, acknowledgement);
         else if (type === 'gap') this.finish(run, ARCHIVED);
         else if (type === 'reject') this.#reject(run, acknowledgement);
-        else if (awaitsResult) this.lock(run, renewedLock(), run.count, run.marks | UNSTARTED_MARK);
+        else if (awaitsResult) this.lock(run, renewedLock(), run.count, run.flags | UNSTARTED_FLAG);
         else if (type === 'renew' && lockMs !== undefined)
-          this.#lockUntil(run, time.nowMs + lockMs, run.marks);
+          this.#lockUntil(run, time.nowMs + lockMs, run.flags);
         else if (type === 'renew') this.#renew(run, time.nowMs, allowsLate, renewedLock);
         else if (type === 'start') this.start(run, allowsLate);
         else if (type === 'fail') this.#fail(run, retryDelayMs, time.nowMs, acknowledgement);
         else if (retryDelayMs === undefined) this.release(run);
-        else this.#retry(run, run.count - 1, retryDelayMs, time.nowMs, run.count > 1 ? POSTPONED_MARK : 0);
+        else this.#retry(run, run.count - 1, retryDelayMs, time.nowMs, run.count > 1 ? POSTPONED_FLAG : 0);
       });
     };
     let from = 0;
@@ -165,12 +165,12 @@ export class RecordTransitions {
   /**
    * Ends a lock or retry delay for all its records, because its deadline has passed or its member has left.
    */
-  endHold({ id, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
+  endLockOrDelay({ id, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
     for (let at = 0; at < ranges.length; at += 2) {
-      this.endCancelled(ranges[at]!, ranges[at + 1]!, (run) => run.hold === id);
+      this.endCancelled(ranges[at]!, ranges[at + 1]!, (run) => run.lockOrDelay === id);
       this.#policies.eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
-        if (run.hold === id && (run.state === ACQUIRED || run.state === WAITING))
-          this.#leaveHold(run, departure);
+        if (run.lockOrDelay === id && (run.state === ACQUIRED || run.state === WAITING))
+          this.#leaveLockOrDelay(run, departure);
       });
     }
   }
@@ -180,9 +180,9 @@ export class RecordTransitions {
    * are unchanged.
    */
   transfer(run: StateRun, member: string): void {
-    const { deadlineMs, isPinned } = this.#locks.get(run.hold);
-    const hold = isPinned ? this.#locks.pin(member, deadlineMs) : this.#locks.lock(member, deadlineMs);
-    this.lock(run, hold, run.count, run.marks);
+    const { deadlineMs, isPinned } = this.#locks.get(run.lockOrDelay);
+    const lock = isPinned ? this.#locks.pin(member, deadlineMs) : this.#locks.lock(member, deadlineMs);
+    this.lock(run, lock, run.count, run.flags);
   }
 
   /**
@@ -195,8 +195,8 @@ export class RecordTransitions {
     this.#states.eachRun(first, last, (run) => {
       if (run.state !== ACQUIRED) return;
       if (this.isPinned(run)) this.#pin(run, nowMs);
-      else if ((run.marks & UNSTARTED_MARK) === 0) this.#fail(run, undefined, nowMs, { reason: TIMED_OUT });
-      else this.#leaveHold(run, 'lost');
+      else if ((run.flags & UNSTARTED_FLAG) === 0) this.#fail(run, undefined, nowMs, { reason: TIMED_OUT });
+      else this.#leaveLockOrDelay(run, 'lost');
     });
   }
 
@@ -214,7 +214,7 @@ export class RecordTransitions {
 
   /** Ends the retry delay of a waiting run early, which makes its records available. */
   endDelay(run: StateRun): void {
-    this.#move(run, AVAILABLE, run.count, 0, run.marks);
+    this.#move(run, AVAILABLE, run.count, 0, run.flags);
     this.#changed.add(run);
   }
 
@@ -256,19 +256,19 @@ export class RecordTransitions {
       // 2. A late acknowledgement regains the lock for the same attempt.
       //
       // Replaying the event would then wrongly end the regained lock.
-      const isRunning = run.state === ACQUIRED && !(isLost && (run.marks & LOCK_LOST_MARK) !== 0);
+      const isRunning = run.state === ACQUIRED && !(isLost && (run.flags & LOCK_LOST_FLAG) !== 0);
       if (this.isPinned(run) || run.count > event.attempt || (run.count === event.attempt && !isRunning))
         return false;
       this.#errors.set(run, undefined, event.error || undefined);
       const delayMs = Math.min((event.retryAtMs ?? 0) - timestampMs, (event.retryAtMs ?? 0) - event.timeMs);
-      this.#retry(run, event.attempt, delayMs, nowMs, isLost ? LOCK_LOST_MARK : 0);
+      this.#retry(run, event.attempt, delayMs, nowMs, isLost ? LOCK_LOST_FLAG : 0);
     } else if (isOpen) this.#pin(counted, run.state === ACQUIRED ? undefined : nowMs);
     else this.finish(run, ACKNOWLEDGED);
     return true;
   }
 
   isPinned(run: StateRun): boolean {
-    return run.state === ACQUIRED && this.#locks.get(run.hold).isPinned;
+    return run.state === ACQUIRED && this.#locks.get(run.lockOrDelay).isPinned;
   }
 
   /**
@@ -276,9 +276,9 @@ export class RecordTransitions {
    * abort, the member holds an ordinary lock again and the attempt continues.
    */
   unpin(run: StateRun, isCommitted: boolean): void {
-    const { member, deadlineMs } = this.#locks.get(run.hold);
+    const { member, deadlineMs } = this.#locks.get(run.lockOrDelay);
     if (isCommitted) this.finish(run, ACKNOWLEDGED);
-    else this.lock(run, this.#locks.lock(member!, deadlineMs), run.count, run.marks);
+    else this.lock(run, this.#locks.lock(member!, deadlineMs), run.count, run.flags);
   }
 
   /**
@@ -286,10 +286,10 @@ export class RecordTransitions {
    * persisted, because the next leader restores it from the transaction's event in the event log.
    */
   #pin(run: StateRun, deadlineMs?: number): void {
-    const held = run.state === ACQUIRED ? this.#locks.get(run.hold) : undefined;
+    const held = run.state === ACQUIRED ? this.#locks.get(run.lockOrDelay) : undefined;
     const pin = this.#locks.pin(held?.member ?? '', deadlineMs ?? held!.deadlineMs);
     this.#locks.add(pin, run.first, run.last);
-    this.#move(run, ACQUIRED, run.count, pin.id, run.marks & (LOCK_LOST_MARK | UNSTARTED_MARK));
+    this.#move(run, ACQUIRED, run.count, pin.id, run.flags & (LOCK_LOST_FLAG | UNSTARTED_FLAG));
   }
 
   /**
@@ -317,7 +317,7 @@ export class RecordTransitions {
       this.finish(run, ACKNOWLEDGED);
       return;
     }
-    const member = this.#locks.get(run.hold).member!;
+    const member = this.#locks.get(run.lockOrDelay).member!;
     this.#outcomes.add(run, { type: 'completed', member, worker, result, transaction, successorIds });
     if (transaction === undefined) this.finish(run, ACKNOWLEDGED);
     else this.#pin(run);
@@ -330,12 +330,12 @@ export class RecordTransitions {
 
   /** Records the failure of a locked record. `delayMs` is undefined if no attempt follows. */
   #failed(run: StateRun, { reason, stack, worker }: FailureCause, delayMs: number | undefined): void {
-    const member = this.#locks.get(run.hold).member!;
+    const member = this.#locks.get(run.lockOrDelay).member!;
     this.#errors.set(run, member, reason);
     this.#outcomes.add(run, { type: 'failed', member, worker, error: reason, stack, delayMs });
   }
 
-  #leaveHold(run: StateRun, departure: MemberLeaveReason): void {
+  #leaveLockOrDelay(run: StateRun, departure: MemberLeaveReason): void {
     if (run.state === ACQUIRED && departure === 'closed' && this.#settings().isQueue === true) {
       this.release(run);
       return;
@@ -344,12 +344,12 @@ export class RecordTransitions {
     // With a delivery limit of 1, a closed session is treated like a lost lock. Otherwise, closing would use
     // up the only attempt of records that the member never started.
     const isLost = run.state === ACQUIRED && (departure === 'lost' || deliveryLimit === 1);
-    const count = isLost && (run.marks & UNSTARTED_MARK) !== 0 ? run.count - 1 : run.count;
+    const count = isLost && (run.flags & UNSTARTED_FLAG) !== 0 ? run.count - 1 : run.count;
     if (run.state === ACQUIRED && count === run.count)
       this.#failed(run, { reason: LOCK_LOST }, count >= deliveryLimit ? undefined : 0);
     if (count >= deliveryLimit) this.deadLetter(run, 'deliveries exhausted');
-    else if (run.state === WAITING) this.#move(run, AVAILABLE, count, 0, run.marks);
-    else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
+    else if (run.state === WAITING) this.#move(run, AVAILABLE, count, 0, run.flags);
+    else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_FLAG : run.flags & LOCK_LOST_FLAG);
     // Persist the end of a lock, or the next leader would restore it. The end of a delay follows from its
     // stored time.
     if (run.state === ACQUIRED) this.#changed.add(run);
@@ -377,18 +377,18 @@ export class RecordTransitions {
         retry({ ...run, first: at, last: at }, withJitter(delayMs, jitter, at, nowMs));
   }
 
-  #retry(run: StateRun, count: number, delayMs: number, nowMs: number, marks = 0): void {
-    if (delayMs <= 0) this.#move(run, AVAILABLE, count, 0, marks);
+  #retry(run: StateRun, count: number, delayMs: number, nowMs: number, flags = 0): void {
+    if (delayMs <= 0) this.#move(run, AVAILABLE, count, 0, flags);
     else {
-      const hold = this.#locks.retry(nowMs + delayMs);
-      this.#move(run, WAITING, count, hold.id, marks & POSTPONED_MARK);
-      this.#locks.add(hold, run.first, run.last);
+      const delay = this.#locks.retry(nowMs + delayMs);
+      this.#move(run, WAITING, count, delay.id, flags & POSTPONED_FLAG);
+      this.#locks.add(delay, run.first, run.last);
     }
     this.#changed.add(run);
   }
 
   release(run: StateRun): void {
-    this.#move(run, AVAILABLE, run.count - 1, 0, run.marks & KEPT_MARKS);
+    this.#move(run, AVAILABLE, run.count - 1, 0, run.flags & KEPT_FLAGS);
     this.#changed.add(run);
   }
 
@@ -397,20 +397,20 @@ export class RecordTransitions {
    * may acknowledge late (`allowsLate`), the lock of a last attempt is extended by a grace period.
    */
   start(run: StateRun, allowsLate: boolean): void {
-    if ((run.marks & UNSTARTED_MARK) === 0) return;
-    const marks = run.marks & LOCK_LOST_MARK;
+    if ((run.flags & UNSTARTED_FLAG) === 0) return;
+    const flags = run.flags & LOCK_LOST_FLAG;
     if (allowsLate && this.#isLastAttempt(run)) {
-      this.#lockWithGrace(run, this.#locks.get(run.hold).deadlineMs, marks);
+      this.#lockWithGrace(run, this.#locks.get(run.lockOrDelay).deadlineMs, flags);
       return;
     }
-    this.#states.change(run, ACQUIRED, run.count, run.hold, marks);
+    this.#states.change(run, ACQUIRED, run.count, run.lockOrDelay, flags);
     this.#changed.add(run);
   }
 
   #renew(run: StateRun, nowMs: number, allowsLate: boolean, renewedLock: () => AcquisitionLock): void {
-    const hasGrace = allowsLate && this.#isLastAttempt(run) && (run.marks & UNSTARTED_MARK) === 0;
-    if (hasGrace) this.#lockWithGrace(run, nowMs + this.#settings().lockMs, run.marks);
-    else this.lock(run, renewedLock(), run.count, run.marks);
+    const hasGrace = allowsLate && this.#isLastAttempt(run) && (run.flags & UNSTARTED_FLAG) === 0;
+    if (hasGrace) this.#lockWithGrace(run, nowMs + this.#settings().lockMs, run.flags);
+    else this.lock(run, renewedLock(), run.count, run.flags);
   }
 
   /** Whether a lost lock would result in a dead letter. */
@@ -418,18 +418,18 @@ export class RecordTransitions {
     return this.#settings().hasDeadLetters && count >= this.#policies.deliveryLimit(first);
   }
 
-  #lockWithGrace(run: StateRun, deadlineMs: number, marks: number): void {
-    this.#lockUntil(run, deadlineMs + LAST_ATTEMPT_GRACE_MS, marks);
+  #lockWithGrace(run: StateRun, deadlineMs: number, flags: number): void {
+    this.#lockUntil(run, deadlineMs + LAST_ATTEMPT_GRACE_MS, flags);
   }
 
-  #lockUntil(run: StateRun, deadlineMs: number, marks: number): void {
-    const { member } = this.#locks.get(run.hold);
-    this.lock(run, this.#locks.lock(member!, deadlineMs), run.count, marks);
+  #lockUntil(run: StateRun, deadlineMs: number, flags: number): void {
+    const { member } = this.#locks.get(run.lockOrDelay);
+    this.lock(run, this.#locks.lock(member!, deadlineMs), run.count, flags);
   }
 
-  lock(run: StateRun, hold: AcquisitionLock, count: number, marks: number): void {
-    this.#locks.add(hold, run.first, run.last);
-    this.#move(run, ACQUIRED, count, hold.id, marks);
+  lock(run: StateRun, lock: AcquisitionLock, count: number, flags: number): void {
+    this.#locks.add(lock, run.first, run.last);
+    this.#move(run, ACQUIRED, count, lock.id, flags);
     this.#changed.add(run);
   }
 
@@ -457,10 +457,10 @@ export class RecordTransitions {
     this.#changed.add(run);
   }
 
-  #move(run: StateRun, state: StateRun['state'], count: number, hold = 0, marks = 0): void {
-    this.#states.change(run, state, count, hold, marks);
+  #move(run: StateRun, state: StateRun['state'], count: number, lockOrDelay = 0, flags = 0): void {
+    this.#states.change(run, state, count, lockOrDelay, flags);
     if (run.state === ACQUIRED || run.state === WAITING) {
-      this.#locks.leave(run.hold, run.last + 1 - run.first);
+      this.#locks.leave(run.lockOrDelay, run.last + 1 - run.first);
     }
     if (run.state === ACQUIRED && state !== ACQUIRED) {
       this.#cancelledLocks.delete(run);
@@ -476,7 +476,9 @@ export class RecordTransitions {
  * lock gets its whole stored duration again, because clock skew between brokers could otherwise end it early
  * and give the record to a second member.
  */
-function leftMs(hold: StoredAcquisitionLock | undefined, { timestampMs }: ShardTime): number {
-  if (hold === undefined) return 0;
-  return hold.member === undefined ? Math.min(hold.waitMs, hold.timestampMs - timestampMs) : hold.waitMs;
+function leftMs(lockOrDelay: StoredAcquisitionLock | undefined, { timestampMs }: ShardTime): number {
+  if (lockOrDelay === undefined) return 0;
+  return lockOrDelay.member === undefined
+    ? Math.min(lockOrDelay.waitMs, lockOrDelay.timestampMs - timestampMs)
+    : lockOrDelay.waitMs;
 }

@@ -14,7 +14,7 @@ import {
   DEAD,
   isFinished,
   type RecordStates,
-  UNSTARTED_MARK,
+  UNSTARTED_FLAG,
 } from './record-states.ts';
 import type { RecordTransitionsOptions } from './record-transitions.ts';
 import { checkRedeliverySize } from './redelivery-size.ts';
@@ -139,7 +139,7 @@ export class RecordWindow {
    * not read its priority yet. See `SharePartition.needsPriorities`.
    */
   checkKnown(offset: number): Failure | undefined {
-    if (offset < this.#states.start || !this.#inspection.joined.includes(offset)) return undefined;
+    if (offset < this.#states.start || !this.#inspection.mergedBatches.includes(offset)) return undefined;
     return failure('OFFSET_NOT_AVAILABLE', `the leader has not loaded the state of record ${offset} yet`);
   }
 
@@ -192,8 +192,8 @@ export class RecordWindow {
   /** Whether a member holds a record before this offset whose start it has not reported. */
   hasUnstartedBefore(endOffset: number): boolean {
     let isFound = false;
-    this.#states.eachRun(0, endOffset - 1, ({ state, marks }) => {
-      isFound ||= state === ACQUIRED && (marks & UNSTARTED_MARK) !== 0;
+    this.#states.eachRun(0, endOffset - 1, ({ state, flags }) => {
+      isFound ||= state === ACQUIRED && (flags & UNSTARTED_FLAG) !== 0;
     });
     return isFound;
   }

@@ -30,7 +30,7 @@ import {
   DEAD,
   isFinished,
   RecordStates,
-  UNSTARTED_MARK,
+  UNSTARTED_FLAG,
   WAITING,
   type StateRun,
 } from './record-states.ts';
@@ -148,7 +148,7 @@ export class SharePartition {
    * priorities reveal which records those are.
    */
   get needsPriorities(): boolean {
-    return !this.#inspection.joined.isEmpty;
+    return !this.#inspection.mergedBatches.isEmpty;
   }
 
   /**
@@ -242,7 +242,7 @@ export class SharePartition {
       // locks.
       const last = Math.min(lastOffset, firstOffset + this.#settings.maxLocks);
       this.#states.eachRun(Math.max(firstOffset, knownTo), last, (run) => {
-        if (run.state !== ACQUIRED && run.marks === 0) return;
+        if (run.state !== ACQUIRED && run.flags === 0) return;
         for (let at = run.first; at <= run.last; at++) if (!this.#policies.isKnown(at)) unknown.add(at);
       });
     }
@@ -274,15 +274,15 @@ export class SharePartition {
     this.#expire(time.nowMs);
     const usable = recordsBefore(Math.min(this.#inspection.endOffset, this.window.changeableTo), read);
     this.#skipped.finishCancelled(usable.endOffset);
-    let hold: AcquisitionLock | undefined;
+    let lock: AcquisitionLock | undefined;
     const acquired = acquireRecords(
       this.#states,
       { policies: this.#policies, maxLocks, maxRecords: this.window.lockableCount },
       usable,
       {
         lock: (run) => {
-          hold ??= this.#locks.lock(member, time.nowMs + lockMs);
-          this.#transitions.lock(run, hold, run.count + 1, run.marks | UNSTARTED_MARK);
+          lock ??= this.#locks.lock(member, time.nowMs + lockMs);
+          this.#transitions.lock(run, lock, run.count + 1, run.flags | UNSTARTED_FLAG);
           this.#policies.locked(run, time.nowMs);
         },
         exhausted: (run) => this.#transitions.deadLetter(run, 'deliveries exhausted'),
@@ -321,14 +321,14 @@ export class SharePartition {
   ): Failure | undefined {
     let leftCount = freeCount;
     const sorted = [...acknowledgements].sort((one, other) => one.firstOffset - other.firstOffset);
-    const regained: (Pick<StateRun, 'count' | 'marks'> & { readonly run: StateRun })[] = [];
+    const regained: (Pick<StateRun, 'count' | 'flags'> & { readonly run: StateRun })[] = [];
     const error = checkAcknowledgements(sorted, {
       states: this.#states,
       deletedTo: this.#deletedTo,
       canRenew: this.#settings.canRenew,
       isPinned: (run) => this.#transitions.isPinned(run),
       isHeld: (run, acknowledgement) => {
-        const isOwn = run.state === ACQUIRED && this.#locks.get(run.hold).member === member;
+        const isOwn = run.state === ACQUIRED && this.#locks.get(run.lockOrDelay).member === member;
         if (isOwn && (acknowledgement.deliveryCount ?? run.count) === run.count) return true;
         if (!mayBeLate(acknowledgement, this.#settings)) return false;
         const isLockedAgain = run.state !== ACQUIRED && acknowledgement.types.includes('renew');
@@ -340,8 +340,8 @@ export class SharePartition {
     });
     if (error !== undefined) return error;
     const deadlineMs = time.nowMs + this.#settings.lockMs;
-    for (const { run, count, marks } of regained) {
-      this.#transitions.lock(run, this.#locks.lock(member, deadlineMs), count, marks);
+    for (const { run, count, flags } of regained) {
+      this.#transitions.lock(run, this.#locks.lock(member, deadlineMs), count, flags);
       this.#policies.locked(run, time.nowMs);
     }
     let renewed: AcquisitionLock | undefined;
@@ -395,8 +395,8 @@ export class SharePartition {
     for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
       // Compare the delivery count too: the lock may have expired, and another request of the same member may
       // have acquired the records again.
-      const isHeld = ({ count, state, hold }: StateRun): boolean =>
-        count === deliveryCount && state === ACQUIRED && this.#locks.get(hold).member === member;
+      const isHeld = ({ count, state, lockOrDelay }: StateRun): boolean =>
+        count === deliveryCount && state === ACQUIRED && this.#locks.get(lockOrDelay).member === member;
       this.#transitions.endCancelled(firstOffset, lastOffset, isHeld);
       this.#states.eachRun(firstOffset, lastOffset, (run) => {
         if (isHeld(run) && !this.#transitions.isPinned(run)) this.#transitions.release(run);
@@ -430,7 +430,7 @@ export class SharePartition {
    * once.
    */
   memberGone(member: string, departure: MemberLeaveReason): void {
-    for (const hold of this.#locks.ofMember(member)) this.#transitions.endHold(hold, departure);
+    for (const lock of this.#locks.ofMember(member)) this.#transitions.endLockOrDelay(lock, departure);
     this.window.advance();
   }
 
@@ -441,8 +441,12 @@ export class SharePartition {
     const policies = this.#policies;
     for (let at = policies.takeTimedOut(nowMs); at !== undefined; at = policies.takeTimedOut(nowMs))
       this.#transitions.timeOut(this.#states.runAt(at, at), nowMs);
-    for (let hold = this.#locks.takeDue(nowMs); hold !== undefined; hold = this.#locks.takeDue(nowMs)) {
-      this.#transitions.endHold(hold, 'lost');
+    for (
+      let lockOrDelay = this.#locks.takeDue(nowMs);
+      lockOrDelay !== undefined;
+      lockOrDelay = this.#locks.takeDue(nowMs)
+    ) {
+      this.#transitions.endLockOrDelay(lockOrDelay, 'lost');
     }
     this.#expire(nowMs);
     this.window.advance();
@@ -494,7 +498,7 @@ export class SharePartition {
 
   /** Reports that the caller has written the dead letters of this range, which finishes the records. */
   deadLettersStored(firstOffset: number, lastOffset: number): void {
-    this.#markDead(firstOffset, lastOffset, () => undefined);
+    this.#finishDead(firstOffset, lastOffset, () => undefined);
   }
 
   /**
@@ -502,7 +506,7 @@ export class SharePartition {
    * letters.
    */
   dropDeadLetters(firstOffset: number, lastOffset: number): void {
-    this.#markDead(firstOffset, lastOffset, (run) => this.#dead.drop(run));
+    this.#finishDead(firstOffset, lastOffset, (run) => this.#dead.drop(run));
   }
 
   /** Cancels a range of records so that they are not delivered again. See {@link SkippedRecords.cancel}. */
@@ -571,7 +575,7 @@ export class SharePartition {
     );
   }
 
-  #markDead(firstOffset: number, lastOffset: number, visit: (run: StateRun) => void): void {
+  #finishDead(firstOffset: number, lastOffset: number, visit: (run: StateRun) => void): void {
     this.#states.eachRun(firstOffset, lastOffset, (run) => {
       if (run.state !== DEAD) return;
       visit(run);

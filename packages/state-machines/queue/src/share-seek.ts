@@ -94,8 +94,11 @@ export function rewindStateChange(
 export const hasNoHistory = ({
   state,
   deliveryCount,
-  hold,
-  marks = 0,
+  lockOrDelay,
+  flags = 0,
   acknowledgedPriority,
 }: StateBatch): boolean =>
-  state === 'available' && deliveryCount === 0 && marks === 0 && (hold ?? acknowledgedPriority) === undefined;
+  state === 'available' &&
+  deliveryCount === 0 &&
+  flags === 0 &&
+  (lockOrDelay ?? acknowledgedPriority) === undefined;

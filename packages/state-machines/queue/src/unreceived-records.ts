@@ -6,7 +6,7 @@
 
 import type { AcquisitionLocks } from './acquisition-locks.ts';
 import type { AcquiredRange, OffsetRange } from './acquisition.ts';
-import { ACQUIRED, UNSTARTED_MARK, type RecordStates } from './record-states.ts';
+import { ACQUIRED, UNSTARTED_FLAG, type RecordStates } from './record-states.ts';
 
 /**
  * Returns the member's inherited, unstarted locks that are missing from `held`. The `held` ranges may overlap
@@ -25,8 +25,8 @@ export function unreceivedRecords(
     // acknowledgement. Releasing the records here would prevent both.
     if (!isInherited || deadlineMs <= nowMs) continue;
     for (let at = 0; at < ranges.length; at += 2) {
-      states.eachRun(ranges[at]!, ranges[at + 1]!, ({ first, last, state, hold, count, marks }) => {
-        if (state === ACQUIRED && hold === id && (marks & UNSTARTED_MARK) !== 0)
+      states.eachRun(ranges[at]!, ranges[at + 1]!, ({ first, last, state, lockOrDelay, count, flags }) => {
+        if (state === ACQUIRED && lockOrDelay === id && (flags & UNSTARTED_FLAG) !== 0)
           inherited.push({ firstOffset: first, lastOffset: last, deliveryCount: count });
       });
     }

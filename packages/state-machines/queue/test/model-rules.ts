@@ -51,7 +51,7 @@ export class ModelRules {
     const all = Array.from({ length: endOffset - from }, (_, at) => from + at);
     const keyed = all.filter((at) => recordKeyAt(at) > 0);
     const expiring = all.filter((at) => this.expiresAtMs(at) < Infinity);
-    const prioritized = all.filter((at) => isPresent(at) && levelOf(at) !== 4);
+    const prioritized = all.filter((at) => isPresent(at) && levelAt(at) !== 4);
     const absent = all.filter((at) => !isPresent(at)).map(rangeOf);
     return {
       inspection: this.inspection!,
@@ -62,7 +62,7 @@ export class ModelRules {
       prioritized: this.hasPriorities
         ? {
             offsets: prioritized,
-            levels: prioritized.map(levelOf),
+            levels: prioritized.map(levelAt),
             absent,
             timestampMs: START_MS,
             agingMs: Infinity,
@@ -84,11 +84,11 @@ export class ModelRules {
       const isBlocked = this.#isOrdered && keys.has(recordKeyAt(at));
       if (isBlocked && taken.has(at)) throw new Error(`record ${at} overtakes another one with its key`);
       if (recordKeyAt(at) > 0 && OPEN.has(state)) keys.add(recordKeyAt(at));
-      if (state === 'available' && isInspected && !isBlocked) highest = Math.max(highest, levelOf(at));
+      if (state === 'available' && isInspected && !isBlocked) highest = Math.max(highest, levelAt(at));
     }
     if (!this.hasPriorities) return;
     for (const at of taken) {
-      if (levelOf(at) < highest)
+      if (levelAt(at) < highest)
         throw new Error(`record ${at} is delivered before one of priority ${highest}`);
     }
   }
@@ -99,4 +99,4 @@ const recordKeyAt = (at: number): number => (at * 7) % 11;
 
 const rangeOf = (at: number): OffsetRange => ({ firstOffset: at, lastOffset: at });
 
-export const levelOf = (at: number): number => (at % 3 === 0 ? 4 : (at * 13) % 10);
+export const levelAt = (at: number): number => (at % 3 === 0 ? 4 : (at * 13) % 10);

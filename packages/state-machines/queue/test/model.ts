@@ -14,7 +14,7 @@ import {
 } from '@tidemark/queue';
 import { SeededPrng } from '../../raft/test/seeded-prng.ts';
 import { nameOf } from './fixture.ts';
-import { levelOf, ModelRules, START_MS } from './model-rules.ts';
+import { levelAt, ModelRules, START_MS } from './model-rules.ts';
 
 interface ModelRecord {
   state: 'available' | 'locked' | 'waiting' | 'accepted' | 'archived' | 'dead';
@@ -352,7 +352,7 @@ export class ShareModel {
 
   /** A lock lasts as long again as it did when it was stored. */
   #storedWaitMs(at: number): number {
-    return this.#storedBatch(at)!.hold!.waitMs;
+    return this.#storedBatch(at)!.lockOrDelay!.waitMs;
   }
 
   #storedBatch(at: number): StateBatch | undefined {
@@ -458,7 +458,7 @@ export class ShareModel {
             ? state
             : 'dead';
       for (let at = firstOffset; at <= lastOffset; at++) {
-        stored.set(at, levelOf(at) >= acknowledgedPriority ? 'acknowledged' : text);
+        stored.set(at, levelAt(at) >= acknowledgedPriority ? 'acknowledged' : text);
       }
     }
     for (const [at, { state, count }] of this.#records) {

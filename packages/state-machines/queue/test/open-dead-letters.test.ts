@@ -5,7 +5,7 @@ const source = { topic: 'jobs', topicId: 'id', partition: 0, leaderEpoch: 0 };
 const record = (offset: number) => ({ ...source, offset });
 
 describe('open dead letters', () => {
-  it('have only the latest dead letter of a record, which an earlier closure does not close', () => {
+  it('have only the latest dead letter of a record, which an earlier resolution does not close', () => {
     const open = new OpenDeadLetters(100);
     for (const [at, offset] of [7, 8, 7].entries()) open.add(record(offset), at);
     open.add({ ...record(7), topic: 'other' }, 3);

@@ -18,7 +18,7 @@ class Backlog {
   readonly #settings: SharePartitionSettings;
   readonly #size: number;
   /** Undefined for offsets without a record. */
-  readonly #levelOf: (offset: number) => number | undefined;
+  readonly #levelAt: (offset: number) => number | undefined;
   #partition: SharePartition;
   #stored: ShareState = NEW;
   #nowMs = 0;
@@ -27,12 +27,12 @@ class Backlog {
 
   constructor(
     size: number,
-    levelOf: (offset: number) => number | undefined,
+    levelAt: (offset: number) => number | undefined,
     changed: Partial<SharePartitionSettings> = {},
   ) {
     this.#settings = { ...settings, inspection: 'priorities', maxStoredBatches: 200, ...changed };
     this.#size = size;
-    this.#levelOf = levelOf;
+    this.#levelAt = levelAt;
     this.#partition = new SharePartition(NEW, this.#settings, this.#time);
   }
 
@@ -81,7 +81,7 @@ class Backlog {
       const endOffset = Math.min(this.#size, from + READ);
       const [offsets, levels, absent]: [number[], number[], OffsetRange[]] = [[], [], []];
       for (let at = from; at < endOffset; at++) {
-        const level = this.#levelOf(at);
+        const level = this.#levelAt(at);
         if (level === undefined) absent.push({ firstOffset: at, lastOffset: at });
         else {
           offsets.push(at);
@@ -110,15 +110,15 @@ const offsetsIn = ({ firstOffset, lastOffset }: OffsetRange): number[] =>
 
 describe('a share partition with priorities', () => {
   it('delivers a mixed backlog in their order with a small stored state, also across changes of the leader @extended', () => {
-    const levelOf = (offset: number): number => (offset * 7) % 10;
-    const backlog = new Backlog(20_000, levelOf);
+    const levelAt = (offset: number): number => (offset * 7) % 10;
+    const backlog = new Backlog(20_000, levelAt);
     const delivered = [];
     for (let round = 1, got = backlog.work(); got.length > 0; got = backlog.work(), round++) {
       delivered.push(...got);
       if (round % 57 === 0) backlog.changeLeader();
     }
     const all = offsetsIn({ firstOffset: 0, lastOffset: 19_999 });
-    expect(delivered).deep.equal(all.toSorted((one, other) => levelOf(other) - levelOf(one)));
+    expect(delivered).deep.equal(all.toSorted((one, other) => levelAt(other) - levelAt(one)));
     expect(backlog.mostBatches).below(120);
   });
 

@@ -32,7 +32,7 @@ describe('the inspection of records', () => {
     const batch = {
       state: 'available',
       deliveryCount: 1,
-      hold: { timestampMs: 9, waitMs: 9, member: 'a' },
+      lockOrDelay: { timestampMs: 9, waitMs: 9, member: 'a' },
     } as const;
     const state = { startOffset: 0, batches: [{ firstOffset: 1, lastOffset: 1, ...batch }] };
     const partition = new SharePartition(state, { ...settings, inspection: 'order' }, time);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { LOCK_LOST_MARK } from '../src/record-states.ts';
+import { LOCK_LOST_FLAG } from '../src/record-states.ts';
 import { Fixture } from './fixture.ts';
 
 describe('a share partition', () => {
@@ -244,20 +244,20 @@ describe('a share partition', () => {
     fixture.say('a', 'accept', 2, 3);
     fixture.say('a', 'fail', 9);
     const stored = fixture.partition.takeChanges(fixture.time);
-    const hold = { timestampMs: 1_030_000, waitMs: 30_000, member: 'a' };
+    const lockOrDelay = { timestampMs: 1_030_000, waitMs: 30_000, member: 'a' };
     expect(stored).deep.equal({
       startOffset: 0,
       completeCount: 2,
       batches: [
-        { firstOffset: 0, lastOffset: 1, state: 'available', deliveryCount: 1, hold },
+        { firstOffset: 0, lastOffset: 1, state: 'available', deliveryCount: 1, lockOrDelay },
         { firstOffset: 2, lastOffset: 3, state: 'acknowledged', deliveryCount: 0 },
-        { firstOffset: 4, lastOffset: 8, state: 'available', deliveryCount: 1, hold },
+        { firstOffset: 4, lastOffset: 8, state: 'available', deliveryCount: 1, lockOrDelay },
         {
           firstOffset: 9,
           lastOffset: 9,
           state: 'available',
           deliveryCount: 1,
-          hold: { timestampMs: 1_001_000, waitMs: 1_000, member: undefined },
+          lockOrDelay: { timestampMs: 1_001_000, waitMs: 1_000, member: undefined },
         },
       ],
     });
@@ -272,8 +272,14 @@ describe('a share partition', () => {
   });
 
   it('does not extend a retry delay if the clock of the next leader is behind', () => {
-    const hold = { timestampMs: 90_000_000_000, waitMs: 1_000, member: undefined };
-    const waiting = { firstOffset: 0, lastOffset: 0, state: 'available', deliveryCount: 1, hold } as const;
+    const lockOrDelay = { timestampMs: 90_000_000_000, waitMs: 1_000, member: undefined };
+    const waiting = {
+      firstOffset: 0,
+      lastOffset: 0,
+      state: 'available',
+      deliveryCount: 1,
+      lockOrDelay,
+    } as const;
     const fixture = new Fixture({ state: { startOffset: 0, batches: [waiting] } });
     fixture.pass(990);
     expect(fixture.fetch('a')).equal('1-9 #1');
@@ -288,7 +294,7 @@ describe('a share partition', () => {
     fixture.pass(30_000);
     const stored = fixture.partition.takeChanges(fixture.time);
     expect(stored?.batches).deep.equal([
-      { firstOffset: 0, lastOffset: 9, state: 'available', deliveryCount: 0, marks: LOCK_LOST_MARK },
+      { firstOffset: 0, lastOffset: 9, state: 'available', deliveryCount: 0, flags: LOCK_LOST_FLAG },
     ]);
   });
 });

@@ -62,8 +62,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'job events: the lock of a pinned job expires',
     file: 'queue/dist/acquisition-locks.js',
-    find: 'this.#pins.add(hold);',
-    replace: '{ this.#pins.add(hold); this.#deadlines.set(String(hold.id), deadlineMs); }',
+    find: 'this.#pins.add(lockOrDelay);',
+    replace: '{ this.#pins.add(lockOrDelay); this.#deadlines.set(String(lockOrDelay.id), deadlineMs); }',
     expected: REPEATED_JOB,
   },
   {

@@ -40,7 +40,7 @@ interface OpenParent extends FlowParent {
    */
   readonly queues: Uint16Array;
   readonly idHashes: Int32Array;
-  readonly marks: Uint8Array;
+  readonly flags: Uint8Array;
   /** The number of children that have not ended. */
   openCount: number;
   rejection: string | undefined;
@@ -51,7 +51,7 @@ const OPTIONAL = 1;
 const DEAD = 2;
 const ENDED = 4;
 const FAILS_PARENT = 8;
-const POLICY_MARKS = { wait: 0, continue: OPTIONAL, fail: FAILS_PARENT } as const;
+const POLICY_FLAGS = { wait: 0, continue: OPTIONAL, fail: FAILS_PARENT } as const;
 /**
  * Limits the error message of a failed parent. The message travels in a record header, which brokers ignore
  * if it exceeds 2,048 bytes.
@@ -147,10 +147,10 @@ export class FlowParents {
   /** Whether the parent has this child in the queue with the event log `logId`, and does not know this outcome yet. */
   expects(token: string, logId: TopicId, { index, id, type }: ChildOutcome): boolean {
     const parent = this.#parents.get(token);
-    if (parent === undefined || index >= parent.marks.length) return false;
+    if (parent === undefined || index >= parent.flags.length) return false;
     const isChild =
       parent.event.queues[parent.queues[index]!]!.logId === logId && parent.idHashes[index] === hashOf(id);
-    return isChild && (parent.marks[index]! & (type === 'dead' ? DEAD | ENDED : ENDED)) === 0;
+    return isChild && (parent.flags[index]! & (type === 'dead' ? DEAD | ENDED : ENDED)) === 0;
   }
 
   /**
@@ -163,7 +163,7 @@ export class FlowParents {
     return (
       parent === undefined ||
       parent.openCount === 0 ||
-      parent.marks.every((marks) => (marks & FAILS_PARENT) === 0)
+      parent.flags.every((flags) => (flags & FAILS_PARENT) === 0)
     );
   }
 
@@ -176,8 +176,8 @@ export class FlowParents {
     for (const parent of this.#waitingFor.get(logId) ?? []) {
       const queue = parent.event.queues.findIndex((each) => each.logId === logId);
       const outcomes: ChildOutcome[] = [];
-      for (const [index, marks] of parent.marks.entries()) {
-        if (parent.queues[index] === queue && (marks & ENDED) === 0)
+      for (const [index, flags] of parent.flags.entries()) {
+        if (parent.queues[index] === queue && (flags & ENDED) === 0)
           outcomes.push({ index, id: '', type: 'cancelled', reason: QUEUE_DELETED, result });
       }
       if (outcomes.length > 0) yield [parent, outcomes];
@@ -199,7 +199,7 @@ export class FlowParents {
       event,
       queues: Uint16Array.from(children, ({ queue }) => queue),
       idHashes: Int32Array.from(children, (child) => hashOf(child.id)),
-      marks: Uint8Array.from(children, ({ onFailure }) => POLICY_MARKS[onFailure]),
+      flags: Uint8Array.from(children, ({ onFailure }) => POLICY_FLAGS[onFailure]),
       openCount: children.length,
       rejection: undefined,
       isDecided: false,
@@ -213,15 +213,15 @@ export class FlowParents {
   /** Returns whether the outcome is new. */
   #applyOutcome(parent: OpenParent, outcome: ChildOutcome): boolean {
     const { index, type } = outcome;
-    const marks = parent.marks[index]!;
-    if ((marks & ENDED) !== 0) return false;
-    const hasEnded = type !== 'dead' || (marks & OPTIONAL) !== 0;
-    parent.marks[index] = marks | (hasEnded ? ENDED : DEAD);
-    if (!hasEnded && (marks & DEAD) !== 0) return false;
+    const flags = parent.flags[index]!;
+    if ((flags & ENDED) !== 0) return false;
+    const hasEnded = type !== 'dead' || (flags & OPTIONAL) !== 0;
+    parent.flags[index] = flags | (hasEnded ? ENDED : DEAD);
+    if (!hasEnded && (flags & DEAD) !== 0) return false;
     if (hasEnded) parent.openCount -= 1;
     if (parent.openCount === 0) this.#stopWaiting(parent);
     const isLost =
-      type === 'dead' ? (marks & FAILS_PARENT) !== 0 : type === 'cancelled' && (marks & OPTIONAL) === 0;
+      type === 'dead' ? (flags & FAILS_PARENT) !== 0 : type === 'cancelled' && (flags & OPTIONAL) === 0;
     if (parent.isDecided || (parent.openCount > 0 && !isLost)) return true;
     parent.isDecided = true;
     if (isLost) parent.rejection = rejectionText(parent.event.queues[parent.queues[index]!]!.name, outcome);

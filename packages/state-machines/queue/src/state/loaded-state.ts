@@ -34,9 +34,11 @@ function lostRecords(stored: PagedState, keptEndOffset: number): ShareStateChang
   const { startOffset } = stored;
   const batches = [...allStateBatches(stored, Math.max(startOffset, keptEndOffset))];
   const firstOffset = Math.min(startOffset, keptEndOffset);
-  const lost = batches.filter(({ state, deliveryCount, acknowledgedPriority, marks, hold }) => {
+  const lost = batches.filter(({ state, deliveryCount, acknowledgedPriority, flags, lockOrDelay }) => {
     return (
-      state !== 'available' || deliveryCount > 0 || (acknowledgedPriority ?? marks ?? hold) !== undefined
+      state !== 'available' ||
+      deliveryCount > 0 ||
+      (acknowledgedPriority ?? flags ?? lockOrDelay) !== undefined
     );
   });
   if (lost.length === 0 && startOffset <= keptEndOffset) return undefined;

@@ -104,29 +104,32 @@ const batch = struct({
   state: coded<StoredRecordState>('state', { available: 0, acknowledged: 2, archived: 4 }),
   deliveryCount: int16,
   // Kafka does not have these fields, and ignores them.
-  hold: tag(10_000, struct({ timestampMs: int64, waitMs: int32, member: holder.or(undefined) }).inflexible()),
+  lockOrDelay: tag(
+    10_000,
+    struct({ timestampMs: int64, waitMs: int32, member: holder.or(undefined) }).inflexible(),
+  ),
   deadLetterReason: tag(10_001, deadLetterReasonCodec),
   acknowledgedPriority: tag(10_002, int8),
-  marks: tag(10_003, int8),
+  flags: tag(10_003, int8),
 }).map<StateBatch>(
   ({
     firstOffset,
     lastOffset,
     state,
     deliveryCount,
-    hold,
+    lockOrDelay,
     deadLetterReason,
     acknowledgedPriority,
-    marks,
+    flags,
   }) => ({
     firstOffset,
     lastOffset,
     state,
     deliveryCount,
-    ...(hold && { hold }),
+    ...(lockOrDelay && { lockOrDelay }),
     ...(deadLetterReason && { deadLetterReason }),
     ...(acknowledgedPriority !== undefined && { acknowledgedPriority }),
-    ...(marks !== undefined && { marks }),
+    ...(flags !== undefined && { flags }),
   }),
   (value) => value,
 );

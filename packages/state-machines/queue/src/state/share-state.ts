@@ -30,7 +30,7 @@ export interface StateBatch {
   readonly state: StoredRecordState;
   /** How often the records were delivered. */
   readonly deliveryCount: number;
-  readonly hold?: StoredAcquisitionLock | undefined;
+  readonly lockOrDelay?: StoredAcquisitionLock | undefined;
   /** Set for archived records whose dead letters are not stored yet. */
   readonly deadLetterReason?: DeadLetterReason | undefined;
   /**
@@ -40,7 +40,7 @@ export interface StateBatch {
    */
   readonly acknowledgedPriority?: number | undefined;
   /** The flags of the records, as in `StateRun`. Only batches in the state `available` have flags. */
-  readonly marks?: number | undefined;
+  readonly flags?: number | undefined;
 }
 
 export interface ShareState {
@@ -163,10 +163,10 @@ export function appendStateBatch(batches: StateBatch[], batch: StateBatch, start
     last?.lastOffset === firstOffset - 1 &&
     last.state === batch.state &&
     last.deliveryCount === batch.deliveryCount &&
-    last.hold?.timestampMs === batch.hold?.timestampMs &&
-    last.hold?.member === batch.hold?.member &&
+    last.lockOrDelay?.timestampMs === batch.lockOrDelay?.timestampMs &&
+    last.lockOrDelay?.member === batch.lockOrDelay?.member &&
     last.deadLetterReason === batch.deadLetterReason &&
-    last.marks === batch.marks &&
+    last.flags === batch.flags &&
     last.acknowledgedPriority === batch.acknowledgedPriority;
   if (isSame) batches[batches.length - 1] = { ...last, lastOffset: batch.lastOffset };
   else batches.push(firstOffset === batch.firstOffset ? batch : { ...batch, firstOffset });

@@ -27,17 +27,17 @@ const STATES: readonly StoredRecordState[] = ['available', 'acknowledged', 'arch
 const STATE_MASK = 3;
 const GAP = 4;
 const COUNT = 8;
-const HOLD = 16;
+const LOCK_OR_DELAY = 16;
 /**
  * Says that the batch has the same lock or delay as the last batch that had one, so it is not encoded again.
  */
-const SAME_HOLD = 32;
+const SAME_LOCK_OR_DELAY = 32;
 const DEAD_LETTER_REASON = 64;
 const PRIORITY = 128;
-const MARKS = 256;
-const ALL_FLAGS = 511;
+const FLAGS = 256;
+const MAX_HEADER = 511;
 
-const NO_HOLD: StoredAcquisitionLock = { timestampMs: 0, waitMs: 0, member: undefined };
+const NO_LOCK_OR_DELAY: StoredAcquisitionLock = { timestampMs: 0, waitMs: 0, member: undefined };
 
 /** Encodes a page. `batches` must be in offset order and not empty. */
 export function buildStatePage(batches: readonly StateBatch[]): StatePage {
@@ -47,28 +47,39 @@ export function buildStatePage(batches: readonly StateBatch[]): StatePage {
    * number.
    */
   const members = new Map<string, number>();
-  let previous = NO_HOLD;
+  let previous = NO_LOCK_OR_DELAY;
   let next = 0;
   for (const batch of batches) {
-    const { firstOffset, lastOffset, deliveryCount, hold, deadLetterReason, acknowledgedPriority, marks } =
-      batch;
-    const flags =
+    const {
+      firstOffset,
+      lastOffset,
+      deliveryCount,
+      lockOrDelay,
+      deadLetterReason,
+      acknowledgedPriority,
+      flags,
+    } = batch;
+    const header =
       STATES.indexOf(batch.state) |
       (firstOffset > next ? GAP : 0) |
       (deliveryCount > 0 ? COUNT : 0) |
-      (hold === undefined ? 0 : isSameHold(hold, previous) ? SAME_HOLD : HOLD) |
+      (lockOrDelay === undefined
+        ? 0
+        : isSameLockOrDelay(lockOrDelay, previous)
+          ? SAME_LOCK_OR_DELAY
+          : LOCK_OR_DELAY) |
       (deadLetterReason === undefined ? 0 : DEAD_LETTER_REASON) |
       (acknowledgedPriority === undefined ? 0 : PRIORITY) |
-      (marks === undefined ? 0 : MARKS);
-    writer.unsigned(flags);
+      (flags === undefined ? 0 : FLAGS);
+    writer.unsigned(header);
     writer.unsigned(lastOffset - firstOffset);
-    if (flags & GAP) writer.unsigned(firstOffset - next);
-    if (flags & COUNT) writer.unsigned(deliveryCount);
-    if (flags & HOLD) writeHold(writer, hold!, previous, members);
-    if (flags & DEAD_LETTER_REASON) writer.unsigned(deadLetterReasons.indexOf(deadLetterReason!));
-    if (flags & PRIORITY) writer.unsigned(acknowledgedPriority!);
-    if (flags & MARKS) writer.unsigned(marks!);
-    previous = hold ?? previous;
+    if (header & GAP) writer.unsigned(firstOffset - next);
+    if (header & COUNT) writer.unsigned(deliveryCount);
+    if (header & LOCK_OR_DELAY) writeLockOrDelay(writer, lockOrDelay!, previous, members);
+    if (header & DEAD_LETTER_REASON) writer.unsigned(deadLetterReasons.indexOf(deadLetterReason!));
+    if (header & PRIORITY) writer.unsigned(acknowledgedPriority!);
+    if (header & FLAGS) writer.unsigned(flags!);
+    previous = lockOrDelay ?? previous;
     next = lastOffset + 1;
   }
   return summarized(batches, writer.finish());
@@ -85,28 +96,28 @@ export function readPageBatches({ bytes }: Pick<StatePage, 'bytes'>): readonly S
   const reader = new FieldReader(bytes);
   const batches: StateBatch[] = [];
   const members: string[] = [];
-  let hold = NO_HOLD;
+  let lockOrDelay = NO_LOCK_OR_DELAY;
   let next = 0;
   while (reader.left > 0) {
-    const flags = reader.unsigned(ALL_FLAGS);
-    const state = STATES[flags & STATE_MASK];
-    if (state === undefined) throw new MalformedRecord(`has the unknown state ${flags & STATE_MASK}`);
+    const header = reader.unsigned(MAX_HEADER);
+    const state = STATES[header & STATE_MASK];
+    if (state === undefined) throw new MalformedRecord(`has the unknown state ${header & STATE_MASK}`);
     const span = reader.unsigned();
-    const firstOffset = next + (flags & GAP ? reader.unsigned() : 0);
-    const deliveryCount = flags & COUNT ? reader.unsigned() : 0;
-    if (flags & HOLD) hold = readHold(reader, hold, members);
+    const firstOffset = next + (header & GAP ? reader.unsigned() : 0);
+    const deliveryCount = header & COUNT ? reader.unsigned() : 0;
+    if (header & LOCK_OR_DELAY) lockOrDelay = readLockOrDelay(reader, lockOrDelay, members);
     batches.push({
       firstOffset,
       lastOffset: firstOffset + span,
       state,
       deliveryCount,
-      hold: flags & (HOLD | SAME_HOLD) ? hold : undefined,
+      lockOrDelay: header & (LOCK_OR_DELAY | SAME_LOCK_OR_DELAY) ? lockOrDelay : undefined,
       // An unknown code comes from a newer version. Read it as `rejected`, so that the dead letter is still
       // written.
       deadLetterReason:
-        flags & DEAD_LETTER_REASON ? (deadLetterReasons[reader.unsigned()] ?? 'rejected') : undefined,
-      acknowledgedPriority: flags & PRIORITY ? reader.unsigned() : undefined,
-      marks: flags & MARKS ? reader.unsigned() : undefined,
+        header & DEAD_LETTER_REASON ? (deadLetterReasons[reader.unsigned()] ?? 'rejected') : undefined,
+      acknowledgedPriority: header & PRIORITY ? reader.unsigned() : undefined,
+      flags: header & FLAGS ? reader.unsigned() : undefined,
     });
     next = firstOffset + span + 1;
   }
@@ -123,10 +134,10 @@ function summarized(batches: readonly StateBatch[], bytes: Uint8Array): StatePag
   };
 }
 
-const isSameHold = (one: StoredAcquisitionLock, other: StoredAcquisitionLock): boolean =>
+const isSameLockOrDelay = (one: StoredAcquisitionLock, other: StoredAcquisitionLock): boolean =>
   one.timestampMs === other.timestampMs && one.waitMs === other.waitMs && one.member === other.member;
 
-function writeHold(
+function writeLockOrDelay(
   writer: FieldWriter,
   { timestampMs, waitMs, member }: StoredAcquisitionLock,
   previous: StoredAcquisitionLock,
@@ -140,7 +151,7 @@ function writeHold(
   writer.text(member);
 }
 
-function readHold(
+function readLockOrDelay(
   reader: FieldReader,
   previous: StoredAcquisitionLock,
   members: string[],

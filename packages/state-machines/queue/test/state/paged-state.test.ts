@@ -116,7 +116,7 @@ const alternating = (count: number): readonly StateBatch[] =>
 function randomBatch(prng: SeededPrng, firstOffset: number): StateBatch {
   const lastOffset = firstOffset + (prng.below(40) === 0 ? prng.below(200) : prng.below(2));
   const waitMs = 10 * prng.below(3);
-  const hold = {
+  const lockOrDelay = {
     timestampMs: 1_800_000_000_000 + waitMs,
     waitMs,
     member: [undefined, 'a', 'b'][prng.below(3)],
@@ -125,8 +125,8 @@ function randomBatch(prng: SeededPrng, firstOffset: number): StateBatch {
     { state: 'acknowledged' },
     { state: 'archived', deadLetterReason: 'expired' },
     { acknowledgedPriority: 1 + prng.below(9) },
-    { deliveryCount: prng.below(4), hold },
-    { deliveryCount: 1, hold, marks: 1 + prng.below(3) },
+    { deliveryCount: prng.below(4), lockOrDelay },
+    { deliveryCount: 1, lockOrDelay, flags: 1 + prng.below(3) },
   ];
   return { ...batchAt(firstOffset, lastOffset, 'available'), ...kinds[prng.below(kinds.length)] };
 }

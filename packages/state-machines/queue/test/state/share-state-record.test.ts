@@ -70,7 +70,7 @@ describe('records of __share_group_state', () => {
         lastOffset: 1,
         state: 'available',
         deliveryCount: 1,
-        hold: { timestampMs: 1_700_000_000_010, waitMs: 500, member: 'a' },
+        lockOrDelay: { timestampMs: 1_700_000_000_010, waitMs: 500, member: 'a' },
       },
       {
         firstOffset: 2,
