@@ -1,5 +1,8 @@
-// Adds a tree of jobs in one transaction. It is written level by level, because a child names its parent, whose ID can depend on its offset. The
-// lists of children come last, and go to the event logs of the parents' queues.
+// Adds a flow (a tree of jobs) in one transaction.
+//
+// The tree is written level by level from the root, because each child names its parent, and the parent's ID
+// can be derived from its offset. Finally, each parent's list of children is written to the event log of the
+// parent's queue.
 import { randomUUID } from 'node:crypto';
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
@@ -29,18 +32,25 @@ import {
   type BufferedWrite,
 } from './transaction-buffer.ts';
 
-/** A job with the options of `Queue.add`, and with the jobs that it waits for. A job with children can have no `delay` or `at`. */
+/**
+ * A job of a flow: the options of `Queue.add`, plus the children that must finish before the job runs. A job
+ * with children cannot use `delay` or `at`.
+ */
 export interface Flow extends Omit<AddOptions, 'debounce' | 'transaction'> {
   /** A `Queue`, which is created if it does not exist, or the name of an existing queue. */
   readonly queue: string | Pick<Queue, 'counts' | 'name'>;
   readonly data?: unknown;
-  /** Up to 20,000. */
+  /**
+   * The jobs that must finish before this job runs. A job can have up to 20,000 children, and a flow up to 32
+   * levels and 100,000 jobs.
+   */
   readonly children?: readonly Flow[] | undefined;
   /** If this child is dead, cancelled or drained, or its queue is deleted, its parent runs without its result. Default: false. */
   readonly optional?: boolean | undefined;
   /**
-   * If this child is dead, its parent is dead too, instead of waiting for a resend. Set it on each level that a failure
-   * should pass. Default: false.
+   * If true and this child becomes dead, its parent becomes dead too, instead of waiting for the child to be
+   * resent. Set it on every level through which a failure should propagate. It cannot be combined with
+   * `optional`. Default: false.
    */
   readonly failParentOnFailure?: boolean | undefined;
 }
@@ -50,12 +60,12 @@ export type FlowOptions = Pick<AddOptions, 'transaction'>;
 interface FlowJob {
   readonly flow: Flow;
   readonly parent: FlowJob | undefined;
-  /** Among its siblings. */
+  /** The position of this job in its parent's list of children. */
   readonly index: number;
-  /** Without the headers of the flow. */
+  /** The serialized job. The headers that link it to its parent and children are added when it is sent. */
   readonly write: BufferedWrite;
   readonly children: FlowJob[];
-  /** Set in each attempt of the transaction. */
+  /** The job's identity once its record is stored. Each attempt of the transaction overwrites it. */
   stored?: { readonly id: string; readonly token: string; readonly receipt: Receipt };
 }
 
@@ -71,7 +81,10 @@ const flowOptions = createPropertyCheck<Flow>(
 const addFlowOptions = createPropertyCheck<FlowOptions>({ transaction: true });
 const HOLD: RecordHeader = { key: DELIVER_AT_HEADER, value: Buffer.from(HELD) };
 
-/** `format` applies to the queues that are given by name. */
+/**
+ * Implements `Tidemark.addFlow`. `format` serializes the data of jobs whose queue is given by name instead of
+ * as a `Queue`.
+ */
 export function addFlow(
   clients: SharedClients,
   flow: Flow,
@@ -83,18 +96,19 @@ export function addFlow(
     requireKnownProperties('addFlow', addFlowOptions, options);
     return (writes = writesOf(clients, flow, format));
   };
-  // JavaScript callers may pass anything, which `create` rejects.
+  // JavaScript callers may pass null or undefined. Tolerate that here, so that `create` can report a proper
+  // error.
   const root = (flow as Flow | null | undefined) ?? {};
   return clients.writeFlow(create, options.transaction, (receipt) =>
     addResult(root, receipt, () => writes[0]!),
   );
 }
 
-/** The root comes first. */
+/** Validates and serializes all jobs of a flow. The first write in the result is the root job. */
 function writesOf(clients: SharedClients, root: Flow, format: FormatOptions<never>): BufferedWrite[] {
   const { random } = clients.options;
   const newToken = (): string => (random === undefined ? randomUUID() : newMemberId(random));
-  /** The parents that the running attempt has stored. */
+  /** The parent jobs that the current attempt of the transaction has stored. */
   let parents: readonly FlowJob[] = [];
   const buffered: BufferedFlow = {
     storeJobs: async (store) => {
@@ -138,7 +152,8 @@ function queueResolver(clients: SharedClients, format: FormatOptions<never>): Wr
       const setUp = async (): Promise<void> => {
         const { queues } = provisioner.admin;
         if ((await queues.find(given, { allowStale: true })) !== undefined) return;
-        // A worker of this process may just be creating it.
+        // A worker of this process may be creating the queue right now, so wait for that before reporting it
+        // as missing.
         await provisioner.queue(given).settled;
         await queues.describe(given);
       };
@@ -148,7 +163,10 @@ function queueResolver(clients: SharedClients, format: FormatOptions<never>): Wr
   };
 }
 
-/** Throws INVALID_REQUEST, RECORD_LIST_TOO_LARGE, and the errors of `Queue.add` for invalid jobs. */
+/**
+ * Validates a flow and groups its jobs by depth. Throws INVALID_REQUEST, RECORD_LIST_TOO_LARGE, or the error
+ * of `Queue.add` for an invalid job.
+ */
 function levelsOf(root: Flow, writeOf: WriteOf): FlowJob[][] {
   let [count, bytes] = [0, 0];
   const create = (flow: Flow, parent: FlowJob | undefined, index: number): FlowJob => {

@@ -6,17 +6,27 @@ import type { BufferedWrite } from './transaction-buffer.ts';
 
 export interface AddResult {
   /**
-   * The option `id`, or else an ID that is derived from the position of the job, such as `@Xk3f9aQ1:3:1042:7`. In a transaction, a job gets its
-   * position with the commit, so reading a derived ID earlier throws INVALID_TXN_STATE.
+   * The ID of the job: the `id` option if it was given, or else an ID derived from the job's position in the
+   * log, such as `@Xk3f9aQ1:3:1042:7`. In a transaction, reading a derived ID before the commit throws
+   * INVALID_TXN_STATE.
    */
   readonly id: string;
-  /** The job was dropped because its ID is taken. In a transaction, this is undefined until the commit has decided it. */
+  /**
+   * True if the job was not added because another job has its ID. In a transaction, this is undefined until
+   * the commit.
+   */
   readonly isDuplicate?: boolean;
-  /** Only with `debounce`: an earlier job with this ID was cancelled in favor of this one. */
+  /**
+   * True if this job replaced an earlier job with the same ID. The field is present only with the `debounce`
+   * option.
+   */
   readonly hasReplaced?: boolean;
 }
 
-/** A job in a transaction has no receipt yet. `write` gets it with the commit. */
+/**
+ * Builds the result of an add. In a transaction there is no `receipt` yet, so the result has getters that
+ * read the receipt from `write` after the commit.
+ */
 export function addResult(
   { id, debounce }: { readonly id?: string | undefined; readonly debounce?: unknown },
   receipt: Receipt | undefined,

@@ -14,26 +14,33 @@ export function requireInteger(option: string, value: number | undefined, min: n
   );
 }
 
-/** Throws INVALID_REQUEST. `usage` shows the order of the arguments. */
+/**
+ * Throws INVALID_REQUEST unless `handler` is a function with at most one parameter. `usage` is the correct
+ * call, for the error message.
+ */
 export function requireHandler(handler: unknown, usage: string): void {
   if (typeof handler !== 'function') {
     const text = `the handler is ${inspect(handler)}, not a function; call ${usage}`;
     throw new TidemarkError('INVALID_REQUEST', text);
   }
-  // A handler in the style of Bull returns before its work is done.
+  // Reject a `(job, done)` handler in the style of the Bull library. It returns before its work is done,
+  // which would complete the job too early.
   if (handler.length > 1) {
     const text = `the handler has ${handler.length} parameters, but gets one argument and no done callback; remove the others, and return a promise for the work`;
     throw new TidemarkError('INVALID_REQUEST', text);
   }
 }
 
-/** Throws INVALID_REQUEST. `usage` shows the order of the arguments. */
+/** Throws INVALID_REQUEST unless `value` is a string. `usage` is the correct call, for the error message. */
 export function requireString(what: string, value: unknown, usage: string): void {
   if (typeof value === 'string') return;
   throw new TidemarkError('INVALID_REQUEST', `${what} is ${inspect(value)}, not a string; call ${usage}`);
 }
 
-/** Throws INVALID_TOPIC_EXCEPTION. `suffix` is the longest one that related topics add to the name. */
+/**
+ * Throws INVALID_TOPIC_EXCEPTION unless `name` is a valid topic name that leaves room for `suffix`, such as
+ * `-dead`.
+ */
 export function requireName(what: string, name: string, suffix = ''): void {
   const maxLength = MAX_TOPIC_NAME_LENGTH - suffix.length;
   if (typeof name === 'string' && isTopicName(name) && name.length <= maxLength) return;
@@ -41,14 +48,17 @@ export function requireName(what: string, name: string, suffix = ''): void {
   throw new TidemarkError('INVALID_TOPIC_EXCEPTION', text);
 }
 
-/** Throws INVALID_TOPIC_EXCEPTION. */
+/** Throws INVALID_TOPIC_EXCEPTION unless `name` is a valid queue name. */
 export function requireQueueName(name: string): void {
   const problem = queueNameProblem(typeof name === 'string' ? name : '');
   if (problem !== undefined)
     throw new TidemarkError('INVALID_TOPIC_EXCEPTION', `the queue name ${inspect(name)} ${problem}`);
 }
 
-/** Dead letters in the topic of their origin would be processed again, without end. */
+/**
+ * Validates the name of a dead-letter topic. It must differ from the source topic, or dead letters would be
+ * processed again forever.
+ */
 export function requireDeadLetterTopic(name: string, origin: string): void {
   requireName('dead-letter topic', name);
   if (name === origin)

@@ -1,4 +1,5 @@
-// A buffered transaction across its attempts, and the order in which one attempt stores its records.
+// Holds the state of a buffered transaction across its commit attempts, and defines the order in which one
+// attempt sends the records.
 import type { TidemarkError } from '@tidemark/core';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
@@ -27,17 +28,22 @@ export interface Commit {
   readonly writes: readonly BufferedWrite[];
   readonly consumed: ConsumedOffsets | ConsumedJob | undefined;
   readonly timeouts: TransactionTimeouts;
-  /** After its abort, no attempt requests the commit. */
+  /** Cancels the transaction. Once this controller is aborted, no attempt sends a commit request. */
   readonly stop: AbortController;
-  /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
+  /**
+   * Map from topic to the limit error with which it rejected a record. Later attempts write to these topics
+   * first, and to the other topics only if that succeeds.
+   */
   readonly rejections: Map<string, TidemarkError>;
   /** The receipts of the records that the last attempt has stored. */
   readonly receipts: Map<BufferedWrite, Receipt>;
   /** The producer of the running attempt. */
   producer: Producer | undefined;
-  /** The running attempt has stored all records, so it may be committed. */
+  /**
+   * True once the current attempt has stored all records. From then on, the commit may already have happened.
+   */
   isEnding: boolean;
-  /** This or an earlier attempt has got that far. */
+  /** True if any attempt, including an earlier one, got as far as requesting the commit. */
   hasRequestedCommit: boolean;
 }
 
@@ -76,7 +82,7 @@ export const setUpAll = (writes: readonly BufferedWrite[]): Promise<unknown> =>
 export const writtenTopics = (writes: readonly BufferedWrite[]): string[] =>
   [...new Set(writes.map(({ record }) => record.topic))].sort();
 
-/** Resolves when the transaction has all records and offsets, and may be committed. */
+/** Sends all records and offsets of one attempt. Resolves when the transaction is ready to commit. */
 export async function storeAll(
   commit: Commit,
   producer: Producer,
@@ -123,14 +129,18 @@ export async function storeAll(
       flows.map((flow) => producer.writeInTransaction((own) => flow.addParents(own, sourceQueue))),
     );
   stop.signal.throwIfAborted();
-  // Last, so that a transaction that waits for a full queue does not hold its job.
+  // Accept the job last. Accepting ties its lock to the transaction, which should not happen while a full
+  // queue can still hold up the other writes.
   if (isJob(consumed)) await producer.writeInTransaction((own) => consumed.acceptIn(own));
   stop.signal.throwIfAborted();
   commit.isEnding = true;
   commit.hasRequestedCommit = true;
 }
 
-/** If a plain topic has replaced a queue, its records would be no jobs. The setup then rejects with the reason. */
+/**
+ * Checks that the jobs went to topics that are still queues. If a queue was deleted and a plain topic took
+ * its name, no worker would run the jobs, so `setUp` rejects with that reason.
+ */
 async function requireQueues({ receipts }: Commit): Promise<void> {
   const checked = new Set<string>();
   for (const [{ onStored, setUp }, { topicId }] of receipts) {

@@ -1,7 +1,8 @@
-// Runs the calls of each lane one after the other, and different lanes at the same time.
+// Runs asynchronous calls in named lanes. The calls of one lane run in order, and different lanes run
+// concurrently.
 //
-// Contract: all calls together hold a limited number of bytes. At the limit, the newest calls of the longest lane fail, so a lane that makes no
-// progress cannot keep the others out.
+// All calls share one memory limit. At the limit, the newest calls of the lane with the most waiting bytes
+// fail, so a stalled lane cannot starve the other lanes.
 import { TidemarkError } from '@tidemark/core';
 
 interface WaitingCall<Item> {
@@ -11,13 +12,13 @@ interface WaitingCall<Item> {
   readonly fail: (error: TidemarkError) => void;
 }
 
-/** Exists while one of its calls runs. */
+/** The calls that wait behind a running call. A lane exists only while one of its calls is running. */
 interface Lane<Item> {
   /** The calls that `claim` has returned, the oldest first. They are not part of `waitingBytes`. */
   readonly claimed: WaitingCall<Item>[];
-  /** The next calls, the oldest last. */
+  /** The front of the waiting queue, in reverse order so that `pop` returns the oldest call. */
   next: WaitingCall<Item>[];
-  /** The calls after those, the oldest first. */
+  /** The back of the waiting queue, oldest first. These calls move to `next` when `next` is empty. */
   later: WaitingCall<Item>[];
   waitingBytes: number;
 }
@@ -44,7 +45,10 @@ export class CallLanes<Item = never> {
     return !this.#lanes.has(name);
   }
 
-  /** In an idle lane, `work` starts synchronously. Rejects with THROTTLING_QUOTA_EXCEEDED, without calling `work`, if there is no space. */
+  /**
+   * Runs `work` after the earlier calls of the lane, or synchronously if the lane is idle. Rejects with
+   * THROTTLING_QUOTA_EXCEEDED, without calling `work`, if the memory limit is exceeded.
+   */
   async run<T>(name: string, bytes: number, work: () => Promise<T>, item?: Item): Promise<T> {
     this.#makeRoom(name, bytes);
     this.#heldBytes += bytes;
@@ -64,8 +68,9 @@ export class CallLanes<Item = never> {
   }
 
   /**
-   * Lets the running call of a lane do the work of those behind it. Returns their items, up to the first call that
-   * has none or is not accepted. These calls still run in their turn, but no longer fail for lack of space.
+   * Lets the running call of a lane batch the work of waiting calls. Returns the items of the waiting calls
+   * in order, stopping at the first call that has no item or that `accepts` rejects. Claimed calls still run
+   * in their turn, but are no longer evicted at the memory limit.
    */
   claim(name: string, accepts: (item: Item) => boolean): Item[] {
     const lane = this.#lanes.get(name)!;

@@ -3,7 +3,9 @@
 import { jobHeaders } from '@tidemark/record';
 import type { BufferedWrite } from './transaction-buffer.ts';
 
-/** A group stays far below the size that needs a longer transaction timeout. */
+/**
+ * Size limits of a combined commit. They are below the size at which a transaction needs a longer timeout.
+ */
 const MAX_BYTES = 2 * 1024 * 1024;
 const MAX_RECORDS = 1_000;
 
@@ -12,10 +14,14 @@ export class CommitGroup {
   readonly #jobIds = new Set<string>();
   #bytes = 0;
 
-  /** Returns false, and adds nothing, if the transaction needs a later commit. */
+  /**
+   * Adds the writes of one transaction to the group. Returns false and adds nothing if they do not fit, or
+   * reuse a job ID of the group.
+   */
   add(writes: readonly BufferedWrite[], bytes: number): boolean {
     if (this.#bytes + bytes > MAX_BYTES || this.writes.length + writes.length > MAX_RECORDS) return false;
-    // Whether a job is dropped or replaces another one depends on the committed jobs with its ID.
+    // Two transactions with the same job ID need separate commits, because the broker decides about
+    // duplicates and replacements by looking at committed jobs.
     const jobIds = writes.flatMap(({ record }) => jobHeaders(record.headers)?.id ?? []);
     if (jobIds.some((id) => this.#jobIds.has(id))) return false;
     for (const id of jobIds) this.#jobIds.add(id);

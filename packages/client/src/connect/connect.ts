@@ -1,4 +1,5 @@
-// `connect()`: queues, topics and transactions with safe defaults and without a setup step. A layer over the producer and the consumers.
+// `connect()` is the high-level API for queues, topics and transactions. It wraps the producer and the
+// consumers with safe defaults, and creates queues and topics on first use.
 import process from 'node:process';
 import { inspect } from 'node:util';
 import { clientConfigs, saslLogin } from '@tidemark/config';
@@ -29,16 +30,23 @@ export interface ConnectOptions extends Pick<
   ClientOptions,
   'channel' | 'clock' | 'config' | 'namespace' | 'random' | 'tokenProvider' | 'transport'
 > {
-  /** Receives the errors of handlers, and errors of workers, which try again. If it fails itself, that becomes a process warning. Default: emits a process warning. */
+  /**
+   * Receives the errors that handlers throw, and the errors of workers, which keep retrying. If this callback
+   * throws or rejects, a process warning is emitted. Default: emits a process warning for each error.
+   */
   readonly onError?: ErrorListener | undefined;
   /**
-   * How long `add`, `send`, `cron` and the commit of `transaction` may take, for example while a queue is full. This includes the setup on first use.
-   * Nothing is sent after it. From 100 ms. Default: `'2m'`.
+   * How long `add`, `send`, `cron` and the commit of a `transaction` may take, for example while a queue is
+   * full. The time includes creating the queue or topic on first use. After the timeout, the call rejects and
+   * sends nothing more. At least 100 ms. Default: `'2m'`.
    */
   readonly sendTimeout?: Duration | undefined;
-  /** See `ClientOptions`. @internal */
+  /** Passed on to the underlying clients as `ClientOptions.freesBuffers`. @internal */
   readonly freesBuffers?: boolean | undefined;
-  /** The beginning of the transactional IDs. A broker sets it, because its clients do not log in. @internal */
+  /**
+   * The prefix of generated transactional IDs. It is normally derived from the login name, so a broker sets
+   * it for its embedded clients, which do not log in. @internal
+   */
   readonly transactionPrefix?: string | undefined;
 }
 
@@ -62,7 +70,7 @@ const connectOptions = createPropertyCheck<ConnectOptions>({
  */
 export function connect(brokers: string | readonly string[], options: ConnectOptions = {}): Tidemark {
   if (typeof brokers !== 'string' && !Array.isArray(brokers)) {
-    // Such an object can contain a password.
+    // Do not print an object: it may be misplaced options that contain a password.
     const given = typeof brokers === 'object' ? 'an object' : inspect(brokers);
     throw new TidemarkError(
       'INVALID_CONFIG',
@@ -85,7 +93,8 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
   const sendTimeoutMs = sendTimeout === undefined ? undefined : durationMs('sendTimeout', sendTimeout);
   requireInteger('sendTimeout in ms', sendTimeoutMs, 100, 2 ** 31 - 1);
   const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
-  // A broker would create a deleted topic without its partitions and settings.
+  // Disable automatic topic creation: a broker would recreate a deleted topic without the declared partition
+  // count and settings.
   const clientOptions = {
     ...shared,
     brokers: addresses,
@@ -111,55 +120,79 @@ export class Tidemark {
   }
 
   /**
-   * A queue of jobs, each for one worker. `T` is the type of their data, `R` that of the handler's result. Throws INVALID_TOPIC_EXCEPTION for an
-   * invalid name, and INVALID_REQUEST for an invalid option.
+   * Returns a handle to a job queue, in which each job goes to one worker. The queue is created on first use.
+   * `T` is the type of the jobs' data, and `R` the type of the handler's result.
+   *
+   * Throws INVALID_TOPIC_EXCEPTION for an invalid name, and INVALID_REQUEST for an invalid option.
    */
   queue<T = unknown, R = unknown>(name: string, options: QueueOptions<T> = {}): Queue<T, R> {
     return new Queue(this.#clients, name, options);
   }
 
   /**
-   * A topic, whose records each group processes in order. Throws INVALID_TOPIC_EXCEPTION for an invalid name, and INVALID_REQUEST for an invalid
-   * option.
+   * Returns a handle to a topic, whose records every consumer group processes in order. The topic is created
+   * on first use.
+   *
+   * Throws INVALID_TOPIC_EXCEPTION for an invalid name, and INVALID_REQUEST for an invalid option.
    */
   topic<T = unknown>(name: string, options: TopicOptions<T> = {}): Topic<T> {
     return new Topic(this.#clients, name, options);
   }
 
   /**
-   * Stores all jobs and records that `work` adds with the option `transaction`, or none of them. Resolves with its result after the commit. If it
-   * rejects with `TransactionOutcomeUnknown`, the transaction may have been committed. Transactions with the same queues and topics are committed
-   * in order, and concurrent ones can share a commit. A refused record fails only its own transaction.
-   * `sendTimeout` begins when `work` has returned. Rejects with the error of `work` or of a record, and with
-   * RECORD_LIST_TOO_LARGE above 32 MiB.
+   * Calls `work`, and then atomically stores all jobs and records that it added with the `transaction`
+   * option. Resolves with the result of `work` after the commit.
+   *
+   * Transactions that write to the same set of queues and topics are committed in order. Concurrent
+   * transactions can share a commit, but a rejected record fails only its own transaction. `sendTimeout`
+   * starts when `work` has returned.
+   *
+   * Rejects with:
+   * - the error of `work` or of a record.
+   * - RECORD_LIST_TOO_LARGE if the records exceed 32 MiB.
+   * - `TransactionOutcomeUnknown` if the transaction may or may not have been committed.
    */
   transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {
     return this.#clients.transaction(work);
   }
 
   /**
-   * Adds a tree of jobs, or none of them. Each parent runs after its children, and gets their results from `job.children()`. Resolves with the ID of
-   * the root. If that is taken, nothing is added. Rejects like `transaction`, with INVALID_REQUEST for a cycle or a flow that is too wide or deep,
-   * with RESOURCE_NOT_FOUND for a missing queue, and with DUPLICATE_RESOURCE if the ID of a child is taken. With the option `transaction`, it
-   * resolves at once, and the commit fails in those cases.
+   * Atomically adds a tree of jobs. A parent runs after its children have finished, and reads their results
+   * with `job.children()`. Resolves with the ID of the root job. If the root's ID is taken, nothing is added
+   * and `isDuplicate` is true.
+   *
+   * Rejects with the errors of `transaction`, and with:
+   * - INVALID_REQUEST for a cycle, more than 32 levels, or more than 20,000 children of one job.
+   * - RESOURCE_NOT_FOUND if a queue that is given by name does not exist.
+   * - DUPLICATE_RESOURCE if the ID of a child is taken.
+   *
+   * With the `transaction` option, the call does not wait for a broker, and these errors fail the
+   * transaction.
    */
   addFlow(flow: Flow, options: FlowOptions = {}): Promise<AddResult> {
     return addFlow(this.#clients, flow, options, {});
   }
 
-  /** See `borrowClient` in internal-queue-calls.ts. @internal */
+  /**
+   * Returns a client that shares this client's connections. The gateway calls it through `borrowClient`.
+   * @internal
+   */
   borrow(options: BorrowOptions): Tidemark {
     return new Tidemark(this.#clients.borrow(options));
   }
 
-  /** See internal-queue-calls.ts. @internal */
+  /** Like `addFlow`, with a serializer for the queues that are given by name. @internal */
   addFlowWith(flow: Flow, format: FormatOptions<never>): Promise<AddResult> {
     return addFlow(this.#clients, flow, {}, format);
   }
 
   /**
-   * Closes the workers, whose running handlers can still add jobs. Then waits for jobs and records that are being stored, rejects requests that still
-   * wait, and closes the connections. In a handler, call it without `await`. Idempotent.
+   * Shuts the client down in this order:
+   * 1. Closes the workers and waits for running handlers, which can still add jobs.
+   * 2. Waits for the jobs and records that are being stored.
+   * 3. Rejects pending `Queue.request` calls and closes the connections.
+   *
+   * Inside a handler, call it without `await`, because it waits for that handler. Calling it again is safe.
    */
   close(options: CloseOptions = {}): Promise<void> {
     return this.#clients.close(options);
@@ -178,7 +211,10 @@ const warnOfError: ErrorListener = (error, record) => {
   process.emitWarning(location + job + errorMessageWithCauses(error), 'TidemarkWarning');
 };
 
-/** A failing logger must not stop a worker or change the outcome of a job. */
+/**
+ * Wraps `onError` so that its own failures become warnings. A failing logger must not stop a worker or change
+ * the outcome of a job.
+ */
 function guarded(listener: (...args: Parameters<ErrorListener>) => unknown): ErrorListener {
   return (error, record) => {
     new Promise((resolve) => resolve(listener(error, record))).catch((thrown: unknown) =>

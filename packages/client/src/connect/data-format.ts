@@ -5,9 +5,15 @@ import { jsonDeserializer, jsonSerializer, type Deserializer, type Serializer } 
 import { UnrecoverableError } from './retries.ts';
 
 export interface FormatOptions<T> {
-  /** Default: JSON. Data with an object such as a Promise, Map, Set or Error is rejected, because JSON would store `{}`. */
+  /**
+   * Converts data to bytes. The default is JSON, which rejects data that contains a Promise, Map, Set, Error
+   * or similar object, because it would be stored as `{}`.
+   */
   readonly serializer?: Serializer<T> | undefined;
-  /** Default: JSON, whose type is not checked. If it throws, the job or record becomes a dead letter at once, so it can also validate. */
+  /**
+   * Converts bytes to data. The default parses JSON without checking the type. If the deserializer throws,
+   * the job or record becomes a dead letter at once, so you can also use it for validation.
+   */
   readonly deserializer?: Deserializer<T> | undefined;
 }
 
@@ -22,7 +28,7 @@ export class DataFormat<T> {
     this.#deserializer = deserializer ?? jsonDeserializer<T>;
   }
 
-  /** Throws INVALID_RECORD. */
+  /** Serializes data. Throws INVALID_RECORD if the serializer fails. */
   encode(data: T): Uint8Array | null {
     try {
       return data === undefined ? null : this.#serializer(data, this.#topic);
@@ -31,7 +37,10 @@ export class DataFormat<T> {
     }
   }
 
-  /** Throws UnrecoverableError. */
+  /**
+   * Deserializes a value. Throws `UnrecoverableError` if the deserializer fails, because a retry would fail
+   * too.
+   */
   decode(bytes: Uint8Array | null): T {
     try {
       return bytes === null ? (undefined as T) : this.#deserializer(bytes, this.#topic);

@@ -1,4 +1,5 @@
-// The dead letter of a record that a processor of a topic has failed to process. Its headers have the names of those of share groups.
+// Builds the dead letter for a record that `Topic.process` has given up on. It uses the same header names as
+// the dead letters that brokers write for share groups.
 import { encodeUtf8, EXPIRATION_HEADER, qualifiedName } from '@tidemark/core';
 import {
   DEAD_LETTER_HEADER_PREFIX as PREFIX,
@@ -37,7 +38,10 @@ export function buildDeadLetter(
   };
 }
 
-/** Renames the headers because of which a broker could delay, expire, drop or reject the dead letter. */
+/**
+ * Adds a prefix to a header that brokers act on, so that the header cannot make them delay, expire, drop or
+ * reject the dead letter.
+ */
 function withoutEffect(header: RecordHeader): RecordHeader {
   const { key, value } = header;
   const hasEffect = isScheduleHeader(header) || [EXPIRATION_HEADER, JOB_ID_HEADER].includes(key);

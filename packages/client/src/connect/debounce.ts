@@ -10,7 +10,10 @@ interface DebounceOptions extends SendOptions {
   readonly debounce?: Duration | undefined;
 }
 
-/** Returns the options of the record, and adds its header to `headers`. Throws INVALID_REQUEST. */
+/**
+ * Translates `debounce` into a key and a delay, and appends the replace header to `headers`. Throws
+ * INVALID_REQUEST without an `id`, or with a conflicting option.
+ */
 export function debounced(options: DebounceOptions, headers: RecordHeader[]): SendOptions {
   const { id, key = id, debounce } = options;
   if (id === undefined)
@@ -21,6 +24,6 @@ export function debounced(options: DebounceOptions, headers: RecordHeader[]): Se
   if (other !== undefined)
     throw new TidemarkError('INVALID_REQUEST', `both debounce and ${other} are set; set only one`);
   headers.push({ key: JOB_REPLACE_HEADER, value: Buffer.from('true') });
-  // The key puts all jobs with this ID into one partition, and runs them one after the other.
+  // The key defaults to the ID, so all jobs with this ID go to one partition and run one after the other.
   return { ...options, key, delay: durationMs('debounce', debounce!) || undefined };
 }

@@ -6,7 +6,7 @@ import { TidemarkError } from '@tidemark/core';
 /** Milliseconds, or a number with one of the units `ms`, `s`, `m`, `h`, `d` and `w`, such as `'10s'`. */
 export type Duration = number | string;
 
-/** With its unit, for error messages. */
+/** Formats a duration with its unit, for error messages. */
 export const durationText = (duration: Duration): string =>
   typeof duration === 'number' ? `${duration}ms` : duration;
 

@@ -1,5 +1,8 @@
-// The jobs with IDs that a handler adds in its transaction. One of them can succeed the handler's own job. Others can
-// turn out to be duplicates after the handler has returned, so its worker has to report that.
+// Handles the jobs with IDs that a handler adds in its transaction.
+//
+// A follow-up job with a higher revision can take over the ID of the handler's own job. A follow-up job can
+// also turn out to be a duplicate at commit time. The handler has returned by then, so the worker reports the
+// duplicate.
 import { TidemarkError } from '@tidemark/core';
 import { jobHeaders, jobOptionHeaders, jobOptionsOf, jobRevision } from '@tidemark/record';
 import type { RecordReference } from '../admin/share-records.ts';
@@ -9,7 +12,10 @@ import { wasDropped, type BufferedWrite } from './transaction-buffer.ts';
 
 const MAX_NAMED_JOBS = 10;
 
-/** Lets a later revision take the ID of the job that the same transaction completes. */
+/**
+ * Adds a header that names the job being completed to each follow-up job with a revision in the same queue.
+ * The broker then lets the follow-up take over that job's ID, although the job is not finished yet.
+ */
 export function namePredecessor(writes: readonly BufferedWrite[], predecessor: RecordReference): void {
   for (const write of writes) {
     const { topic, headers } = write.record;
@@ -18,7 +24,11 @@ export function namePredecessor(writes: readonly BufferedWrite[], predecessor: R
   }
 }
 
-/** Returns what the event log keeps about these jobs. The log line outlasts a worker that crashes after its commit. */
+/**
+ * Returns what the job's completion records about its follow-up jobs: the IDs of possible successors, and a
+ * log line that lists dropped duplicates. Unlike `onError`, the log line survives a crash right after the
+ * commit.
+ */
 export function followUpContent(receipts: ReadonlyMap<BufferedWrite, Receipt>): JobContent {
   const successorIds: string[] = [];
   const dropped: BufferedWrite[] = [];
@@ -31,7 +41,7 @@ export function followUpContent(receipts: ReadonlyMap<BufferedWrite, Receipt>): 
   return { successorIds, logs: dropped.length === 0 ? undefined : [describeDropped(dropped)] };
 }
 
-/** Returns the error for `onError` if the commit of these writes has dropped some of them. */
+/** Returns the error for `onError` if the commit dropped some of these jobs as duplicates. */
 export function droppedJobsError(writes: readonly BufferedWrite[]): TidemarkError | undefined {
   const dropped = writes.filter(wasDropped);
   return dropped.length === 0 ? undefined : new TidemarkError('DUPLICATE_RESOURCE', describeDropped(dropped));

@@ -1,7 +1,11 @@
-// Closes something once. Each call has a timeout, and the one that ends first applies, so a second signal can force the end of a process.
+// Runs a shutdown once, however often it is requested. Each request has a timeout and the earliest deadline
+// applies, so an application can cut the wait short, for example on a second SIGTERM.
 import { DeadlineTimer, type Clock } from '@tidemark/core';
 
-/** The time for each step after the wait for handlers, such as leaving the group, in ms. Others would otherwise wait for a timeout of the brokers. */
+/**
+ * The time allowed for each cleanup step after the wait for handlers, such as leaving the group. Without the
+ * cleanup, other workers would have to wait for a timeout on the brokers.
+ */
 export const CLEANUP_TIMEOUT_MS = 1_000;
 
 export class GracefulClose {
@@ -12,7 +16,7 @@ export class GracefulClose {
   #closed: Promise<void> | undefined;
   #isClosed = false;
 
-  /** `close` stops waiting when its signal is aborted. */
+  /** @param close Performs the shutdown. It must stop waiting when its `timeout` signal is aborted. */
   constructor(clock: Clock, close: (timeout: AbortSignal) => Promise<void>) {
     this.#clock = clock;
     this.#close = close;

@@ -36,7 +36,10 @@ export function closeDeadJobs<T>(
   return queue.closeDeadJobs(action, jobs);
 }
 
-/** Like `admin.queues.listChildren`, but a child has only what `decode` returns for its result. */
+/**
+ * Like `admin.queues.listChildren`, but each child's result is converted by `decode` instead of being parsed
+ * as JSON.
+ */
 export const childrenOf = <T>(queue: Queue<T>, id: string, decode: ResultDecoder): Promise<ChildJob[]> =>
   queue.childrenOf(id, decode);
 
@@ -47,7 +50,10 @@ export const addFlowWith = (
   format: FormatOptions<never>,
 ): Promise<AddResult> => tidemark.addFlowWith(flow, format);
 
-/** Unlike the job, the result has no reference to the decoded data. */
+/**
+ * Extracts what the gateway keeps of a running job. The result does not reference the decoded data, so that
+ * data can be garbage collected.
+ */
 export const toRemoteAttempt = ({ record, writer, signal }: QueueJob<unknown>): RemoteAttempt => ({
   record,
   writer,

@@ -6,7 +6,10 @@ import { TransactionBuffer } from './transaction-buffer.ts';
 
 type LockedJob = Pick<ShareRecord<unknown, unknown>, 'report'>;
 
-/** Unlike a `QueueJob`, it has no reference to the decoded data of the job. */
+/**
+ * Collects the progress, log lines and transaction of one attempt. It is separate from `QueueJob` so that
+ * keeping it does not keep the job's decoded data in memory.
+ */
 export class JobAttempt {
   readonly #job: LockedJob;
   #transaction: TransactionBuffer | undefined;
@@ -22,18 +25,21 @@ export class JobAttempt {
     return this.#transaction;
   }
 
-  /** Throws INVALID_REQUEST. */
+  /** Reports progress. Throws INVALID_REQUEST if the value is not JSON or exceeds 4 KiB. */
   progress(progress: unknown): void {
     const encoded = encodeProgress(progress);
     if (!this.#hasEnded) this.#job.report({ progress: encoded });
   }
 
   log(line: string): void {
-    // JavaScript callers may pass anything.
+    // Convert to text, because JavaScript callers may pass something other than a string.
     if (!this.#hasEnded) this.#job.report({ logs: [errorMessageOf(line)] });
   }
 
-  /** Returns the transaction if the handler has used it. */
+  /**
+   * Ends the attempt, so that later writes have no effect. Returns the transaction if the handler has used
+   * it.
+   */
   end(): TransactionBuffer | undefined {
     this.#hasEnded = true;
     this.#transaction?.end();

@@ -1,7 +1,8 @@
-// Commits the writes of a handler together with the completion of its job. The work is done, so a limit of the cluster
-// makes the commit wait for as long as it takes. Between its attempts, it has no open transaction and no producer.
+// Commits the writes of a handler together with the completion of its job.
 //
-// Contract: a commit is repeated even if its outcome is unknown, because the leader completes a job only once.
+// The handler's work is already done, so if the cluster is at a limit, the commit is retried indefinitely
+// instead of failing the job. Between attempts, it holds neither an open transaction nor a producer. Retrying
+// is safe even after an unknown outcome, because the leader completes a job only once.
 import { Backoff, Semaphore, sleep } from '@tidemark/async';
 import type { Clock, Timer } from '@tidemark/core';
 import { errorMessageOf } from '../handler-outcome.ts';
@@ -17,7 +18,10 @@ import { MAX_PRODUCERS, type TransactionProducers } from './transaction-producer
 import { TransactionTimeouts } from './transaction-timeouts.ts';
 import type { WriteStallDetector } from './write-stall-detector.ts';
 
-/** The writes of a handler can never be committed. Another attempt would repeat the work with the same outcome. */
+/**
+ * Thrown if the writes of a handler can never be committed. The job is not retried, because that would repeat
+ * the work with the same outcome.
+ */
 export class CommitRejected extends UnrecoverableError {
   constructor(cause: unknown) {
     super(`the handler has finished, but its transaction cannot be committed: ${errorMessageOf(cause)}`, {
@@ -27,8 +31,9 @@ export class CommitRejected extends UnrecoverableError {
 }
 
 /**
- * The commits from one queue to the same topics, which probably meet the same limits. They take turns here, so that
- * thousands of them neither keep the producers from other commits nor flood the brokers.
+ * The shared retry state of all commits from one queue to the same set of topics. These commits probably hit
+ * the same limit, so they retry one at a time. Otherwise, thousands of them could occupy all producers and
+ * flood the brokers.
  */
 interface Route {
   readonly firstAttempts: Semaphore;
@@ -40,7 +45,10 @@ interface Route {
 }
 
 const BACKOFF = { firstMs: 20, maxMs: 1_000 };
-/** An attempt is aborted when two successive checks find the same topic blocked. */
+/**
+ * How often a commit attempt checks for topics that cannot accept writes. The attempt is aborted when two
+ * successive checks find the same topic blocked.
+ */
 const BLOCKED_CHECK_MS = 250;
 
 export class JobCommitter {
@@ -57,7 +65,10 @@ export class JobCommitter {
     this.#stalled = stalled;
   }
 
-  /** Resolves with false if the worker has lost the job or is closed. Rejects with `CommitRejected`. */
+  /**
+   * Commits `writes` and completes `job` atomically. Resolves with true after the commit, or with false if
+   * the worker has lost the job or is closed. Rejects with `CommitRejected` for a permanent error.
+   */
   async commit(queue: string, writes: readonly BufferedWrite[], job: JobCompletion): Promise<boolean> {
     const topics = writtenTopics(writes);
     const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
@@ -112,7 +123,7 @@ export class JobCommitter {
     };
   }
 
-  /** Resolves with false after a temporary error. */
+  /** Makes one commit attempt. Resolves with false after a temporary error, so that the caller retries. */
   async #attempt(commit: Commit, job: JobCompletion): Promise<boolean> {
     const stopWatching = this.#abortIfBlocked(commit);
     try {
@@ -130,8 +141,9 @@ export class JobCommitter {
   }
 
   /**
-   * A producer waits for a partition without a leader or with too few replicas. The open transaction would stop the
-   * readers of its other partitions meanwhile. Returns the function that ends the checks.
+   * Aborts the attempt if its producer is stuck on a partition without a leader or with too few replicas.
+   * While the transaction stays open, it blocks `read_committed` readers of all its other partitions. Returns
+   * a function that stops the checks.
    */
   #abortIfBlocked(commit: Commit): () => void {
     let earlier: BlockedTopics | undefined;

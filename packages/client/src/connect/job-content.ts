@@ -5,7 +5,7 @@ import { checkedJson } from '../checked-json.ts';
 import { causesOf, errorMessageOf } from '../handler-outcome.ts';
 import { UnrecoverableError } from './retries.ts';
 
-/** What another process has serialized. It is checked, and stored as it is. */
+/** JSON that a remote worker has already serialized. The bytes are validated and then stored unchanged. */
 export class EncodedJson {
   readonly bytes: Uint8Array;
 
@@ -18,7 +18,9 @@ export class EncodedJson {
   }
 }
 
-/** Returns the bytes, or else the problem as the end of a sentence. */
+/**
+ * Returns the value as JSON bytes. On failure, returns a phrase for the error message, such as "is not JSON".
+ */
 function encode(value: unknown, maxBytes: number): Uint8Array | string {
   let bytes: Uint8Array;
   try {
@@ -32,7 +34,10 @@ function encode(value: unknown, maxBytes: number): Uint8Array | string {
     : `has ${bytes.length} bytes as JSON, above the limit of ${maxBytes}`;
 }
 
-/** Throws UnrecoverableError, because another attempt would repeat the work with the same outcome. */
+/**
+ * Serializes the result of a handler. An invalid or oversized result throws `UnrecoverableError`, because a
+ * retry would repeat the work with the same outcome.
+ */
 export function encodeResult(result: unknown): Uint8Array | undefined {
   const encoded = result === undefined ? undefined : encode(result, JOB_LIMITS.resultBytes);
   if (typeof encoded !== 'string') return encoded;
@@ -41,17 +46,23 @@ export function encodeResult(result: unknown): Uint8Array | undefined {
   );
 }
 
-/** Throws INVALID_REQUEST. */
+/** Serializes a progress value. Throws INVALID_REQUEST if it is not JSON or is too large. */
 export function encodeProgress(progress: unknown): Uint8Array {
   const encoded = encode(progress, JOB_LIMITS.progressBytes);
   if (typeof encoded !== 'string') return encoded;
   throw new TidemarkError('INVALID_REQUEST', `the progress ${encoded}: pass a number or a small object`);
 }
 
-/** In UTF-16 code units, which take up to 3 bytes. */
+/**
+ * The longest stack trace that surely fits the brokers' byte limit. A UTF-16 code unit takes up to 3 bytes in
+ * UTF-8.
+ */
 const MAX_STACK_LENGTH = Math.floor(JOB_LIMITS.stackBytes / 3);
 
-/** With the stacks of its causes, because that of a wrapper such as `RetryAfter` does not show where the work has failed. Never throws. */
+/**
+ * Returns the stack trace of an error followed by the traces of its causes, because a wrapper such as
+ * `RetryAfter` does not show where the work failed. Never throws.
+ */
 export function stackOf(thrown: unknown): string | undefined {
   const stack = ownStackOf(thrown);
   if (stack === undefined) return undefined;
@@ -63,7 +74,8 @@ function ownStackOf(thrown: unknown): string | undefined {
   try {
     const stack: unknown = thrown instanceof Error ? thrown.stack : undefined;
     if (typeof stack !== 'string') return undefined;
-    // A stack begins with the message, and a long one must not displace the frames.
+    // A stack trace begins with the error message. Shorten a long message, so that truncation does not cut
+    // off the frames.
     const frames = stack.length > MAX_STACK_LENGTH ? stack.indexOf('\n    at ') : -1;
     return (frames > 1_000 ? stack.slice(0, 1_000) + stack.slice(frames) : stack).slice(0, MAX_STACK_LENGTH);
   } catch {

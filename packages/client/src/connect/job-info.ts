@@ -5,9 +5,9 @@ import { errorMessageOf } from '../handler-outcome.ts';
 import type { DataFormat } from './data-format.ts';
 
 export interface JobInfo<T = unknown> extends StoredJob {
-  /** Undefined if it cannot be deserialized. `record.value` has the bytes. */
+  /** The data of the job, or undefined if it cannot be deserialized. The raw bytes are in `record.value`. */
   readonly data: T | undefined;
-  /** Only present if the data cannot be deserialized: why not. */
+  /** The error message of the deserializer. It is present only if the data cannot be deserialized. */
   readonly dataError?: string;
 }
 

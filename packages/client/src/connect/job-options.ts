@@ -1,4 +1,4 @@
-// The options with which one job gets a name, and overrides those of its queue.
+// The options that give a single job a name, or override the retry settings of its queue.
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
 import { jobOptionHeaders, MAX_JOB_NAME_BYTES, type RecordHeader } from '@tidemark/record';
@@ -6,11 +6,14 @@ import { requireInteger } from './argument-checks.ts';
 import type { Duration } from './duration.ts';
 import { jobDurationMs, MAX_ATTEMPTS, requireJitter, retryPolicy, type JobRetryOptions } from './retries.ts';
 
-/** `attempts`, `backoff` and `jitter` default to those of the queue. */
+/** Options of a single job. `attempts`, `backoff` and `jitter` default to the values of the queue. */
 export interface JobOptions extends JobRetryOptions {
   /** Tells handlers and operators what kind of job it is. 1 to 256 bytes. */
   readonly name?: string | undefined;
-  /** After this time, an attempt has failed and its signal is aborted. Up to 7 days. Default: `maxProcessingTime` of the worker. */
+  /**
+   * The time limit of each attempt. When it passes, the attempt fails and `job.signal` is aborted. From 1 ms
+   * to 7 days. Default: the worker's `maxProcessingTime`.
+   */
   readonly timeout?: Duration | undefined;
 }
 
@@ -22,7 +25,7 @@ export const jobOptionNames = {
   timeout: true,
 } as const;
 
-/** Throws INVALID_REQUEST. */
+/** Converts job options to record headers. Throws INVALID_REQUEST for an invalid option. */
 export function toJobHeaders({ name, attempts, backoff, jitter, timeout }: JobOptions): RecordHeader[] {
   const isPlain = name === undefined && attempts === undefined && backoff === undefined;
   if (isPlain && jitter === undefined && timeout === undefined) return [];

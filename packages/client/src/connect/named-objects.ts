@@ -1,11 +1,15 @@
-// One object for each name, for as long as something else refers to it or it is among the latest ones. So an application can use ever new
-// names, and one that creates a new `Queue` or `Topic` for each call does not repeat their setup.
+// A cache with one object per name. An object stays while it is referenced elsewhere or is among the most
+// recently used. So memory stays bounded if an application keeps using new names, and creating a new `Queue`
+// or `Topic` for each call does not repeat the setup.
 
 const MAX_RECENT = 1_000;
 
 export class NamedObjects<T extends object> {
   readonly #all = new Map<string, WeakRef<T>>();
-  /** The least recently used first. */
+  /**
+   * Strong references that keep recently used objects from being garbage collected, least recently used
+   * first.
+   */
   readonly #recent = new Set<T>();
   readonly #collected = new FinalizationRegistry<string>((name) => {
     if (this.find(name) === undefined) this.#all.delete(name);

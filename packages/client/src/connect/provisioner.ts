@@ -13,12 +13,18 @@ import { once } from './once.ts';
 import { QueueDeclaration } from './queue-declaration.ts';
 import { WriteStallDetector } from './write-stall-detector.ts';
 
-/** The limit of the producers, and of topics for dead letters, which are larger than their records. Other topics have their own limit. */
+/**
+ * The record size limit of this client's producers and of the dead-letter topics that it creates. It is
+ * generous because a dead letter is larger than its original record. Other topics keep their own limit.
+ */
 export const MAX_RECORD_BYTES = 8 * 1024 * 1024;
 const RETRY_FOR_MS = 30_000;
 const RETRY_BACKOFF_MS = 200;
 
-/** Dead letters wait for a person, so retention does not delete them. */
+/**
+ * Returns the settings for a dead-letter topic. Retention is unlimited, because dead letters must stay until
+ * a person has looked at them.
+ */
 export function deadLetterTopicSpec(name: string): NewTopicSpec {
   const configs = {
     'cleanup.policy': 'delete',
@@ -49,11 +55,14 @@ export class Provisioner {
     this.admin = new Admin(options);
     this.#clock = clockOf(options);
     this.writes = new WriteStallDetector(this.#clock, (topic) => void this.restoreTopic(topic));
-    // Any number of queues can wait for a retry.
+    // Disable Node's warning about too many listeners, because any number of retries can wait on this signal.
     setMaxListeners(0, this.#closing.signal);
   }
 
-  /** The caller must keep the result, or a deleted queue may not be created again. */
+  /**
+   * Returns the shared declaration of a queue. The caller must keep a reference, because the cache is weak
+   * and a deleted queue can only be recreated while its declaration exists.
+   */
   queue(name: string): QueueDeclaration {
     return this.#queues.use(name, () => new QueueDeclaration(name, this.admin.queues, this.#clock));
   }
@@ -61,7 +70,8 @@ export class Provisioner {
   /** Returns a function that creates the topic unless it exists. The options are remembered at least as long as that function. */
   declareTopic(spec: NewTopicSpec): () => Promise<void> {
     const topic = this.#topics.use(spec.name, () => ({}));
-    // `Queue.bind` can be the first use of the topic.
+    // Remember the partition count now, because `Queue.bind` may create the topic before the returned
+    // function is called.
     if (spec.partitions !== undefined) topic.spec ??= spec;
     const create = once(() => this.#createTopic((topic.spec = spec)));
     return () => (topic.isLost === true ? this.#renewTopic(topic) : create());
@@ -78,8 +88,9 @@ export class Provisioner {
   }
 
   /**
-   * Prepares a topic for a reader. A plain topic would keep a queue with that name from being created. So this waits
-   * for a queue that this client is creating, and never creates a topic for dead letters or job events.
+   * Creates a topic that is about to be read, unless it exists. A plain topic would prevent a queue with the
+   * same name from being created. So this method first waits for a queue that this client is creating, and
+   * never creates a topic whose name belongs to a queue's dead letters or job events.
    */
   async ensureSourceTopic(
     name: string,
@@ -92,10 +103,12 @@ export class Provisioner {
 
   #createTopic(topic: NewTopicSpec): Promise<void> {
     return this.retried(async () => {
-      // A topic that the broker creates by itself would have neither the partitions nor the settings.
+      // Check and create explicitly. Automatic creation by the broker would ignore the partition count and
+      // the settings.
       const [found] = await this.admin.topics.describeMany([topic.name]);
       const error = found?.error;
-      // If the application needs a topic that it may not describe, that request reports it.
+      // Ignore a missing permission to describe the topic. If it matters, the later produce or fetch request
+      // reports it.
       if (error === undefined || isDenied(error)) return;
       if (error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
       const [created] = await this.admin.topics.createMany([topic]);
@@ -103,7 +116,10 @@ export class Provisioner {
     });
   }
 
-  /** Creates a queue, or a topic of `declareTopic`, again if it was deleted. Never rejects: its next setup reports a lasting error. */
+  /**
+   * Recreates a declared queue or topic if it was deleted. Never rejects, because the next use of the queue
+   * or topic reports a permanent error.
+   */
   restoreTopic(name: string): Promise<void> {
     const [queue, topic] = [this.#queues.find(name), this.#topics.find(name)];
     const restore = async (): Promise<void> =>
@@ -127,7 +143,10 @@ export class Provisioner {
     return this.admin.close();
   }
 
-  /** The admin client sends a change only once. These changes can be repeated. */
+  /**
+   * Retries an admin call after retriable errors. The admin client does not retry changes itself, so use this
+   * only for idempotent changes.
+   */
   retried<T>(work: () => Promise<T>): Promise<T> {
     const isRetriable = (error: unknown): boolean =>
       error instanceof TidemarkError && error.retriable && !(error instanceof BrokersUnreachable);

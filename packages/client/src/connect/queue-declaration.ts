@@ -1,25 +1,29 @@
-// Declares a queue for one client: once for each set of options, however many `Queue` objects have it. The broker decides which options apply.
+// Declares a queue, which creates it or updates its options. A client declares each distinct set of options
+// once, however many `Queue` objects use that set. The broker decides which options apply.
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { QueueCalls } from '../admin/queues.ts';
 import { toWireDeclaration, type NewQueueOptions } from '../admin/queue-options.ts';
 import { once } from './once.ts';
 
-/** Resolves with the reason if the client may not change the stored options. */
+/**
+ * Declares the queue. If the client is not permitted to change the stored options, the promise resolves with
+ * that error instead of rejecting.
+ */
 export type Declare = () => Promise<TidemarkError | undefined>;
 
 export class QueueDeclaration {
   readonly #name: string;
   readonly #queues: Pick<QueueCalls, 'declare'>;
   readonly #clock: Clock;
-  /** By the options as text. */
+  /** Map from a set of options, as JSON, to the function that declares it once. */
   readonly #declarations = new Map<string, Declare>();
   /** The latest value of each option that was declared. */
   #options: NewQueueOptions = {};
   #declaredAtMs: number | undefined;
-  /** Settles when the requests so far have ended. */
+  /** The tail of the chain that runs declaration requests one at a time. */
   #previous: Promise<unknown> = Promise.resolve();
   #topicId: string | undefined;
-  /** The declaration that a new topic has caused, while it runs. */
+  /** The request in flight that checks the queue after its topic ID has changed. */
   #checking: Promise<void> | undefined;
   /** The queue was deleted and could not be created again, so each use has to ask the broker again. */
   #isLost = false;
@@ -39,7 +43,10 @@ export class QueueDeclaration {
     return this.#previous;
   }
 
-  /** Has no effect until the result is called. */
+  /**
+   * Returns a function that declares the queue with these options. Nothing is sent until that function is
+   * called.
+   */
   with(options: NewQueueOptions): Declare {
     const key = JSON.stringify(toWireDeclaration(options));
     const declare = this.#declarations.get(key) ?? once(() => this.#inTurn(() => this.#declare(options)));
@@ -64,8 +71,9 @@ export class QueueDeclaration {
   }
 
   /**
-   * Returns undefined if the topic is known to be that of the queue. Another ID means that the queue was deleted, and
-   * the first check of that ID rejects if the new topic is a plain one.
+   * Checks that `topicId` belongs to this queue. Returns undefined if that is already known. A new ID means
+   * that the topic was deleted and recreated, so the queue is declared again. The returned promise rejects if
+   * the new topic is not a queue.
    */
   usesTopic(topicId: string): Promise<void> | undefined {
     if (topicId === (this.#topicId ??= topicId))
@@ -88,7 +96,9 @@ export class QueueDeclaration {
     const contradicts = given.some(
       ([option, value]) => option in earlier && JSON.stringify(earlier[option]) !== JSON.stringify(value),
     );
-    // Both declarations would be dated at the start of the client, and the latency of their requests would decide.
+    // The broker lets the newest declaration win, and declarations are normally dated at the start of the
+    // client. If this one contradicts an earlier one of the same client, date it later, or request latency
+    // would pick the winner.
     const sinceMs = contradicts ? this.#declaredAtMs : undefined;
     const { optionsError, topicId } = await this.#queues.declare(this.#name, options, sinceMs);
     this.#topicId ??= topicId;

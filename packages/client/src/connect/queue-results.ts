@@ -13,9 +13,11 @@ import type { SharedClients } from './shared-clients.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';
 
 export interface WaitOptions {
-  /** Default: no limit. The job continues after a timeout. */
+  /**
+   * How long to wait before rejecting with REQUEST_TIMED_OUT. The job itself continues. Default: no limit.
+   */
   readonly timeout?: Duration | undefined;
-  /** Rejects the call with its reason. */
+  /** Stops the wait when aborted. The call then rejects with the signal's reason, and the job continues. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -23,7 +25,10 @@ const waitOptions = createPropertyCheck<WaitOptions>({ timeout: true, signal: tr
 
 export class QueueResults {
   readonly history: JobHistory;
-  /** Set while a listener has no position. A job that this process adds meanwhile waits, so that the listener gets its events. */
+  /**
+   * Set while an `events()` listener is still looking up its start position. `Queue.add` waits for this
+   * promise, so that the listener does not miss the events of the new job.
+   */
   subscribing: Promise<unknown> | undefined;
   readonly #clients: SharedClients;
   readonly #queue: string;
@@ -63,7 +68,10 @@ export class QueueResults {
     return events;
   }
 
-  /** A listener would wait for ever, because no queue can be created with the name of an existing topic. */
+  /**
+   * Throws if a plain topic has the queue's name. The queue can then never be created, so an event listener
+   * would wait forever.
+   */
   async #requireNoPlainTopic(): Promise<void> {
     const { topics, queues } = this.#clients.provisioner.admin;
     const [topic] = await topics.describeMany([this.#queue]);
@@ -98,7 +106,10 @@ export class QueueResults {
     });
   }
 
-  /** The event log comes first: without the permission to read it, a worker would run a job whose result cannot arrive. */
+  /**
+   * Adds the job of a request. The end of the event log is read first, so a caller without permission to read
+   * results fails before any worker runs the job.
+   */
   async #add(write: BufferedWrite, expiresAtMs: number, leftMs: () => number) {
     const { provisioner } = this.#clients;
     const { eventLog } = provisioner.admin.queues;

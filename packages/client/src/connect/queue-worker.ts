@@ -44,15 +44,18 @@ type LockedJob = ShareRecord<string, Uint8Array>;
 export class QueueJob<T> {
   /** The `id` that `add` has resolved with. */
   readonly id: string;
-  /** The option `revision` of `add`, or 0. A successor with the same ID needs a higher one. */
+  /**
+   * The `revision` option with which the job was added, or 0. To reuse the ID, add a job with a higher
+   * revision.
+   */
   readonly revision: number;
-  /** Undefined if the job was added without a name. */
+  /** The `name` option with which the job was added, or undefined. */
   readonly name: string | undefined;
   readonly data: T;
   readonly key: string | undefined;
   /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */
   readonly topic: string;
-  /** 1 for the first attempt. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
   /** Whether the job is dead if this attempt fails. */
   readonly isLastAttempt: boolean;
@@ -91,33 +94,42 @@ export class QueueJob<T> {
     return toResumableJob(this.#job, startedAtMs, maxProcessingMs);
   }
 
-  /** Undefined if it was sent without a routing key. */
+  /** The routing key with which the job was sent, or undefined. */
   get routingKey(): string | undefined {
     return this.record.routingKey;
   }
 
-  /** Aborted before another worker can get the job. A handler that returns after that has not completed the job. */
+  /**
+   * Aborted when the handler should stop: the job was cancelled or timed out, its lock is about to be lost,
+   * or `close` has stopped waiting. The abort happens before another worker can get the job. A handler that
+   * uses the signal and returns after the abort does not complete the job.
+   */
   get signal(): AbortSignal {
     return this.#job.signal;
   }
 
   /**
-   * Pass it to `Queue.add`, `Topic.send` and `addFlow`. These jobs and records are committed together with the completion of this job when the handler
-   * returns, and are dropped if it throws or has lost the job. So readers with `read_committed` get them exactly once, although the handler can run twice.
+   * A transaction to pass to `Queue.add`, `Topic.send` and `addFlow`. When the handler returns, these writes
+   * are committed atomically with the completion of this job. They are dropped if the handler throws or has
+   * lost the job. So `read_committed` readers see them exactly once, even if the handler runs twice.
    */
   get transaction(): TransactionBuffer {
     return this.writer.transaction;
   }
 
-  /** The children of this job with their results of type `R`, in the order of the flow. Empty if it has none. */
+  /**
+   * Loads the children of this job with their results of type `R`, in the order given to `addFlow`. The list
+   * is empty for a job without children.
+   */
   get children(): <R = unknown>() => Promise<ChildJob<R>[]> {
     const { groupId, flows } = this.#queue;
     return async <R>() => (await flows().requireChildren(groupId, this)) as ChildJob<R>[];
   }
 
   /**
-   * Reports how far this attempt is, as JSON of up to 4 KiB. The latest value is sent up to 5 times per second, and with the end of the attempt.
-   * Later calls have no effect. Throws INVALID_REQUEST for an invalid value.
+   * Reports the progress of this attempt, as any JSON value of up to 4 KiB. The latest value is sent up to 5
+   * times per second, and when the attempt ends. Calls after the end of the attempt have no effect. Throws
+   * INVALID_REQUEST for an invalid value.
    */
   get progress(): (progress: unknown) => void {
     return (progress) => this.writer.progress(progress);
@@ -142,7 +154,10 @@ export interface QueueWorkerOptions<T> {
   readonly remote?: RemoteOptions;
 }
 
-/** How often an idle worker repeats its fetch, in ms. A broker responds as soon as it has a job, and the worker can end the wait. */
+/**
+ * How long the fetch of an idle worker waits on the broker. A long wait adds no latency, because the broker
+ * responds as soon as it has a job, and the worker can end the wait early.
+ */
 const IDLE_FETCH_MS = 30_000;
 
 export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
@@ -248,7 +263,10 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       );
   }
 
-  /** The time of the attempt has kept running since its delivery. Only the wall clocks of two brokers can be compared. */
+  /**
+   * Continues an attempt that began on another broker, with the rest of its timeout. The elapsed time is
+   * measured by wall clock, because the monotonic clocks of two brokers cannot be compared.
+   */
   #resumeHandler(job: LockedJob, writer: JobAttempt, resumed: ResumableJob): unknown {
     const { clock } = this.#clients;
     const { startedAtMs, timeoutMs } = resumed;
@@ -270,7 +288,11 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     return this.#limit.apply(handler(new QueueJob(this.#queue, job, data, options, attempt)), timeout);
   }
 
-  /** The broker counts from the delivery. If that was slow, the handler gets less time, so that it is aborted before others can get the job. */
+  /**
+   * Computes the deadline of a job with its own timeout. The broker counts from the moment it locked the job.
+   * If the delivery was slow, the handler gets less time, so that it is aborted before another worker can get
+   * the job.
+   */
   #startTimeout(job: LockedJob, timeoutMs: number): JobTimeout {
     const { lockedUntilMs, lockMs } = job.locked;
     const latestStartMs = lockedUntilMs - lockMs + 0.9 * JOB_TIMEOUT_GRACE_MS;
@@ -279,17 +301,19 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
   }
 
   async #process(job: LockedJob, attempt: JobAttempt, resumed?: ResumableJob): Promise<void> {
-    // The caller of another queue, to whose topic this one is bound, waits for the result of that queue.
+    // A request that arrives through a binding is an ordinary job here, because its caller waits for the
+    // result of the original queue.
     const request = job.record.topic === this.#options.queue ? jobRequestOf(job.record.headers) : undefined;
     try {
       const returned = await (resumed === undefined
         ? this.#callHandler(job, attempt)
         : this.#resumeHandler(job, attempt, resumed));
-      // As a result, it would complete a job that the handler has not done.
+      // Treat a returned error as thrown. Storing it as the result would complete a job that has failed.
       if (returned instanceof Error) throw returned;
       const transaction = attempt.end();
       const isRemote = this.#options.remote !== undefined;
-      // Unlike a remote handler, a local one also returns when it stops early.
+      // A local handler may have returned only because its signal was aborted, so do not complete the job. A
+      // remote worker reports success explicitly.
       if (job.wasInterrupted && !isRemote) return;
       const result = encodeResult(returned);
       const writes = transaction && bufferedWrites(transaction);
@@ -324,7 +348,10 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     }
   }
 
-  /** The caller of a request gets the error, and decides about another attempt. An error that no caller waits for becomes a dead letter. */
+  /**
+   * Ends a failed job of `Queue.request` without a retry. If the caller is still waiting, it receives the
+   * error and the job is discarded. Otherwise, the job becomes a dead letter, so the error is not lost.
+   */
   async #failRequest(
     job: LockedJob,
     { requesterId, expiresAtMs }: JobRequest,

@@ -50,31 +50,45 @@ import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';
 
 /**
- * All options except the serializers are stored in the cluster when the process first adds or processes jobs. The latest change of an option wins:
- * a restart with the same value keeps the change of an operator, and an older process keeps that of a newer one.
+ * Options of a queue. All except `serializer` and `deserializer` are stored in the cluster when the process
+ * first adds or processes jobs.
+ *
+ * The most recent change of an option wins. Restarting with unchanged code does not undo an operator's
+ * change, and an older process does not undo the change of a newer one.
  */
 export interface QueueOptions<T> extends NewQueueOptions, FormatOptions<T> {}
 
 export interface AddOptions extends SendOptions, JobOptions {
-  /** From 0 to 9. Higher priorities run first, among the partitions of each broker. Default: 4. */
+  /**
+   * The priority of the job, from 0 to 9. Higher priorities run first. Each broker orders only the jobs of
+   * the partitions that it leads. Default: 4.
+   */
   readonly priority?: number | undefined;
-  /** 1 to 256 bytes. The job is dropped if the queue has an unfinished job with this ID, or one that was added within `deduplicationWindow`. */
+  /**
+   * The ID of the job, of 1 to 256 bytes. The job is dropped as a duplicate if a job with this ID is
+   * unfinished, or was added within the queue's `deduplicationWindow`. Default: an ID derived from the job's
+   * position in the log.
+   */
   readonly id?: string | undefined;
   /**
-   * Uses `id` again. The job is added if the earlier jobs with this ID have lower revisions and have ended, or end with
-   * `transaction`. Otherwise it is a duplicate, so the call can be repeated safely. Default: 0.
+   * Lets you reuse an `id`. The job is added if all earlier jobs with this ID have lower revisions and have
+   * ended, or are completed by the same `transaction`. Otherwise it is dropped as a duplicate, so the call is
+   * safe to retry. From 0 to 2^31 - 1. Default: 0.
    */
   readonly revision?: number | undefined;
   /**
-   * With `id`, instead of `delay`: the job is due after this time, and replaces a job with the same ID that is not active. So the last data always
-   * runs. The ID is the default `key`, so it runs after an active job. Not in a transaction.
+   * Delays the job by this time, and replaces a job with the same `id` that is not running. So after a burst
+   * of calls, the latest data always runs. `key` defaults to the ID, which makes the new job wait for a
+   * running one.
+   *
+   * Requires `id`, and cannot be combined with `delay`, `at`, `revision` or `transaction`.
    */
   readonly debounce?: Duration | undefined;
 }
 
 export interface CronOptions
   extends Pick<AddOptions, 'headers' | 'key' | 'priority' | 'routingKey'>, JobOptions {
-  /** An IANA name, such as `Europe/Berlin`. Default: UTC. */
+  /** The time zone of the cron expression, as an IANA name such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
 }
 
@@ -90,7 +104,7 @@ export interface QueueBindings {
 }
 
 export interface ProcessOptions extends TimeLimitOptions {
-  /** How many jobs this worker runs at the same time. Default: 1. */
+  /** How many jobs this worker runs at the same time. At least 1. Default: 1. */
   readonly concurrency?: number | undefined;
 }
 
@@ -146,19 +160,28 @@ const processOptions = createPropertyCheck<ProcessOptions>(
   },
 );
 
-/** Data that is text may be the name in BullMQ's `add(name, data)`. */
+/**
+ * Checks the options of `add` when the data is a string. The caller may be using BullMQ's `add(name, data)`,
+ * so the error gets a hint.
+ */
 const addOptionsAfterText: PropertyCheck = (given) => {
   const problem = addOptions(given);
   return problem && `${problem} (${NAME_IS_OPTION})`;
 };
 
-/** BullMQ's six fields have no `?`. With every weekday or named ones, they mean the same as in Quartz. The numbers of weekdays differ. */
+/**
+ * Converts a six-field cron expression from BullMQ's style to Quartz's, which needs `?` in one of the two day
+ * fields. Only `*` and named weekdays are converted, because the two styles number weekdays differently.
+ */
 const withQuartzDays = (expression: string): string =>
   expression
     .replace(/^(\s*(?:[^\s?]+\s+){5})\*\s*$/, '$1?')
     .replace(/^(\s*(?:\S+\s+){3})\*(\s+\S+\s+[a-z]{3}(?:[,-][a-z]{3})*\s*)$/i, '$1?$2');
 
-/** JavaScript callers may leave out the argument, which would change nothing. */
+/**
+ * Throws if a JavaScript caller has omitted the limit, because the call would otherwise silently change
+ * nothing.
+ */
 function given<Limit>(option: string, limit: Limit | undefined): Limit {
   if (limit !== undefined) return limit;
   throw new TidemarkError('INVALID_REQUEST', `${option} is undefined; pass a limit, or null for no limit`);
@@ -196,7 +219,10 @@ export class Queue<T = unknown, R = unknown> {
     this.#declare = () => (declare ??= this.#declaration.with(stored))();
   }
 
-  /** An object that is only used to look for jobs leaves nothing in the client. */
+  /**
+   * The declaration is created lazily, so a `Queue` that is only used to look up jobs leaves no state in the
+   * client.
+   */
   get #declaration(): QueueDeclaration {
     return (this.#keptDeclaration ??= this.#clients.provisioner.queue(this.name));
   }
@@ -209,11 +235,14 @@ export class Queue<T = unknown, R = unknown> {
     this.#resultCalls?.subscribing?.then(this.#declare) ?? this.#declare();
 
   /**
-   * Adds a job, and resolves when it is stored. In a transaction, it resolves at once, and the job is stored with the commit. Jobs with the same
-   * `key` run one after the other, in the order in which they become due. Rejects with INVALID_RECORD if `data` cannot be serialized, and with
-   * the errors of `Producer.send`. After REQUEST_TIMED_OUT, the job may have been stored; an `id` makes a retry safe.
+   * Adds a job, and resolves when it is stored. With the `transaction` option, the call resolves at once and
+   * the job is stored by the commit. Jobs with the same `key` run one at a time, in the order in which they
+   * become due. While the queue is at its `maxBacklog`, the call waits for space.
    *
-   * While the queue is at its `maxBacklog`, the call waits. After the `sendTimeout` of `connect`, it rejects with THROTTLING_QUOTA_EXCEEDED.
+   * Rejects with the errors of `Producer.send`, and with:
+   * - INVALID_RECORD if `data` cannot be serialized.
+   * - THROTTLING_QUOTA_EXCEEDED if the queue is still full after the `sendTimeout` of `connect`.
+   * - REQUEST_TIMED_OUT, after which the job may have been stored. Set an `id` to make a retry safe.
    */
   add(data: T, options?: AddOptions): Promise<AddResult>;
   add(data: T, options: AddOptions = {}, third?: unknown): Promise<AddResult> {
@@ -235,7 +264,7 @@ export class Queue<T = unknown, R = unknown> {
     return { record: this.#record(data, options), setUp: this.#setUp, onStored: this.#onTopic };
   }
 
-  /** See `childrenOf` in internal-queue-calls.ts. @internal */
+  /** Lists the children of a job for the gateway, with results converted by `decode`. @internal */
   childrenOf(id: string, decode: ResultDecoder): Promise<ChildJob[]> {
     requireJobId(id);
     return this.#clients.call(async () => {
@@ -244,7 +273,10 @@ export class Queue<T = unknown, R = unknown> {
     });
   }
 
-  /** The unfinished job with this ID, or else the one that has ended last. Undefined if there is none, or if `keepFinished` has passed. */
+  /**
+   * Looks up a job by ID. Resolves with the unfinished job that has this ID, or else with the one that ended
+   * last. Resolves with undefined if there is no such job, or the queue no longer keeps it (`keepFinished`).
+   */
   async find(id: string): Promise<FoundJob<T, R> | undefined> {
     requireJobId(id);
     const find = () => this.#results.history.find(this.name, id) as Promise<JobDetails<R> | undefined>;
@@ -252,7 +284,10 @@ export class Queue<T = unknown, R = unknown> {
     return job && jobInfo(job, this.#format);
   }
 
-  /** Cancels an unfinished job for good. If a handler is running, its signal is aborted, and its result is ignored. */
+  /**
+   * Permanently cancels an unfinished job. If its handler is running, `job.signal` is aborted and the result
+   * is ignored. Resolves with `'not-found'` if the queue does not exist.
+   */
   async cancel(id: string): Promise<CancelJobOutcome> {
     requireJobId(id);
     return this.#ifExists(({ queues }) => queues.cancelJob(this.name, id), 'not-found');
@@ -279,7 +314,9 @@ export class Queue<T = unknown, R = unknown> {
       const setUp = this.#ensureExists().then(async () => {
         const all = await this.#partitions();
         const own = key === null ? 0 : partitionForKey(key, all.length);
-        // The schedule may have had another key. If it were removed afterwards, two deployments could remove each other's.
+        // First remove the schedule from all other partitions, in case its key has changed. If the removal
+        // came after the write, two concurrent deployments with different keys could delete each other's
+        // schedule and leave none.
         await this.#removeCron(
           name,
           all.filter((each) => each !== own),
@@ -310,8 +347,12 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Adds a job that expires after `timeout`, and waits for its result. If the handler throws, it rejects with `HandlerError`, and the job is not
-   * repeated. After REQUEST_TIMED_OUT, the job does not start any more, but it may have started.
+   * Adds a job and resolves with its result, like a remote call. The job expires after `timeout` (default 30
+   * s).
+   *
+   * Rejects with:
+   * - `HandlerError` if the handler throws. The job is not retried.
+   * - REQUEST_TIMED_OUT after `timeout`. The job will not start any more, but may have started already.
    */
   async request(data: T, options: QueueRequestOptions = {}): Promise<R> {
     requireKnownProperties('request', requestOptions, options);
@@ -322,34 +363,49 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Resolves with the result of a job or of its last successor,
-   * also if it has ended before the call or was added by another process. Rejects with `HandlerError` if the job is
-   * dead, with INVALID_RECORD_STATE if it was cancelled, with RESOURCE_NOT_FOUND if the job or the queue does not exist or is removed, and with
-   * REQUEST_TIMED_OUT after `timeout` or if the job has expired.
+   * Waits for a job and resolves with its result. The job may have ended already, or have been added by
+   * another process. If the job passes its ID on to a higher revision in its transaction, the call waits for
+   * the last revision.
+   *
+   * Rejects with:
+   * - `HandlerError` if the job is dead.
+   * - INVALID_RECORD_STATE if the job was cancelled.
+   * - RESOURCE_NOT_FOUND if the job or the queue does not exist or is removed.
+   * - REQUEST_TIMED_OUT after `timeout`, or if the job has expired.
    */
   wait(id: string, options: WaitOptions = {}): Promise<R> {
     return this.#results.wait(id, options) as Promise<R>;
   }
 
   /**
-   * The events of all jobs from this call on, or those of one job. The iteration continues through failovers and reconnects, and misses no event without
-   * reporting a `gap`. It fails with RESOURCE_NOT_FOUND if the job does not exist or the queue is deleted, and with NETWORK_EXCEPTION when the client is closed.
+   * Iterates over the events of all jobs from now on, or over the events of the job `id`. The iteration
+   * survives failovers and reconnects, and reports any missed events as a `gap`. Without `id`, it waits for a
+   * queue that does not exist yet.
    *
-   * Without `id`, it waits for a queue that does not exist yet, and fails with RESOURCE_NOT_FOUND for a topic that is no queue.
+   * The iteration fails with:
+   * - RESOURCE_NOT_FOUND if the job does not exist, the queue is deleted, or the name belongs to a plain
+   *   topic.
+   * - NETWORK_EXCEPTION when the client is closed.
    */
   events(options: JobEventsOptions = {}): JobEvents<R> {
     return this.#results.events(options) as JobEvents<R>;
   }
 
-  /** See `keepResultsAsBytes` in internal-queue-calls.ts. @internal */
+  /**
+   * Makes this object return results and progress as raw bytes, which the gateway forwards unchanged.
+   * @internal
+   */
   keepResultsAsBytes(): void {
     this.#resultCalls = new QueueResults(this.#clients, this.name, (bytes) => bytes);
   }
 
   /**
-   * Starts a worker. A job is complete when the handler returns. If it throws, the job is repeated after the backoff, and becomes a dead letter
-   * after the last attempt or an `UnrecoverableError`. A job can run twice, for example if a worker crashes just before its result is stored.
-   * Errors of the handler and of the worker go to `onError` of `connect`.
+   * Starts a worker that calls `handler` for each job. The job is complete when the handler returns, and the
+   * return value is stored as its result (JSON of up to 1 MiB).
+   *
+   * If the handler throws, the job is retried after the backoff. It becomes dead after its last attempt or an
+   * `UnrecoverableError`. A job can run twice, for example if a worker crashes just before the result is
+   * stored. Errors of the handler and the worker go to the `onError` of `connect`.
    */
   process(handler: (job: QueueJob<T>) => R | PromiseLike<R>, options: ProcessOptions = {}): Worker {
     requireHandler(handler, 'process(handler, options)');
@@ -358,17 +414,17 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker), this.name);
   }
 
-  /** See `declareQueue` in internal-queue-calls.ts. @internal */
+  /** Creates the queue unless it exists, or this client has declared it before. @internal */
   declare(): Promise<unknown> {
     return this.#declare();
   }
 
-  /** See `waitForEnd` in internal-queue-calls.ts. @internal */
+  /** Like `wait`, but resolves with the job's final event, even if the job is dead or cancelled. @internal */
   waitForEnd(id: string, signal: AbortSignal): ReturnType<QueueResults['waitForEnd']> {
     return this.#results.waitForEnd(id, signal);
   }
 
-  /** See `processRemotely` in internal-queue-calls.ts. @internal */
+  /** Starts a worker whose handler forwards each job to another process. The gateway uses it. @internal */
   processRemotely(
     handler: (job: QueueJob<T>) => unknown,
     options: ProcessOptions & RemoteOptions,
@@ -385,11 +441,16 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Makes the matching records of another topic jobs of this queue, from now on and for all its workers. A string is a pattern for the routing key,
-   * in which `*` is one word and `#` any number of words. Creates a missing topic unless it is for dead letters, and makes it keep unfinished jobs. Resolves with
-   * false if the queue already had these bindings. Rejects with INVALID_REQUEST for an invalid binding, and for the queue's own topic or its
-   * dead-letter topic. Rejects with POLICY_VIOLATION above a limit, such as 1,000 queues per topic. The first binding needs
-   * `alter-configs` on the topic.
+   * Binds the queue to a topic: from now on, matching records of the topic become jobs of this queue. A
+   * string binding is a pattern for the routing key, in which `*` matches one word and `#` any number of
+   * words. Resolves with false if the queue already had these bindings.
+   *
+   * A missing topic is created, unless it is a dead-letter topic. The topic is configured to retain
+   * unfinished jobs, so the first binding needs the `alter-configs` permission on it.
+   *
+   * Rejects with:
+   * - INVALID_REQUEST for an invalid binding, or for the queue's own topic or dead-letter topic.
+   * - POLICY_VIOLATION above a limit, such as 1,000 queues per topic.
    */
   bind(topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
     return this.#clients.call(async () => {
@@ -468,9 +529,15 @@ export class Queue<T = unknown, R = unknown> {
     return this.#ifExists(async ({ queues }) => (await queues.status(this.name)).counts, none);
   }
 
-  /** Lists jobs by topic and partition, the oldest first. A list also ends after `maxBytes`: continue with `after` until it is empty. */
+  /**
+   * Lists the jobs in a state, ordered by topic and partition, and oldest first within a partition. A page
+   * can end before `limit` because of `maxBytes`, so pass its last job as `after` until a page is empty.
+   */
   list(state: StoredJobState, options?: ListJobsOptions): Promise<JobInfo<T>[]>;
-  /** Lists completed jobs with their results, in the order of their completion. `find` also has their data. */
+  /**
+   * Lists completed jobs with their results, in order of completion. The list omits the jobs' data, which
+   * `find` returns.
+   */
   list(state: 'completed', options?: ListCompletedOptions): Promise<CompletedJob<R>[]>;
   async list(
     state: StoredJobState | 'completed',
@@ -501,16 +568,18 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Resends the jobs that are dead now, and resolves with their number. If the topic does not accept some of them, resends the others and then
-   * rejects with the topic's error. Skips jobs whose ID a later revision has.
+   * Resends all jobs that are dead now, and resolves with their number. A job is skipped if a later revision
+   * has taken over its ID. If the topic rejects some jobs, the call resends the rest and then rejects with
+   * the topic's error.
    */
   resendAll(): Promise<number> {
     return this.#ifExists(({ queues }) => queues.closeDeadJobs(this.name, 'resend'), 0);
   }
 
   /**
-   * Removes a job from the dead ones. The argument, the result and the errors are those of `resend`. If the
-   * latest job with the ID is not dead, it removes the earlier revisions that are.
+   * Removes a dead job without running it again. Takes its ID, or what `list` or `find` has returned. If the
+   * latest job with the ID is not dead, its dead earlier revisions are removed. Resolves with false if
+   * nothing was removed. Rejects with INVALID_REQUEST for a listed job that is not dead.
    */
   discard(job: JobReference | string): Promise<boolean> {
     return this.#closeDeadJob('discard', job);
@@ -521,7 +590,7 @@ export class Queue<T = unknown, R = unknown> {
     return this.#ifExists(({ queues }) => queues.closeDeadJobs(this.name, 'discard'), 0);
   }
 
-  /** See `closeDeadJobs` in internal-queue-calls.ts. @internal */
+  /** Resends or discards the given dead jobs, and resolves with their number. @internal */
   closeDeadJobs(action: 'discard' | 'resend', jobs: readonly JobReference[]): Promise<number> {
     return this.#ifExists(({ queues }) => queues.closeListedJobs(this.name, action, jobs), 0);
   }
@@ -539,7 +608,10 @@ export class Queue<T = unknown, R = unknown> {
     }, false);
   }
 
-  /** Neither creates the queue nor stores its options: the name may be misspelled, and the process may only be meant to look. */
+  /**
+   * Runs `work` if the queue exists, and returns `otherwise` if not. It neither creates the queue nor stores
+   * its options, because the name may be misspelled, or the process may only be monitoring.
+   */
   #ifExists<Result>(work: (admin: Admin) => Promise<Result>, otherwise: Result): Promise<Result> {
     const { admin } = this.#clients.provisioner;
     return this.#clients.call(async () =>
@@ -552,7 +624,10 @@ export class Queue<T = unknown, R = unknown> {
     return [...Array((await queues.describe(this.name, { allowStale: true })).partitions).keys()];
   }
 
-  /** A schedule is in the partition of its key. */
+  /**
+   * Cancels the named schedule in each of these partitions. A schedule lives in the partition of its key,
+   * which is not known here.
+   */
   async #removeCron(name: string, partitions: readonly number[]): Promise<boolean> {
     const { schedules } = this.#clients.provisioner.admin;
     const outcomes = await Promise.all(
@@ -561,14 +636,20 @@ export class Queue<T = unknown, R = unknown> {
     return outcomes.includes('CANCELLED');
   }
 
-  /** For calls that are rare enough to ask the broker each time. */
+  /**
+   * Declares the queue, and recreates it if it was deleted. This always asks the broker, so only infrequent
+   * calls use it.
+   */
   async #ensureExists(): Promise<void> {
     const wasDeclared = this.#declaration.isDeclared;
     await this.#declare();
     if (wasDeclared) await this.#declaration.renew();
   }
 
-  /** A queue can be paused or limited before its first job. An existing one does not get the options of this object. */
+  /**
+   * Changes stored options. A missing queue is created first, so that it can be paused or limited before its
+   * first job. An existing queue gets only `changes`, not the options of this object.
+   */
   async #alter(changes: QueueChanges): Promise<void> {
     const { provisioner } = this.#clients;
     const alter = () => provisioner.retried(() => provisioner.admin.queues.alter(this.name, changes));
@@ -595,7 +676,8 @@ export class Queue<T = unknown, R = unknown> {
       concurrency,
       maxProcessingMs,
       setUp: async () => {
-        // A process that only adds jobs can share its options with the workers, so only they report this.
+        // Only workers report a missing permission to store the options. A process that only adds jobs may
+        // share the workers' options in code without having that permission.
         await this.#resultCalls?.subscribing;
         const denied = await this.#declare();
         if (denied !== undefined) this.#clients.onError(denied);

@@ -27,17 +27,27 @@ export interface SendOptions {
   readonly key?: string | undefined;
   /** What the bindings of queues and groups match, such as `orders.eu.created`. Up to 255 bytes in UTF-8. */
   readonly routingKey?: string | undefined;
-  /** A list, such as `job.record.headers`, is copied without the ID and options of a job, and the headers of a request. */
+  /**
+   * The headers of the record. If you pass a list such as `job.record.headers`, Tidemark's own headers for
+   * job IDs, job options and requests are left out, so forwarding headers is safe.
+   */
   readonly headers?: HeadersInput | undefined;
-  /** Deliver after this time, up to 366 days. In a transaction, it is counted from the commit. */
+  /**
+   * Delays the delivery by this time, up to 366 days. In a transaction, the delay starts at the commit.
+   * Default: no delay.
+   */
   readonly delay?: Duration | undefined;
-  /** Instead of `delay`: deliver at this time. A time in the past means now. */
+  /**
+   * Delays the delivery until this time. A time in the past means now. It cannot be combined with `delay`.
+   */
   readonly at?: Date | undefined;
-  /** Store it only if this transaction is committed. */
+  /**
+   * Makes the job or record part of this transaction, so that it is stored only if the transaction commits.
+   */
   readonly transaction?: TransactionBuffer | undefined;
 }
 
-/** Throws INVALID_REQUEST. */
+/** Builds the record to produce. Throws INVALID_REQUEST for an invalid option. */
 export function toProducerRecord(
   topic: string,
   value: Uint8Array | null,
@@ -69,7 +79,10 @@ const JOB_HEADERS = new Set([
   JOB_PARENT_HEADER,
 ]);
 
-/** With the ID of another job, the record would be dropped as a duplicate. With its request headers, the caller could get the wrong result. */
+/**
+ * Removes Tidemark's job headers from a header list, which may have been copied from another job. That job's
+ * ID would make the new record a duplicate, and its request headers could give a caller the wrong result.
+ */
 export function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {
   const headers = recordHeaders(given);
   if (!Array.isArray(given)) return headers;

@@ -19,11 +19,11 @@ import type { WriteStallDetector } from './write-stall-detector.ts';
 
 type Acks = NonNullable<BufferedWrite['acks']>;
 
-/** The records of a topic that a producer has not completed. */
+/** Counts the records of one topic that are in flight. They all use the same `acks`. */
 interface PendingSends {
   readonly acks: Acks;
   count: number;
-  /** Exists if a write waits for them. */
+  /** Resolves when `count` reaches 0. It is created only when a write with different `acks` has to wait. */
   completed?: Deferred;
 }
 
@@ -31,7 +31,10 @@ export class RecordWriter {
   readonly #options: ClientOptions;
   readonly #stalled: WriteStallDetector;
   readonly #maxTimeoutMs: number;
-  /** The writes that wait for the setup of their topic, or for its records with other `acks`. */
+  /**
+   * One lane per topic for writes that wait, either for the topic's setup or for earlier records with
+   * different `acks`.
+   */
   readonly #lanes = new CallLanes(ISOLATING_BUFFER_BYTES);
   readonly #finishedSetUps = new WeakSet<Promise<unknown>>();
   readonly #producers = new Map<Acks, Producer>();
@@ -44,7 +47,10 @@ export class RecordWriter {
     this.#stalled = stalled;
   }
 
-  /** A write that waits behind one with a later deadline can fail late, but is not sent late. Throws what `write.setUp` throws. */
+  /**
+   * Sends a record once its topic is set up, and fails if the setup fails. A write that is queued behind one
+   * with a later deadline may reject after its own deadline, but is never sent after it.
+   */
   write(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
     const setUp = write.setUp();
     const isReady =
@@ -54,7 +60,9 @@ export class RecordWriter {
     return isReady ? this.#send(write, deadline) : this.#sendAfter(setUp, write, deadline);
   }
 
-  /** Call this when the signal of a deadline was aborted. */
+  /**
+   * Drops the unsent records whose `SendDeadline.signal` is aborted. Call this after aborting such a signal.
+   */
   dropCancelled(): void {
     if (!this.#isClosed) for (const producer of this.#producers.values()) producer.dropCancelled();
   }
@@ -64,7 +72,10 @@ export class RecordWriter {
     await Promise.all([...this.#producers.values()].map((producer) => producer.close({ timeoutMs })));
   }
 
-  /** Each value of `acks` has its own producer, so the write could overtake these records. */
+  /**
+   * Returns the topic's records in flight if they use different `acks`. Each value of `acks` has its own
+   * producer, so the new write must wait, or it could overtake them.
+   */
   #sendsWithOtherAcks({ record, acks = 'all' }: BufferedWrite): PendingSends | undefined {
     const pending = this.#pending.get(record.topic);
     return pending?.acks === acks ? undefined : pending;
@@ -72,7 +83,7 @@ export class RecordWriter {
 
   async #sendAfter(setUp: Promise<unknown>, write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
     const { topic } = write.record;
-    // The setup can fail before it is this write's turn.
+    // Avoid an unhandled rejection if the setup fails before this write's turn.
     setUp.catch(() => undefined);
     if (!this.#isClosed) this.#producer(write.acks ?? 'all').prepare(topic);
     const { receipt } = await this.#lanes.run(topic, writeBytes(write), async () => {
@@ -98,7 +109,8 @@ export class RecordWriter {
     try {
       const receipt = await producer.sendUntil(record, deadline.atMs, deadline.signal);
       const checking = onStored?.(receipt.topicId);
-      // If a plain topic has replaced the queue, the record is no job. The setup then rejects with the reason.
+      // The topic ID has changed. If a plain topic has replaced the queue, no worker will run this job, and
+      // `setUp` rejects with that reason.
       if (checking !== undefined && (await deadline.isMetBy(checking))) await write.setUp();
       return receipt;
     } catch (error) {
@@ -126,7 +138,8 @@ export class RecordWriter {
     const config = {
       ...shared,
       acks,
-      // Without sequence numbers, a second request could overtake one that is retried. With acks=0, none is retried.
+      // With acks=1, the producer is not idempotent, so a second request in flight could overtake a retry.
+      // With acks=0, nothing is retried.
       ...(acks === 1 && { 'max.in.flight.requests.per.connection': 1 }),
       'buffer.memory': ISOLATING_BUFFER_BYTES,
       'delivery.timeout.ms': timeoutMs,

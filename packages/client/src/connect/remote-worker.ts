@@ -10,7 +10,7 @@ import type { JobAttempt } from './job-attempt.ts';
 
 type JobRecord = ConsumerRecord<string, Uint8Array>;
 
-/** This is all that another broker needs to continue an attempt. */
+/** Everything that another broker needs to take over a running attempt after the worker reconnects. */
 export interface ResumableJob extends ResumedRecord {
   /** When the attempt has begun, in ms since the Unix epoch. */
   readonly startedAtMs: number;
@@ -25,46 +25,64 @@ export interface RemoteAttempt {
 }
 
 export interface AttemptEnd {
-  /** What has failed the attempt, if anything. */
+  /** The error that failed the attempt, or undefined. */
   readonly thrown: unknown;
-  /** Why the result or the failure was not stored. */
+  /** The reason why the broker did not store the attempt's outcome, or undefined if it was stored. */
   readonly unstored: TidemarkError | undefined;
   /** The indexes of the writes that the commit has dropped because their IDs are taken. */
   readonly duplicateJobs: number[];
 }
 
-/** The other process. It starts each job that it gets, because it gets one only for a free slot. */
+/**
+ * Represents the process that runs the jobs. It receives a job only when it has a free slot, so it starts
+ * every job at once.
+ */
 export interface RemoteWorker extends JobDemand {
-  /** This member now holds the lock of a resumed job. The promise settles like that of the handler. */
+  /**
+   * Called when this member has taken over the lock of a job that the worker is still running. The returned
+   * promise takes the place of the handler's result.
+   */
   onResumed(job: ResumableJob, attempt: RemoteAttempt): Promise<unknown>;
-  /** The attempt of a resumed job had ended already. */
+  /** Called for a job that cannot be resumed because its attempt has already ended. */
   onNotResumed(job: ResumableJob): void;
-  /** The result of a job waits for a limit of the cluster. It can be called again for the same job. */
+  /**
+   * Called when a job's result cannot be stored yet because the cluster is at a limit. One job can cause
+   * several calls.
+   */
   onBlocked(record: JobRecord): void;
-  /** The handler of a job has ended, and its result is stored or has failed. */
+  /** Called when an attempt is over and storing its outcome has succeeded or failed. */
   onHandled(record: JobRecord, end: AttemptEnd): void;
 }
 
 export interface RemoteOptions {
   readonly worker: RemoteWorker;
-  /** See `RemoteMember` for this field and the next two. */
+  /**
+   * The fixed ID with which the worker joins the share group. `RemoteMember` also explains `onFenced` and
+   * `resume`.
+   */
   readonly memberId: string;
   readonly onFenced: () => void;
   readonly resume?: { readonly formerMemberId: string; readonly jobs: readonly ResumableJob[] } | undefined;
 }
 
-/** Closing the client ends it. */
+/** Controls a running remote worker. It has no `close`, because it ends when its client is closed. */
 export interface RemoteProcessing {
   /** Must be called when the worker may be able to take more jobs. */
   slotsChanged(): void;
-  /** Stops, and leaves the running jobs locked. Never rejects. */
+  /**
+   * Stops the worker but leaves its running jobs locked, so that it can resume them on another stream. Never
+   * rejects.
+   */
   suspend(options: SuspendOptions): Promise<void>;
 }
 
-/** A handler rejects with it to give its job back without using an attempt. */
+/** A handler throws this error to return its job to the queue without using an attempt. */
 export class JobReleased extends Error {}
 
-/** The client library writes shorter IDs. Other producers can write any header. */
+/**
+ * The longest requester ID, in bytes, that a `ResumableJob` keeps. This library writes shorter IDs, but other
+ * producers can put anything into the header.
+ */
 const MAX_REQUESTER_ID = 64;
 
 export function toResumableJob(
@@ -94,7 +112,10 @@ export function toResumableJob(
   };
 }
 
-/** The worker has the content of a resumed job, so its record needs only the headers that affect the result. */
+/**
+ * Builds a placeholder record for a resumed job. The remote worker already has the job's data, so the record
+ * needs only the headers that affect how its result is handled.
+ */
 export function toResumedRecord({ topic, partition, offset, recordEpoch, request }: ResumableJob): JobRecord {
   const headers = request === undefined ? [] : [...jobRequestHeaders(request)];
   const content = { headerCount: headers.length, headers: () => headers, key: () => null, value: () => null };

@@ -46,7 +46,7 @@ export class RetryAfter extends Error {
   /** The delay until the next attempt. */
   readonly delayMs: number;
 
-  /** Throws INVALID_REQUEST for an invalid delay. */
+  /** @param delay From 0 to 7 days. Any other value throws INVALID_REQUEST. */
   constructor(delay: Duration, options?: ErrorOptions) {
     super(`retry after ${durationText(delay)}`, options);
     this.delayMs = jobDurationMs('the delay of RetryAfter', delay);
@@ -66,7 +66,7 @@ export class Postpone extends Error {
   /** The delay until the job runs again. */
   readonly delayMs: number;
 
-  /** Throws INVALID_REQUEST for an invalid delay. */
+  /** @param delay From 0 to 7 days. Any other value throws INVALID_REQUEST. */
   constructor(delay: Duration) {
     super(`postponed by ${durationText(delay)}`);
     this.delayMs = jobDurationMs('the delay of Postpone', delay);
@@ -75,9 +75,9 @@ export class Postpone extends Error {
 
 export const MAX_ATTEMPTS = MAX_JOB_ATTEMPTS;
 
-/** Throws INVALID_REQUEST. */
+/** Converts the `backoff` option to a retry policy. Throws INVALID_REQUEST if it is invalid. */
 export function retryPolicy(backoff: RetryOptions['backoff'] = '10s'): RetryPolicy {
-  // BullMQ's form.
+  // Give a helpful error for BullMQ's form, `{ type, delay }`.
   if (typeof backoff === 'object' && 'type' in Object(backoff))
     throw new TidemarkError(
       'INVALID_REQUEST',
@@ -93,13 +93,13 @@ export function retryPolicy(backoff: RetryOptions['backoff'] = '10s'): RetryPoli
   );
 }
 
-/** Throws INVALID_REQUEST. */
+/** Throws INVALID_REQUEST unless `jitter` is undefined or a number from 0 to 1. */
 export function requireJitter(jitter: unknown): void {
   if (jitter === undefined || (typeof jitter === 'number' && jitter >= 0 && jitter <= 1)) return;
   throw new TidemarkError('INVALID_REQUEST', `jitter is ${inspect(jitter)}; use a number from 0 to 1`);
 }
 
-/** Throws INVALID_REQUEST above 7 days. */
+/** Converts a duration to ms. Throws INVALID_REQUEST if it is invalid or longer than 7 days. */
 export function jobDurationMs(option: string, duration: Duration): number {
   const ms = durationMs(option, duration);
   if (ms <= MAX_JOB_DURATION_MS) return ms;

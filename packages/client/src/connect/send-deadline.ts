@@ -1,18 +1,21 @@
-// The end of the time that `sendTimeout` gives one call, for all of its steps together.
+// The deadline that `sendTimeout` sets for one call. All steps of the call, such as setup and sending, share
+// it.
 import { settledUntil, settledWithin } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 
 export const DEFAULT_SEND_TIMEOUT_MS = 120_000;
 
 export class SendDeadline {
-  /** In monotonic time. */
+  /** The deadline on the monotonic clock. */
   readonly atMs: number;
   readonly timeoutMs: number;
   /** No time is left once this signal is aborted. */
   readonly signal: AbortSignal | undefined;
   readonly #clock: Clock;
 
-  /** `limitMs` ends this call before `sendTimeout` does. */
+  /**
+   * @param limitMs An additional time limit for this call, which applies if it is shorter than `timeoutMs`.
+   */
   constructor(clock: Clock, timeoutMs: number, limitMs = Infinity, signal?: AbortSignal) {
     this.signal = signal;
     this.#clock = clock;
@@ -33,7 +36,10 @@ export class SendDeadline {
     return isSettled;
   }
 
-  /** Settles like the setup of `topic`. Rejects with REQUEST_TIMED_OUT unless some time is left afterwards. */
+  /**
+   * Waits for the setup of `topic` and passes on its error. Rejects with REQUEST_TIMED_OUT if the deadline
+   * passes first.
+   */
   async waitForSetUp(topic: string, setUp: Promise<unknown>): Promise<void> {
     const isInTime = await this.isMetBy(setUp);
     if (isInTime) await setUp;

@@ -20,19 +20,25 @@ import { TransactionWriter } from './transaction-writer.ts';
 export type ErrorListener = (error: unknown, record?: ConsumerRecord<string, Uint8Array>) => void;
 
 export interface CloseOptions {
-  /** How long to wait for running handlers. A further call can shorten it. Default: `'30s'`. */
+  /**
+   * How long to wait for running handlers before their signals are aborted. Calling `close` again with a
+   * shorter timeout shortens the wait. Default: `'30s'`.
+   */
   readonly timeout?: Duration | undefined;
 }
 
 /** Processes a queue or topic in the background. It reports errors to `onError` and tries again, until it is closed. */
 export interface Worker {
-  /** Starts no further handlers, and waits for the running ones. In a handler, call it without `await`. Idempotent. */
+  /**
+   * Stops taking new work and waits for the running handlers. Inside a handler, call it without `await`,
+   * because it waits for that handler. Calling it again is safe.
+   */
   close(options?: CloseOptions): Promise<void>;
 }
 
 /** The loop behind a `Worker`. */
 export interface WorkerLoop {
-  /** Is called again after it has rejected. */
+  /** Processes jobs or records until the worker closes. If it rejects, it is called again after a backoff. */
   run(closing: AbortSignal): Promise<void>;
   /** Waits for running handlers until `timeout` is aborted. */
   close(timeout: AbortSignal): Promise<void>;
@@ -40,9 +46,9 @@ export interface WorkerLoop {
 
 export interface BorrowOptions {
   readonly onError?: ErrorListener | undefined;
-  /** Can only shorten the `sendTimeout` of the owner. */
+  /** The send timeout of the borrowed client. It is capped at the `sendTimeout` of the owning client. */
   readonly sendTimeoutMs?: number | undefined;
-  /** Writes that still wait are dropped when it is aborted. */
+  /** Aborting this signal drops the borrowed client's writes that have not been sent yet. */
   readonly signal?: AbortSignal | undefined;
   /** This queue is declared on its next use, even if the owner has done so before. */
   readonly redeclaredQueue?: string | undefined;
@@ -60,7 +66,10 @@ export class SharedClients {
   readonly #records: RecordWriter;
   readonly #transactions: TransactionWriter;
   readonly #transactionPrefix: string;
-  /** Requests have deadlines of their own, which must not end the batches of other jobs. */
+  /**
+   * A separate writer for the jobs of `Queue.request`. Their short deadlines must not expire batches that
+   * contain other jobs.
+   */
   readonly #requests: RecordWriter;
   /** Each worker with the queue that it processes, if any. */
   readonly #workers = new Map<GracefulClose, string | undefined>();
@@ -68,10 +77,10 @@ export class SharedClients {
   readonly #calls = new Set<Promise<unknown>>();
   readonly #closing: GracefulClose;
   readonly #sendTimeoutMs: number;
-  /** Set if the clients are borrowed. */
+  /** The instance whose producers and connections this one uses, if `borrow` created it. */
   readonly #owner: SharedClients | undefined;
   #signal: AbortSignal | undefined;
-  /** The workers have ended. */
+  /** Set during `close`, once the workers have ended. New calls are rejected from then on. */
   #isClosed = false;
 
   constructor(
@@ -117,7 +126,10 @@ export class SharedClients {
     return borrowed;
   }
 
-  /** Serializes the record at once. Records are sent in the order of the calls. `resultOf` gets no receipt in a transaction. */
+  /**
+   * Serializes a record at once, and sends it or adds it to `transaction`. Records are sent in call order.
+   * `resultOf` builds the return value, and gets no receipt in a transaction.
+   */
   write<T>(
     create: () => BufferedWrite,
     transaction: TransactionBuffer | undefined,
@@ -135,7 +147,10 @@ export class SharedClients {
     });
   }
 
-  /** A handler that waits for space in its own queue keeps its worker from making that space. */
+  /**
+   * Adds advice to a "queue is full" error if this client also processes that queue. The call may come from a
+   * handler, which blocks the very worker that could make space.
+   */
   #withHandlerAdvice(error: unknown, queue: string): unknown {
     const isFull =
       error instanceof TidemarkError &&
@@ -160,7 +175,10 @@ export class SharedClients {
     });
   }
 
-  /** See `JobCommitter.commit`. The worker of the job waits for it when it is closed. */
+  /**
+   * Commits a handler's writes together with its job's completion. This is not tracked in `#calls`, because
+   * closing the worker already waits for it.
+   */
   completeJob(queue: string, writes: readonly BufferedWrite[], job: JobCompletion): Promise<boolean> {
     return this.#transactions.jobs.commit(queue, writes, job);
   }
@@ -192,12 +210,18 @@ export class SharedClients {
     }
   }
 
-  /** Stores the job of a request. It is not sent after `timeoutMs`, but the promise can settle later. */
+  /**
+   * Stores the job of a `Queue.request`. The job is never sent after `timeoutMs`, but the promise can settle
+   * later.
+   */
   writeRequest(write: BufferedWrite, timeoutMs: number): Promise<Receipt> {
     return this.#requests.write(write, new SendDeadline(this.clock, this.#sendTimeoutMs, timeoutMs));
   }
 
-  /** For calls that `close` does not wait for. Throws INVALID_REQUEST. */
+  /**
+   * Throws INVALID_REQUEST if the client is closed. Calls that `close` should not wait for use this instead
+   * of `call`.
+   */
   requireOpen(): void {
     if (this.#isClosed) throw closedError();
   }
@@ -251,7 +275,10 @@ export class SharedClients {
   }
 }
 
-/** JavaScript callers may pass anything, such as a transaction of a Producer. */
+/**
+ * Rejects a `transaction` option that is not a `TransactionBuffer`. JavaScript callers may pass anything,
+ * such as the transaction of a `Producer`.
+ */
 function requireNoTransaction(transaction: unknown): void {
   if (transaction === undefined) return;
   const text = 'transaction must be that of tidemark.transaction() or of a handler of process()';

@@ -1,19 +1,19 @@
-// Abandons handlers that take too long. JavaScript cannot stop them, so the worker only stops waiting: one that never returns would otherwise occupy
-// it until the process ends.
+// Abandons handlers that take too long. JavaScript cannot stop a handler, so the worker only stops waiting
+// for it. Otherwise, a handler that never returns would occupy a slot of the worker forever.
 import { DeadlineTimer, TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { durationMs, type Duration } from './duration.ts';
 
 export interface TimeLimitOptions {
   /**
-   * After this time, the handler's signal is aborted, the attempt has failed, and the worker continues without waiting for the handler.
-   * Default: `'1h'`.
+   * The time limit of one handler call. When it passes, the handler's signal is aborted, the attempt fails,
+   * and the worker continues without waiting for the handler. Must be above 0. Default: `'1h'`.
    */
   readonly maxProcessingTime?: Duration | undefined;
 }
 
 export class TimeLimitExceeded extends TidemarkError {}
 
-/** Throws INVALID_REQUEST. */
+/** Returns `maxProcessingTime` in ms. Throws INVALID_REQUEST if it is invalid or 0. */
 export function timeLimitMs({ maxProcessingTime = '1h' }: TimeLimitOptions): number {
   const ms = durationMs('maxProcessingTime', maxProcessingTime);
   if (ms > 0) return ms;
@@ -23,7 +23,7 @@ export function timeLimitMs({ maxProcessingTime = '1h' }: TimeLimitOptions): num
 /** Replaces the limit of the worker for one job. */
 export interface JobTimeout {
   readonly timeoutMs: number;
-  /** Monotonic. */
+  /** When the attempt times out, on the monotonic clock. */
   readonly deadlineMs: number;
 }
 

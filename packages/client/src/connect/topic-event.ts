@@ -12,13 +12,16 @@ import { TransactionBuffer } from './transaction-buffer.ts';
 export class TopicEvent<T> {
   readonly data: T;
   readonly key: string | undefined;
-  /** 1 for the first attempt. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
   /** The record, with its headers, partition and offset. */
   readonly record: ConsumerRecord<string, Uint8Array>;
-  /** Pass it to `Queue.add` and `Topic.send`. Without it, they write at once, also if the attempt fails. */
+  /**
+   * A transaction to pass to `Queue.add` and `Topic.send`, which commits their writes together with this
+   * record's offset. Writes without it are stored at once, even if the attempt then fails.
+   */
   readonly transaction = new TransactionBuffer();
-  /** Created on first use, because that takes time. */
+  /** The controller of `signal`. It is created lazily, because creating one for every record is expensive. */
   #controller: AbortController | undefined;
 
   /** @internal */
@@ -29,7 +32,7 @@ export class TopicEvent<T> {
     this.record = record;
   }
 
-  /** Undefined if it was sent without a routing key. */
+  /** The routing key with which the record was sent, or undefined. */
   get routingKey(): string | undefined {
     return this.record.routingKey;
   }

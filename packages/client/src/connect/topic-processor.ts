@@ -44,22 +44,28 @@ interface Failure {
   readonly error: unknown;
 }
 
-/** The records of a transaction. */
+/** A round: the processed records whose offsets and writes are committed in one transaction. */
 interface Round {
   readonly records: SourceRecord[];
   readonly writes: BufferedWrite[];
-  /** For the records that wait for another attempt. */
+  /** Offset commits with the retry state of records that have failed and wait for another attempt. */
   readonly notes: OffsetToCommit[];
   sizeBytes: number;
 }
 
 const newRound = (): Round => ({ records: [], writes: [], notes: [], sizeBytes: 0 });
 
-/** Limits the delay of results and rebalances. */
+/**
+ * A round starts no further handler after this time, so that it does not delay its commit or a rebalance for
+ * long.
+ */
 const MAX_ROUND_MS = 1_000;
 /** How long a poll waits for records. This is also the interval at which the position is committed while no record matches the group's bindings. */
 const POLL_MS = 1_000;
-/** The time for the commits of a round, after which the worker loses its partitions. */
+/**
+ * The time that `max.poll.interval.ms` allows for a round's commits on top of the handler's time limit. A
+ * slower worker loses its partitions.
+ */
 const MAX_COMMIT_MS = 300_000;
 /** Errors of a commit that one of its records has caused, and that will occur again. */
 const RECORD_ERRORS: ReadonlySet<string> = new Set([
@@ -84,12 +90,12 @@ export class TopicProcessor<T> implements WorkerLoop {
   readonly #writer: TransactionWriter;
   readonly #limit: TimeLimit;
   readonly #setUpDeadLetters: () => Promise<unknown>;
-  /** By partition. */
+  /** Map from partition to the latest failure in it. */
   readonly #failures = new Map<number, Failure>();
   readonly #pausedUntilMs = new Map<number, number>();
   /**
-   * Records up to this offset are committed one by one, to find the one that crashes the process or whose writes a broker rejects. Missing until the
-   * first round in the partition.
+   * Map from partition to the last offset that is committed record by record, to find the record that crashes
+   * the process or whose writes a broker rejects. A partition has no entry before its first round.
    */
   readonly #suspectsTo = new Map<number, number>();
   readonly #roundSize = new RoundSize();
@@ -136,7 +142,8 @@ export class TopicProcessor<T> implements WorkerLoop {
   async close(timeout: AbortSignal): Promise<void> {
     await settledUntil([this.#round], timeout);
     this.#limit.close();
-    // The writer commits nothing after this call, so the handler may stop early.
+    // Close the writer before aborting the handler, so that the partial work of a handler that stops early is
+    // never committed.
     const writerClosed = this.#writer.close(CLEANUP_TIMEOUT_MS);
     this.#running?.abort(new TidemarkError('INVALID_REQUEST', 'the worker is closed'));
     await writerClosed;
@@ -159,7 +166,8 @@ export class TopicProcessor<T> implements WorkerLoop {
         signal,
       });
     } catch (error) {
-      // The error of a partition is thrown once. One that has ended the membership is thrown until the consumer subscribes anew.
+      // The consumer throws a partition's error only once. The same error twice means that the membership has
+      // ended, which only subscribing again repairs.
       if (error === this.#lastPollError) {
         this.#isSubscribed = false;
         await this.#consumer.unsubscribe();
@@ -169,7 +177,7 @@ export class TopicProcessor<T> implements WorkerLoop {
     }
   }
 
-  /** Returns the time until the next partition is due, in ms. */
+  /** Resumes the partitions whose retry backoff has ended. Returns how long the next poll may wait, in ms. */
   #resumeDue(): number {
     const nowMs = this.#clients.clock.monotonicMs();
     let waitMs = POLL_MS;
@@ -183,7 +191,10 @@ export class TopicProcessor<T> implements WorkerLoop {
     return waitMs;
   }
 
-  /** Records that are not processed are read again. */
+  /**
+   * Handles and commits the records of one poll. The consumer seeks back to unprocessed records, so a later
+   * poll returns them again.
+   */
   async #process(records: readonly SourceRecord[], closing: AbortSignal): Promise<void> {
     const { clock } = this.#clients;
     let round = newRound();
@@ -221,7 +232,10 @@ export class TopicProcessor<T> implements WorkerLoop {
     }
   }
 
-  /** Before the first round in a partition: reads the note of the previous owner, or leaves one. Returns the partitions that wait for a retry. */
+  /**
+   * Prepares newly assigned partitions: reads the previous owner's retry state from the committed offset, or
+   * writes a first note (see retry-metadata.ts). Returns the partitions that must still wait for a backoff.
+   */
   async #takeOver(records: readonly SourceRecord[]): Promise<Set<number>> {
     const ranges = new Map<
       number,
@@ -253,7 +267,10 @@ export class TopicProcessor<T> implements WorkerLoop {
     return waiting;
   }
 
-  /** Returns the time until the record is due, in ms. */
+  /**
+   * Takes over the retry state that the partition's previous owner left. Returns the time until the record's
+   * next attempt, in ms.
+   */
   #adopt(
     record: SourceRecord,
     { suspectsTo, attempts = 0, retryAtMs }: RetryMetadata = { suspectsTo: -1 },
@@ -269,7 +286,7 @@ export class TopicProcessor<T> implements WorkerLoop {
     }
     const error = new Error(`attempt ${attempts} has failed in another worker`);
     this.#failures.set(partition, { offset, attempt: attempts, error });
-    // The clock of the other worker may be ahead.
+    // Wait no longer than the full backoff, because the previous worker's clock may be ahead.
     return Math.min(retryAtMs - this.#clients.clock.wallMs(), retryDelayMs(this.#options.retries, attempts));
   }
 
@@ -280,7 +297,10 @@ export class TopicProcessor<T> implements WorkerLoop {
     await this.#write([], [withRetryMetadata(record, { suspectsTo, attempts: (failure?.attempt ?? 0) + 1 })]);
   }
 
-  /** Returns false if the record needs another attempt. */
+  /**
+   * Runs the handler for a record, and adds its writes or its dead letter to the round. Returns false if the
+   * record needs another attempt.
+   */
   async #attempt(record: SourceRecord, round: Round): Promise<boolean> {
     const { format, handler, retries, deadLetterTopic, group } = this.#options;
     let failure = this.#failureOf(record);
@@ -356,9 +376,12 @@ export class TopicProcessor<T> implements WorkerLoop {
     if (dropped !== undefined) this.#clients.onError(dropped);
   }
 
-  /** A broker has rejected one of the round's writes. Throws if that is a dead letter: its record must not be skipped. */
+  /**
+   * Narrows down which record's write a broker has rejected, and fails that record once it is alone in a
+   * round. Throws if the rejected write is a dead letter, because its record must not be skipped.
+   */
   #rejected({ records }: Round, cause: TidemarkError): void {
-    // Smaller rounds narrow the search first.
+    // A large round is first repeated at the base size, before records are committed one by one.
     if (records.length > BASE_ROUND_RECORDS) return;
     if (records.length > 1) {
       for (const { partition, offset } of records) this.#suspectsTo.set(partition, offset);

@@ -12,7 +12,10 @@ import type { TopicEvent } from './topic-event.ts';
 import { TopicProcessor } from './topic-processor.ts';
 
 export interface TopicOptions<T> extends FormatOptions<T> {
-  /** Applies when the topic is created. Each partition is processed by one worker of a group. Default: `num.partitions` of the cluster. */
+  /**
+   * The number of partitions, at least 1. It applies only when the topic is created. Each partition is
+   * processed by one worker of a group, so this limits parallelism. Default: the cluster's `num.partitions`.
+   */
   readonly partitions?: number | undefined;
   /**
    * Which replicas must have a record before `send` resolves: all in-sync replicas, the leader (`1`), or none (`0`).

@@ -6,16 +6,25 @@ import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { ProducerRecord } from '../producer/producer-record.ts';
 import type { Receipt } from '../producer/receipt.ts';
 
-/** Stores writes in the running attempt of a transaction, with further headers. */
+/**
+ * Sends writes in the current attempt of a transaction. `headersOf` returns extra headers for the write at an
+ * index.
+ */
 export type StoreWrites = (
   writes: readonly BufferedWrite[],
   headersOf?: (at: number) => readonly RecordHeader[],
 ) => Promise<readonly Receipt[]>;
 
-/** Stores the jobs of a flow in steps, because they depend on the receipts of others. Both functions are called for each attempt. */
+/**
+ * Stores the jobs of a flow in several steps, because a child's headers depend on its parent's receipt. Both
+ * functions are called in each attempt of the transaction.
+ */
 export interface BufferedFlow {
   readonly storeJobs: (store: StoreWrites) => Promise<void>;
-  /** `sourceQueue` is set if the transaction completes a job of that queue. */
+  /**
+   * Writes each parent's list of children to the event log. `sourceQueue` is set if the transaction also
+   * completes a job of that queue.
+   */
   readonly addParents: (producer: TransactionalProducer, sourceQueue?: string) => Promise<void>;
 }
 
@@ -24,19 +33,22 @@ export interface BufferedWrite {
   record: ProducerRecord<Uint8Array, Uint8Array> & { readonly headers: readonly RecordHeader[] };
   /** Resolves when the topic can be written. */
   readonly setUp: () => Promise<unknown>;
-  /** Called when the record is stored, which precedes the commit of a transaction. Must not reject. */
+  /**
+   * Called with the topic's ID when the broker has stored the record. In a transaction, that is before the
+   * commit. Must not reject.
+   */
   readonly onStored?: (topicId: string) => Promise<void> | undefined;
-  /** Default: `all`, which transactions always use. */
+  /** The `acks` setting for this record. Default: `all`. Transactions always use `all`. */
   readonly acks?: 0 | 1 | 'all';
-  /** Set for a job of a flow, which stores it. */
+  /** Set if the record is a job of a flow. `flow.storeJobs` then sends the record. */
   readonly flow?: BufferedFlow;
   /** Set when the transaction of the record is committed. */
   receipt?: Receipt | undefined;
 }
 
-/** The default of a producer's `buffer.memory`. */
+/** The size limit of a buffered transaction. It equals the default of a producer's `buffer.memory`. */
 export const MAX_TRANSACTION_BYTES = 32 * 1024 * 1024;
-/** Estimated size of the objects of a record. */
+/** Estimated memory overhead of a buffered record, beyond its key, value and headers. */
 const WRITE_BYTES = 128;
 
 export const wasDropped = ({ receipt }: BufferedWrite): boolean => receipt?.isDuplicateJob === true;
@@ -74,7 +86,10 @@ export class TransactionBuffer {
     return this.#writes.flatMap((write, at) => (wasDropped(write) ? [at] : []));
   }
 
-  /** If `create` throws, the whole transaction fails, so the application need not await the result. @internal */
+  /**
+   * Buffers the writes that `create` returns. If `create` throws, the whole transaction fails, so the error
+   * is not lost if the application does not await the call. @internal
+   */
   add<T>(create: () => BufferedWrite | BufferedWrite[], result: T): Promise<T> {
     if (this.#hasEnded) {
       const text = 'the transaction has ended; add its records before its function returns';
@@ -112,7 +127,7 @@ export class TransactionBuffer {
     this.#hasEnded = true;
   }
 
-  /** Throws if one of the records has failed. @internal */
+  /** Returns the buffered writes, or throws the first error that occurred while adding one. @internal */
   writes(): readonly BufferedWrite[] {
     if (this.#failure !== undefined) throw this.#failure.error;
     return this.#writes;

@@ -1,6 +1,9 @@
-// Runs the attempts of buffered transactions, each with a producer of its own. The transactional IDs are random: the
-// group's generation fences the offsets of a process that has lost its partitions (KIP-447), a lock fences the
-// completion of a job, and the open transaction of a crashed process ends with its session.
+// A pool of transactional producers. Each commit attempt has one producer to itself.
+//
+// Transactional IDs are random, because nothing relies on them for fencing:
+// - The group's generation fences the offsets of a process that has lost its partitions (KIP-447).
+// - A job's lock fences its completion.
+// - The open transaction of a crashed process is aborted when its heartbeats stop.
 import { Semaphore } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { newMemberId } from '../group/member-identity.ts';
@@ -14,7 +17,10 @@ import { MAX_RECORD_BYTES } from './provisioner.ts';
 import type { TransactionTimeouts } from './transaction-timeouts.ts';
 
 export const MAX_PRODUCERS = 16;
-/** These attempts take about 0.3 s, which outlasts a short overload of a broker. */
+/**
+ * How often a throttled batch is sent before its transaction fails. Three attempts take about 0.3 s, which
+ * outlasts a short overload of a broker.
+ */
 const MAX_THROTTLED_ATTEMPTS = 3;
 
 export class TransactionProducers {
@@ -24,7 +30,10 @@ export class TransactionProducers {
   readonly #attempts = new Semaphore(MAX_PRODUCERS);
   readonly #all = new Set<Producer>();
   readonly #discarded = new WeakSet<Producer>();
-  /** The key names their timeouts. The last one in a list is used next. */
+  /**
+   * The idle producers, grouped by their transaction and session timeouts. The last producer of a list is
+   * used next.
+   */
   readonly #idle = new Map<string, Producer[]>();
   #isClosed = false;
 
@@ -34,12 +43,18 @@ export class TransactionProducers {
     this.#idPrefix = idPrefix;
   }
 
-  /** Rejects like `Producer.transaction`. The next attempt works after any error. */
+  /**
+   * Makes one commit attempt, and rejects with the errors of `Producer.transaction`. A broken producer is
+   * replaced, so no error affects the next attempt.
+   */
   attempt(commit: Commit): Promise<void> {
     return this.#attempts.run(() => this.#attempt(commit));
   }
 
-  /** Drops the records that are not sent, and aborts the transaction unless its commit has begun. */
+  /**
+   * Closes a producer and removes it from the pool. Unsent records are dropped, and its transaction is
+   * aborted unless the commit has begun.
+   */
   async discard(producer: Producer, timeoutMs = CLEANUP_TIMEOUT_MS): Promise<void> {
     this.#discarded.add(producer);
     await producer.close({ timeoutMs });
@@ -67,7 +82,8 @@ export class TransactionProducers {
         return storeAll(commit, producer, transaction);
       });
     } catch (error) {
-      // The idle producers were used even earlier, so their IDs are probably gone, too.
+      // This producer's transactional ID has expired. The idle producers were last used even earlier, so
+      // discard them too.
       if (hasExpired(error)) for (const each of idle.splice(0)) void this.discard(each);
       if (error instanceof ProducerFenced || error instanceof TransactionOutcomeUnknown || hasExpired(error))
         await this.discard(producer, 0);
@@ -77,7 +93,8 @@ export class TransactionProducers {
       throw error;
     } finally {
       commit.producer = undefined;
-      // A producer that got no transactional ID must not be preferred to a producer that has one.
+      // A producer that could not begin a transaction may have no registered transactional ID, so it is
+      // reused last.
       if (!this.#discarded.has(producer)) idle.splice(beganMs === Infinity ? 0 : idle.length, 0, producer);
     }
   }
@@ -108,7 +125,10 @@ export class TransactionProducers {
   }
 }
 
-/** The commit of a job waits for its quota before it begins, and not while it is open. */
+/**
+ * Throws if the producer is throttled for one of the topics. A job's commit then waits for the quota before
+ * it opens a transaction, which would block readers.
+ */
 function requireQuota(producer: Producer, topics: readonly string[]): void {
   const topic = topics.find((each) => producer.isThrottled(each));
   if (topic === undefined) return;

@@ -1,8 +1,10 @@
-// Commits buffered transactions within `sendTimeout`. `JobCommitter` commits the transactions of jobs.
+// Commits buffered transactions within `sendTimeout`. The transactions of job handlers go through
+// `JobCommitter` instead.
 //
-// Transactions with the same topics are committed in order, and waiting transactions share a commit. Others run at
-// the same time. An open transaction stops the readers of all its partitions, so one that a full queue refuses is
-// aborted and repeated instead of waiting.
+// Transactions that write to the same set of topics form a lane: they are committed in order, and waiting
+// ones can share a commit. Different lanes run concurrently. An open transaction blocks `read_committed`
+// readers of its partitions, so a transaction that hits a full queue is aborted and retried instead of
+// staying open.
 import { retryOnThrow, sleep } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER } from '@tidemark/record';
@@ -34,19 +36,25 @@ import { TransactionProducers } from './transaction-producers.ts';
 import { TransactionTimeouts } from './transaction-timeouts.ts';
 import type { WriteStallDetector } from './write-stall-detector.ts';
 
-/** A transaction that can share its commit with its neighbors in a lane. */
+/** A transaction that may share one commit with other waiting transactions for the same topics. */
 interface GroupMember {
   readonly writes: readonly BufferedWrite[];
   readonly bytes: number;
   readonly deadline: SendDeadline;
-  /** Resolves with false if the group was certainly not committed. Each member then tries alone. */
+  /**
+   * The result of the shared commit. False means that it certainly did not commit, and each transaction then
+   * retries alone.
+   */
   outcome?: Promise<boolean>;
-  /** The transaction before it has run out of time. */
+  /** Whether the previous transaction in the lane ran out of time. */
   followsTimeout?: boolean;
 }
 
 const MAX_WAITING_BYTES = 8 * MAX_TRANSACTION_BYTES;
-/** After a timeout, a transaction is skipped if it has less than this time, and this share of the newest one's. */
+/**
+ * After one transaction has timed out, the next is failed without an attempt if its remaining time is below
+ * both `ms` and the fraction `share` of the newest waiting transaction's time. See `#isTooLate`.
+ */
 const TOO_LATE = { ms: 5_000, share: 1 / 4 };
 const REPEAT_BACKOFF = { firstMs: 20, maxMs: 500 };
 
@@ -54,7 +62,7 @@ const hasJobId = ({ record }: BufferedWrite): boolean =>
   record.headers.some(({ key }) => key === JOB_ID_HEADER);
 
 export class TransactionWriter {
-  /** It shares the producers of this writer. */
+  /** Commits the transactions of job handlers, using the same producer pool as this writer. */
   readonly jobs: JobCommitter;
   readonly #options: ClientOptions;
   readonly #stalled: WriteStallDetector;
@@ -78,8 +86,9 @@ export class TransactionWriter {
   }
 
   /**
-   * Rejects like `Producer.transaction`, at the latest after the timeout. Unless the error is `TransactionOutcomeUnknown`, the transaction is not
-   * committed later. The next commit works after any error.
+   * Commits the writes and the consumed offsets atomically. Rejects with the errors of
+   * `Producer.transaction`, at the latest at the deadline. Unless the error is `TransactionOutcomeUnknown`,
+   * the transaction will not commit later. The writer stays usable after any error.
    */
   async commit(
     writes: readonly BufferedWrite[],
@@ -88,12 +97,12 @@ export class TransactionWriter {
   ): Promise<void> {
     const lane = writtenTopics(writes).join(', ');
     const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
-    // A worker of a topic limits its rounds itself.
+    // `Topic.process` limits the size of its own commits, so their timeout is not scaled by size.
     const isRound = consumed !== undefined && !writes.some(isInFlow);
     const timeouts = isRound
       ? new TransactionTimeouts(this.#timeoutMs)
       : new TransactionTimeouts(this.#timeoutMs, writes.length, bytes);
-    // Flows have no order.
+    // Flows need not be committed in call order, so each flow gets its own lane.
     const isUnordered = consumed === undefined && writes.every(isInFlow);
     const turns = isUnordered ? `${lane} (flow ${++this.#flowCount})` : lane;
     const canShare =
@@ -111,7 +120,8 @@ export class TransactionWriter {
         if (next !== undefined) next.followsTimeout = isTooLate || deadline.leftMs === 0;
       }
     };
-    // A transaction's turn comes by its deadline, because those before it have earlier ones.
+    // Waiting in the lane needs no timer: the transactions ahead have earlier deadlines, so they end before
+    // this one's deadline.
     await this.#lanes.run(turns, bytes, commitInTurn, member);
   }
 
@@ -121,8 +131,10 @@ export class TransactionWriter {
   }
 
   /**
-   * An outage leaves a backlog whose oldest transaction times out. The next one then has only moments left, and uses
-   * them up in vain. While new ones keep arriving, this would never end, so the oldest ones have to be skipped.
+   * Whether to fail a transaction without trying it. This breaks the following cycle:
+   * 1. An outage builds up a backlog, and the oldest transaction times out.
+   * 2. The next transaction has only moments left, and spends them on an attempt that times out too.
+   * 3. While new transactions keep arriving, each one reaches the front too late, and none ever commits.
    */
   #isTooLate(lane: string, { deadline, followsTimeout = false }: GroupMember): boolean {
     if (!followsTimeout) return false;
@@ -130,14 +142,19 @@ export class TransactionWriter {
     return deadline.leftMs < Math.min(TOO_LATE.ms, TOO_LATE.share * newestMs);
   }
 
-  /** Commits `first` together with the transactions behind it. Resolves with false if it has to try alone. */
+  /**
+   * Commits `first` together with the transactions that wait behind it. Resolves with false if `first` must
+   * be committed alone.
+   */
   async #startGroup(lane: string, first: GroupMember): Promise<boolean> {
     if (first.deadline.leftMs === 0 || this.#isTooLate(lane, first)) return false;
     first.followsTimeout = false;
-    // The callers of the previous group have just been answered, and may begin their next transactions in this turn.
+    // Yield once: the callers of the previous commit were just answered, and their next transactions can then
+    // join this group.
     await sleep(clockOf(this.#options), 0);
     const group = new CommitGroup();
-    // The group ends at the deadline of `first`. One with much more time would risk an unknown outcome needlessly.
+    // The shared commit is abandoned at the deadline of `first`. Leave out transactions with much more time,
+    // which would needlessly risk an unknown outcome.
     const latestMs = first.deadline.atMs + first.deadline.leftMs;
     const joins = ({ writes, bytes, deadline }: GroupMember): boolean =>
       deadline.atMs >= first.deadline.atMs && deadline.atMs <= latestMs && group.add(writes, bytes);
@@ -148,7 +165,10 @@ export class TransactionWriter {
     return outcome;
   }
 
-  /** Makes only one attempt, because a record that is refused must fail or delay no transaction before its own. */
+  /**
+   * Makes a single attempt at a shared commit. After a failure, the transactions retry separately, so that
+   * one rejected record does not fail or delay the transactions ahead of its own.
+   */
   async #commitGroup(lane: string, { writes }: CommitGroup, deadline: SendDeadline): Promise<boolean> {
     const commit = newCommit(writes, undefined, new TransactionTimeouts(this.#timeoutMs));
     try {
@@ -187,11 +207,15 @@ export class TransactionWriter {
   }
 }
 
-/** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated, too. */
+/**
+ * Whether a failed attempt should be retried from the buffered records. That includes deadlocks: if two
+ * transactions wait for each other's job IDs, the broker aborts one of them.
+ */
 function canRepeat({ writes, timeouts }: Commit, error: unknown): boolean {
-  // A failover must not fail a flow, although it can outlast the transaction.
+  // Retry a flow after any interruption, because a failover can take longer than the transaction's timeout.
   if (writes.some(isInFlow) && withCause(error).some(isInterruption)) return true;
-  // A fenced producer may have committed.
+  // Retry after missed heartbeats, unless the producer was fenced. Its transaction may then have been
+  // committed.
   if (hasTimedOut(error) && timeouts.hasLostSession && !(error instanceof ProducerFenced)) return true;
   const isDeadlock =
     error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);

@@ -2,12 +2,18 @@
 // abort its transactions, so applications must not have to share a prefix. The slash keeps an ACL for `shop` from
 // matching the IDs of `shop-eu`.
 
-/** Whether the user gets a prefix of its own. */
+/** Whether a user name is simple enough to be embedded in the prefix of transactional IDs. */
 export const isPlainUserName = (user: string): boolean => /^\w[\w.-]{0,99}$/.test(user);
 
-/** For `Topic.process`. Plain gRPC consumers have the same prefix. */
+/**
+ * Returns the prefix of transactional IDs for `Topic.process`. Consumers that use plain gRPC get the same
+ * prefix.
+ */
 export const groupTransactionPrefix = (group: string): string => `${group}/`;
 
-/** For transactions, flows and the results of jobs. `user` is empty if the client does not know its name. */
+/**
+ * Returns the prefix of transactional IDs for transactions, flows and job completions. `user` is empty if the
+ * client does not know its user name.
+ */
 export const userTransactionPrefix = (user: string): string =>
   isPlainUserName(user) ? `tidemark-${user}/` : 'tidemark-';

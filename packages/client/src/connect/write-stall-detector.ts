@@ -1,12 +1,16 @@
-// Finds topics whose writes make no progress. A producer waits for a deleted topic until `delivery.timeout.ms`, and reports nothing before.
+// Detects topics whose writes make no progress, which can mean that the topic was deleted. The producer
+// itself would report nothing until `delivery.timeout.ms` has passed.
 import { DeadlineTimer, type Clock } from '@tidemark/core';
 
-/** A stall is found within twice this time, in ms. That is below the default of `unknown.topic.timeout.ms`, after which new records fail. */
+/**
+ * The interval between checks. A stall is found within two intervals, which is before the default
+ * `unknown.topic.timeout.ms` makes new records fail.
+ */
 const CHECK_MS = 400;
 
 interface Writes {
   count: number;
-  /** The first write has begun, or one has ended, since the last check. */
+  /** Whether a write has ended since the last check, or the topic has only just gone from idle to busy. */
   hasProgressed: boolean;
 }
 
@@ -17,7 +21,7 @@ export class WriteStallDetector {
   readonly #timer: DeadlineTimer;
   #isClosed = false;
 
-  /** `onStalled` is called repeatedly. */
+  /** @param onStalled Called at every check for as long as a topic is stalled. */
   constructor(clock: Clock, onStalled: (topic: string) => void) {
     this.#clock = clock;
     this.#onStalled = onStalled;
