@@ -1,9 +1,11 @@
-// Sends acknowledgements to the leaders of the partitions. Only one request per broker and lane is in flight, and
-// acknowledgements that are made meanwhile are sent together. Renewals have a lane of their own, because a quota can
-// hold back the other acknowledgements for longer than a lock lasts.
+// Sends acknowledgements to the leaders of the partitions.
 //
-// Contract: within a lane, the acknowledgements of a record are sent in their order. Each one settles, at the latest
-// when its lock expires (with `outlivesLock`, `MAX_LATE_MS` later) or the response to its last request is due.
+// There are two lanes: one for lock renewals and one for everything else, because a quota can hold back
+// results for longer than a lock lasts. Each lane has at most one request in flight per broker, batches the
+// acknowledgements made meanwhile, and keeps the order of a record's acknowledgements.
+//
+// Every acknowledgement settles. Retries end when the lock expires, or `MAX_LATE_MS` later for records with
+// `outlivesLock`.
 import { Backoff, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
@@ -22,24 +24,29 @@ import type { ShareCalls } from './share-calls.ts';
 
 export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'report' | 'gap';
 
-/** What a queue keeps in its event log. */
+/** Data that an acknowledgement carries for the queue's event log. */
 export interface JobContent extends JobReport {
-  /** JSON. */
+  /** The handler's result, encoded as JSON. */
   readonly result?: Uint8Array | undefined;
   readonly stack?: string | undefined;
-  /** See `ShareAcknowledgement.successor_ids`. */
+  /** The IDs of the jobs in the same transaction that may take over this job's ID. */
   readonly successorIds?: string[] | undefined;
 }
 
 export interface ResultDetails {
   readonly content?: JobContent | undefined;
-  /** Nothing waits for the response. See `ShareAcknowledgeRequest`. */
+  /**
+   * Says that no caller waits for the response, so the broker may delay its write briefly to batch it with
+   * others.
+   */
   readonly mayLinger?: boolean | undefined;
   readonly retryDelayMs?: number | undefined;
   /** A renewed lock lasts this long instead of the usual time. */
   readonly lockMs?: number | undefined;
   readonly reason?: string | undefined;
-  /** For a renewal. See `ShareAcknowledgement`. */
+  /**
+   * With a renewal, tells the leader that the job has succeeded and only waits for its result to be stored.
+   */
   readonly hasSucceeded?: boolean | undefined;
 }
 
@@ -58,33 +65,47 @@ interface Acknowledgement {
   readonly records: LockedRecords;
   readonly type: AcknowledgeType;
   readonly details: ResultDetails;
-  /** Called without an error when the broker has stored it. */
+  /** Resolves the caller's promise: without an error if the broker has stored the acknowledgement. */
   readonly settle: (error?: TidemarkError) => void;
 }
 
 class Lane {
-  /** What is not sent yet, by partition. */
+  /** Map from partition to its unsent acknowledgements, in order. */
   readonly waiting = new Map<string, Acknowledgement[]>();
   /** Brokers with a request in flight, or with a backoff after an error. */
   readonly busy = new Set<number>();
-  /** By ID, for the brokers whose last request failed. */
+  /** Map from broker ID to retry backoff, for the brokers whose last request failed. */
   readonly backoffs = new Map<number, Backoff>();
 }
 
-/** One of the records may have spoiled the request for the others. */
+/**
+ * Errors that a single bad acknowledgement can cause. The broker then rejects all acknowledgements for the
+ * partition, so they are retried in halves.
+ */
 const SPOILED: ReadonlySet<string> = new Set(['INVALID_RECORD_STATE', 'INVALID_REQUEST']);
 /**
- * The broker may have stored the acknowledgement. A release is not repeated then: this consumer may have received the record again, with the same
- * delivery count. Others get the record when its lock expires, at the latest.
+ * Errors after which the broker may or may not have stored the acknowledgement. A release is not retried
+ * then:
+ * 1. The broker stores the release, but its response is lost.
+ * 2. This consumer fetches the record again, with the same delivery count.
+ * 3. A retried release would unlock the record while its handler runs.
+ *
+ * If the release was not stored, the record becomes available when its lock expires, at the latest.
  */
 const UNKNOWN_OUTCOME: ReadonlySet<string> = new Set(['REQUEST_TIMED_OUT', 'NETWORK_EXCEPTION']);
-/** In UTF-16 code units, which take up to 3 bytes. The broker accepts 4,096 bytes. */
+/**
+ * The maximum length of a failure reason in UTF-16 code units. At up to 3 bytes each, it fits the broker's
+ * limit of 4,096 bytes.
+ */
 export const MAX_REASON = 1_000;
-/** Limits the size of a request. */
+/** The maximum number of acknowledgements for one partition in a request. */
 const MAX_PER_REQUEST = 10_000;
-/** Limits the results and reports of a request. One can exceed it. */
+/**
+ * Soft limit on the total size of results, stack traces, progress and logs in a request. The last
+ * acknowledgement can exceed it.
+ */
 const MAX_CONTENT_BYTES = 256 * 1024;
-/** How long after the end of its lock an acknowledgement waits for a broker, in ms. */
+/** How long after its lock has expired an acknowledgement with `outlivesLock` is still retried. */
 const MAX_LATE_MS = 10 * 60_000;
 
 const wireType = (type: AcknowledgeType): ShareAcknowledgeTypeOutput =>
@@ -97,7 +118,7 @@ export class Acknowledger {
   readonly #throttle: ResultThrottle;
   readonly #idleListeners = new Set<() => void>();
   readonly #closing = new AbortController();
-  /** Looks for missing leaders again, and ends the wait for a quota. */
+  /** Triggers another flush when a missing leader may be known, or when the wait for a quota has ended. */
   readonly #retryTimer: DeadlineTimer;
   #isScheduled = false;
   readonly #open = new Set<Acknowledgement>();
@@ -129,8 +150,10 @@ export class Acknowledger {
   }
 
   /**
-   * Completes a job in an open transaction, which may be committed when this resolves. It has a request of its own, because only this job must fail
-   * with the transaction. It is not retried, because readers wait for the open transaction.
+   * Accepts a job inside an open transaction. The transaction may be committed once this resolves.
+   *
+   * The request is not batched, so that a failure of the transaction affects only this job. It is not retried
+   * either, because the open transaction blocks readers meanwhile.
    */
   async complete(
     records: LockedRecords,
@@ -202,16 +225,19 @@ export class Acknowledger {
     });
   }
 
-  /** Notifies these brokers that the member reads no more, so that others get its records at once instead of when their locks expire. */
+  /**
+   * Tells these brokers that the member is leaving, so that other members get its records at once instead of
+   * when the locks expire.
+   */
   async leave(memberId: string, addresses: Iterable<string>, timeoutMs: number): Promise<void> {
     const { calls, settings } = this.#options;
     const request = { groupId: settings.groupId, memberId, leaving: true };
-    // A broker that does not respond would only delay the end of the application.
+    // Use a short timeout, so that an unresponsive broker does not delay the application's shutdown.
     const limitMs = Math.max(1, Math.min(timeoutMs, SLOW_RESPONSE_MS));
     await Promise.allSettled([...addresses].map((address) => calls.acknowledge(address, request, limitMs)));
   }
 
-  /** Abandons what is not stored yet. Call it after the connections are closed. */
+  /** Fails all acknowledgements that are not stored yet. Call it after the connections are closed. */
   close(): void {
     this.#closing.abort();
     this.#flush();
@@ -219,7 +245,8 @@ export class Acknowledger {
   }
 
   #waitingFor({ records, type, details }: Acknowledgement): Acknowledgement[] {
-    // A renewal with `lockMs` is the last acknowledgement of a suspended job, and must follow its start.
+    // A renewal with `lockMs` is the last acknowledgement of a suspended job. It uses the results lane so
+    // that it cannot overtake the job's `start`.
     const lane = type === 'renew' && details.lockMs === undefined ? this.#renewals : this.#results;
     const name = partitionName(records.topicId, records.partition);
     let waiting = lane.waiting.get(name);
@@ -227,7 +254,7 @@ export class Acknowledger {
     return waiting;
   }
 
-  /** At the end of the current task, so that acknowledgements made in it are sent together. */
+  /** Schedules a flush in a microtask, so that acknowledgements made in the same task share a request. */
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -259,7 +286,7 @@ export class Acknowledger {
         leader === undefined
           ? { part: [], rest: valid, bytes: 0 }
           : nextPart(valid, first?.records.memberId, earlier?.bytes ?? 0, throttle?.error);
-      // A partition that has had its turn comes last in the next request.
+      // For fairness, deleting and reinserting moves a partition that was just served to the end of the map.
       if (part.length > 0 || rest.length === 0) lane.waiting.delete(name);
       if (rest.length > 0) lane.waiting.set(name, rest);
       if (leader === undefined || part.length === 0) continue;
@@ -271,7 +298,7 @@ export class Acknowledger {
     for (const { leader, parts } of byLeader.values()) void this.#sendTo(lane, leader, parts);
   }
 
-  /** Settles acknowledgements that can have no effect any more. */
+  /** Fails the acknowledgement and returns true if it can no longer have an effect. */
   #isLate({ records, settle }: Acknowledgement): boolean {
     const why = this.#whyTooLate(records);
     if (why === undefined) return false;
@@ -320,7 +347,10 @@ export class Acknowledger {
     this.#flush();
   }
 
-  /** Each part contains acknowledgements for one partition, and all are of the same member. Returns false if something must be sent again. */
+  /**
+   * Sends one request. Each part holds the acknowledgements for one partition, and all belong to the same
+   * member. Returns false if some must be retried.
+   */
   async #request(leader: Leader, parts: readonly Acknowledgement[][]): Promise<boolean> {
     const { settings, calls } = this.#options;
     const { groupId, requestTimeoutMs: timeoutMs } = settings;
@@ -356,7 +386,10 @@ export class Acknowledger {
     return isDone;
   }
 
-  /** Finds the acknowledgement that has spoiled a request. Returns false if something must be sent again. */
+  /**
+   * Bisects a rejected part, so that only the invalid acknowledgement fails. Returns false if some
+   * acknowledgements must be retried.
+   */
   async #requestHalves(leader: Leader, part: readonly Acknowledgement[]): Promise<boolean> {
     const middle = part.length >> 1;
     let isDone = true;
@@ -367,7 +400,7 @@ export class Acknowledger {
     return isDone;
   }
 
-  /** `lockMs` applies to renewed locks. */
+  /** Settles acknowledgements that the broker has stored. `lockMs` is the duration of the renewed locks. */
   #stored(part: readonly Acknowledgement[], sentMs: number, lockMs: number): void {
     for (const { type, records, settle } of part) {
       if (type === 'renew') {
@@ -378,7 +411,10 @@ export class Acknowledger {
     }
   }
 
-  /** Returns false if the acknowledgements have to be sent again. */
+  /**
+   * Requeues the acknowledgements that can be retried after `error`, and fails the rest. Returns false if any
+   * was requeued.
+   */
   #onRejected(part: readonly Acknowledgement[], error: TidemarkError): boolean {
     if (isStaleMetadataError(error.error)) this.#options.metadata.refreshSoon();
     const repeated: Acknowledgement[] = [];
@@ -398,19 +434,23 @@ export class Acknowledger {
 
 function canRepeat({ type, records }: Acknowledgement, error: TidemarkError): boolean {
   if (type === 'release' && UNKNOWN_OUTCOME.has(error.error)) return false;
-  // The result may have reached the next leader already. After a release, a renewal would lock the record again.
+  // Do not retry a renewal once the job has a result. The result may reach the leader first, and a renewal
+  // after a release could lock the record again.
   if (type === 'renew' && records.hasResult === true) return false;
   return error.retriable;
 }
 
-/** A request is from one member, and can contain each record only once. Further acknowledgements are sent with the next one. */
+/**
+ * Splits a partition's waiting acknowledgements into the `part` for this request and the `rest`. A request
+ * belongs to one member, and may contain each record only once.
+ */
 function nextPart(
   waiting: readonly Acknowledgement[],
   memberId: string | undefined,
   earlierBytes: number,
   throttledBy: TidemarkError | undefined,
 ): {
-  /** The results and reports of the request so far. */
+  /** The total size of the results and reports in the request, including this part. */
   readonly bytes: number;
   readonly part: Acknowledgement[];
   readonly rest: Acknowledgement[];

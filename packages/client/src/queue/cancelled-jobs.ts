@@ -1,6 +1,7 @@
-// Passes the cancellations that brokers report on to the jobs of a share consumer.
+// Aborts the running jobs of a share consumer when a broker reports that they were cancelled.
 //
-// Contract: a notice can arrive before its job, so the latest ones are remembered.
+// A cancellation notice can arrive before the application has taken its job, so recent notices are
+// remembered.
 import { partitionName } from '@tidemark/core';
 import type { CancelledRecordsOutput } from '@tidemark/messages';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
@@ -24,14 +25,17 @@ const recordKey = (topicId: string, partition: number, offset: number): string =
 
 export class CancelledJobs {
   readonly #options: CancelledJobsOptions;
-  /** The oldest first. */
+  /** Keys of the cancelled records that have not been matched with a job yet, oldest first. */
   readonly #notices = new Set<string>();
 
   constructor(options: CancelledJobsOptions) {
     this.#options = options;
   }
 
-  /** Whether a broker has reported this record. The notice is forgotten, because an operator can deliver the record again later. */
+  /**
+   * Returns whether a broker has reported this record as cancelled. The notice is consumed, because an
+   * operator can have the record redelivered later.
+   */
   take({ topicId, partition, firstOffset }: Readonly<LockedRecords>): boolean {
     return this.#notices.size > 0 && this.#notices.delete(recordKey(topicId, partition, firstOffset));
   }
@@ -45,14 +49,18 @@ export class CancelledJobs {
     }
   }
 
-  /** Call this when leaders may have changed. A busy consumer would otherwise open a stream to a new leader only for its next renewal. */
+  /**
+   * Opens a stream to the leader of each running job, because cancellation notices arrive on that stream.
+   * Call this when leaders may have changed. A busy consumer would otherwise contact a new leader only for
+   * its next renewal.
+   */
   followLeaders(): void {
     const { running, metadata, calls, settings } = this.#options;
     for (const { locked } of running) {
       const leader = metadata.leader(locked.topic, locked.partition);
       if (leader === undefined || calls.hasStream(leader.address)) continue;
       const request = { groupId: settings.groupId, memberId: locked.memberId };
-      // After an error, the next renewal opens the stream.
+      // This empty request only opens the stream. Errors are ignored, because the next renewal tries again.
       calls.acknowledge(leader.address, request, settings.requestTimeoutMs).catch(() => undefined);
     }
   }

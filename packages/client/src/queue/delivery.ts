@@ -8,17 +8,20 @@ import { lockedRecords, formatLockedRecords, type LockedRecords, type RecordLock
 
 export interface ShareDeliveryOptions<K, V> {
   readonly locked: RecordLock;
-  /** The broker that has locked them. */
+  /** The broker that has locked the records. */
   readonly brokerId: number;
-  /** In offset order. `batches` can contain other records in between. */
+  /**
+   * The ranges that are locked for this consumer, in offset order. `batches` can also contain other records,
+   * which are skipped.
+   */
   readonly acquired: readonly Omit<AcquiredRecordsOutput, 'start'>[];
   readonly start: ShareStartRuleOutput;
-  /** When records that were not read are to be released, on the monotonic clock. */
+  /** The monotonic time at which records that the application has not taken are released to the group. */
   readonly staleAtMs: number;
   readonly receivedAtMs: number;
   readonly batches: Uint8Array;
   readonly deserializers: RecordDeserializers<K, V>;
-  /** The log has no records with these offsets. */
+  /** Called with locked offsets for which the batches contain no record, for example after compaction. */
   readonly onGap: (records: LockedRecords) => void;
   /** Called with records that cannot be read. */
   readonly onUnreadable: (records: LockedRecords, error: TidemarkError) => void;
@@ -57,7 +60,7 @@ export class ShareDelivery<K, V> {
     return this.#recordCount;
   }
 
-  /** The batches, and the decompressed copy of the one that is being read. */
+  /** The memory of the fetched batches, plus the decompressed copy of the batch that is being read. */
   get heldBytes(): number {
     return this.sizeBytes + this.#inflatedBytes;
   }
@@ -107,7 +110,7 @@ export class ShareDelivery<K, V> {
     return undefined;
   }
 
-  /** Returns the records that were not read. There are none afterwards. */
+  /** Removes and returns all records that have not been read. */
   takeRest(): readonly LockedRecords[] {
     return this.#skipTo(Infinity);
   }
@@ -131,7 +134,9 @@ export class ShareDelivery<K, V> {
     return skipped;
   }
 
-  /** `offset` is at most one above the end of the current range. */
+  /**
+   * Moves the read position to `offset`, which must be in the current acquired range or directly after it.
+   */
   #advanceTo(offset: number): void {
     const { acquired } = this.#options;
     this.#recordCount -= offset - this.#next;

@@ -1,11 +1,15 @@
-// A job that has succeeded, as the transaction that completes it sees it. `PendingResults` renews its lock meanwhile.
+// The handle with which a transaction completes a job whose handler has succeeded. `PendingResults` keeps
+// renewing the job's lock until the commit.
 import { TidemarkError, type ErrorName } from '@tidemark/core';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { Acknowledger, JobContent } from './acknowledger.ts';
 import type { JobReport } from './job-reporter.ts';
 import type { LockedRecords } from './locked-records.ts';
 
-/** A leader responds with INVALID_REQUEST if the job waits for its first delivery again. */
+/**
+ * Errors that mean this worker no longer holds the job. A leader returns INVALID_REQUEST if the job was reset
+ * to never having been delivered.
+ */
 const NOT_HELD: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_INSTANCE_ID',
   'INVALID_RECORD_STATE',
@@ -13,9 +17,12 @@ const NOT_HELD: ReadonlySet<ErrorName> = new Set<ErrorName>([
 ]);
 
 export class JobCompletion {
-  /** It is aborted when the job cannot be completed any more, because it is lost, cancelled or released. */
+  /** Aborted when the job can no longer be completed, because it was lost, cancelled or released. */
   readonly stop = new AbortController();
-  /** Resolves when the last report is stored. Reports are not part of the transaction, and must precede its event. */
+  /**
+   * Resolves when the last progress and log lines are stored. They are not part of the transaction, and must
+   * reach the event log before the `completed` event.
+   */
   readonly reported: Promise<unknown> | undefined;
   readonly #acknowledger: Acknowledger;
   readonly #locked: LockedRecords;
@@ -57,7 +64,10 @@ export class JobCompletion {
     this.#locked.blockedBy = error;
   }
 
-  /** Waits until the leader of the job can store changes. A transaction would otherwise stay open in vain. */
+  /**
+   * Renews the lock before a commit is retried. The renewal returns only when the job's leader can store
+   * changes, so no transaction is left open while that leader is unavailable.
+   */
   async confirmLock(): Promise<void> {
     if (this.stop.signal.aborted) return;
     const error = await this.#acknowledger.send(this.#locked, 'renew', { hasSucceeded: true });

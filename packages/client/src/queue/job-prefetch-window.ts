@@ -1,41 +1,62 @@
-// Decides how many jobs a worker fetches in addition to its free slots, and how long they may wait for a slot.
+// Decides how many jobs a worker prefetches beyond its free slots, and how long these jobs may wait for a
+// slot.
 //
-// Contract: the window has only the work that keeps the slots busy until the next fetch returns. Long jobs are left
-// for idle workers, and an urgent job waits behind the window for about as long as its own fetch takes.
+// The worker prefetches only enough to keep its slots busy until the next fetch returns. So long jobs are
+// left for idle workers, and prefetched jobs delay an urgent job by only about the time of a fetch.
 
 import { MAX_PREFETCHED_MS } from '@tidemark/core';
 
-/** The work that a worker near its brokers fetches ahead. */
+/** How much work, in ms per slot, a worker with low latency to its brokers prefetches. */
 const NEAR_AHEAD_MS = 5;
-/** Such a worker releases a job that has not started after this time. */
+/**
+ * A worker with low latency to its brokers releases a prefetched job that has not started within this time.
+ */
 export const NEAR_PREFETCH_WAIT_MS = 50;
-/** A worker is distant if none of its latest fetches was faster than this. */
+/**
+ * A worker counts as distant from its brokers, and prefetches more, if all its recent fetches took at least
+ * this long.
+ */
 const DISTANT_FETCH_MS = 15;
 const FETCH_SAMPLES = 8;
-/** The first fetches are slow on any network, because they wait for connections and for the state of the group. */
+/**
+ * The number of fetches needed before a worker can count as distant. The first fetches are slow on any
+ * network, because they wait for connections and for the group's state to load.
+ */
 const MIN_FETCH_SAMPLES = 3;
-/** The jobs of one fetch run while the next fetch is on its way. The rest is a margin for slower fetches. */
+/**
+ * A distant worker prefetches enough work for this many fetch round trips. The jobs of one fetch run while
+ * the next fetch is in flight, and the extra half is a margin for slow fetches.
+ */
 const AHEAD_FETCHES = 2.5;
 const MAX_AHEAD_MS = 0.6 * MAX_PREFETCHED_MS;
-/** A quarter of the default of `group.share.partition.max.record.locks`. */
+/**
+ * The maximum number of prefetched jobs. It is a quarter of the default
+ * `group.share.partition.max.record.locks`.
+ */
 const MAX_RECORDS = 500;
-/** The weight of the latest job in the mean. */
+/** The weight of the latest job in the moving average of job durations. */
 const WEIGHT = 1 / 16;
 
-/** Limits the batches of a worker that fetches ahead. Each broker can exceed its part by one batch. */
+/**
+ * Limits the fetched bytes that a prefetching worker buffers. The limit is divided among the brokers, and
+ * each can exceed its share by one batch.
+ */
 export const MAX_PREFETCH_BYTES = 8 * 1024 * 1024;
 
 export interface JobPrefetchOptions {
   /** The number of jobs that the worker can run at the same time. */
   readonly slots: () => number;
-  /** A broker fetches for the worker. It does so ahead only if the other brokers are distant. */
+  /**
+   * Whether this consumer runs inside a broker on behalf of a gRPC worker. It then prefetches only if the
+   * other brokers are distant.
+   */
   readonly isRemote: boolean;
 }
 
 export class JobPrefetchWindow {
   readonly #options: JobPrefetchOptions;
   readonly #latestFetchesMs: number[] = [];
-  /** The median of the latest fetches, or 0 unless the worker is distant. */
+  /** The median duration of recent fetches if the worker is distant from its brokers, and otherwise 0. */
   #fetchMs = 0;
   #jobMs = 0;
   #jobCount = 0;
@@ -45,7 +66,7 @@ export class JobPrefetchWindow {
     this.#options = options;
   }
 
-  /** Number of records, from 0 to 500. It grows by at most two with each job. */
+  /** The number of jobs to prefetch, from 0 to 500. It grows by at most two with each finished job. */
   get size(): number {
     return this.#size === 0 ? 0 : Math.min(this.#size, this.#neededSize);
   }
@@ -54,20 +75,29 @@ export class JobPrefetchWindow {
     return this.#fetchMs > 0;
   }
 
-  /** If no slot becomes free for this long, the jobs have become slow, and other workers should get the waiting ones. */
+  /**
+   * If no slot becomes free for this long, the running jobs have become slow, and the prefetched jobs are
+   * released to other workers.
+   */
   get stallMs(): number {
     return this.isDistant ? Math.max(NEAR_PREFETCH_WAIT_MS, this.#fetchMs) + 2 * this.#jobMs : Infinity;
   }
 
-  /** Returns how long jobs may wait that arrive now, and that may have been locked for `lockedMs` already. */
+  /**
+   * Returns how long newly fetched jobs may wait for a slot before they are released. `lockedMs` is how long
+   * they may have been locked already.
+   */
   maxWaitMs(lockedMs: number): number {
     if (this.#aheadMs === 0) return Infinity;
     return Math.max(NEAR_PREFETCH_WAIT_MS, Math.min(2 * this.#aheadMs, MAX_PREFETCHED_MS - lockedMs));
   }
 
   /**
-   * A fetch has returned jobs. `durationMs` excludes its wait for them. If the broker limits fetching ahead, the
-   * distance is ignored, because a job that waits here could expire, or keep another worker from running one.
+   * Records the latency of a fetch that returned jobs. `durationMs` excludes the time that the broker waited
+   * for jobs.
+   *
+   * If the broker restricts prefetching (`isLimited`), the worker never counts as distant, because a job that
+   * waits here could expire, or keep another worker from running a job.
    */
   fetched(durationMs: number, isLimited: boolean): void {
     const latest = this.#latestFetchesMs;
@@ -83,7 +113,10 @@ export class JobPrefetchWindow {
     this.#size = isLong ? 0 : Math.min(this.#size + (this.isDistant ? 2 : 1), this.#neededSize);
   }
 
-  /** Prefetched jobs had to be released, because the running ones take longer than their predecessors. */
+  /**
+   * Shrinks the window to 0 after prefetched jobs had to be released, usually because the running jobs took
+   * longer than expected.
+   */
   reset(): void {
     this.#size = 0;
   }

@@ -1,16 +1,19 @@
-// Sends the progress and the log lines of one attempt. It keeps below the rate that brokers allow: only the latest progress is sent, and what is left
-// at the end goes with the result.
+// Sends the progress and log lines of one attempt, at a rate that brokers allow. Only the latest progress
+// value is sent. Anything unsent at the end of the attempt is attached to the final acknowledgement.
 import type { Clock, Timer } from '@tidemark/core';
 import { JOB_LIMITS, ReportLimits } from '@tidemark/record';
 
 export interface JobReport {
-  /** JSON. */
+  /** The progress value, encoded as JSON. */
   readonly progress?: Uint8Array | undefined;
   readonly logs?: readonly string[] | undefined;
 }
 
 const INTERVAL_MS = 2 * JOB_LIMITS.progressIntervalMs;
-/** In UTF-16 code units, which take up to 3 bytes. */
+/**
+ * The longest log line that surely fits the brokers' byte limit. A UTF-16 code unit takes up to 3 bytes in
+ * UTF-8.
+ */
 const MAX_LINE_LENGTH = Math.floor(JOB_LIMITS.logLineBytes / 3);
 
 export class JobReporter {
@@ -38,7 +41,10 @@ export class JobReporter {
     this.#timer ??= this.#clock.setTimer(delayMs, () => void this.#flush());
   }
 
-  /** Returns what was not sent. Later reports are dropped. */
+  /**
+   * Stops reporting, and returns the progress and log lines that were not sent. Later calls of `add` are
+   * ignored.
+   */
   end(): JobReport {
     this.#hasEnded = true;
     this.#timer?.cancel();

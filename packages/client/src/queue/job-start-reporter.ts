@@ -1,7 +1,12 @@
-// Reports to the brokers which records the application has started, because only these count as attempts if the consumer crashes.
+// Tells the brokers which records the application has started, because only started records use an attempt if
+// the consumer crashes.
 //
-// Contract: a job that is soon finished costs no request. If the consumer crashes before it has reported a start, its records become suspects.
-// These are started only after the broker has stored that, so a record that always crashes its consumer runs out of attempts.
+// Starts are reported with a delay, so a quick job needs no extra request. A record that crashes its consumer
+// at once still runs out of attempts:
+// 1. The consumer crashes before it has reported the start, so the attempt does not count.
+// 2. The broker flags the consumer's records as suspects.
+// 3. The next consumer starts a suspect only after the broker has stored the start, so every further crash
+//    counts.
 import { DeadlineTimer, type Clock } from '@tidemark/core';
 import type { ShareStartRuleOutput } from '@tidemark/messages';
 import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
@@ -13,8 +18,8 @@ export interface JobStartReporterOptions {
   readonly clock: Clock;
   readonly acknowledger: Pick<Acknowledger, 'send'>;
   /**
-   * The jobs run in another process, which survives a crash of this one. Their starts are reported only for a rate limit, so such a
-   * crash uses no attempt.
+   * Whether the jobs run in another process, which survives a crash of this process. Ordinary starts are then
+   * reported only if a rate limit needs them, so that a crash of this process uses no attempt.
    */
   readonly runsJobsRemotely?: boolean | undefined;
   /** Number of records that the application has taken, but not acknowledged yet. */
@@ -26,16 +31,27 @@ export interface JobStartReporterOptions {
 interface Starting<K, V> {
   readonly suspect: DeliveredRecord<K, V>;
   isConfirmed: boolean;
-  /** The end of the wait for the broker, and after its response of that for the application. */
+  /**
+   * Until the broker confirms the start, this is how long other jobs are held back. After the confirmation,
+   * it is the deadline for the application to take the record.
+   */
   untilMs: number;
 }
 
-/** Jobs that have not finished are reported at this interval, in ms. */
+/**
+ * How long start reports are collected before they are sent. A job that has finished by then is not reported.
+ */
 const REPORT_MS = 100;
-/** How long a confirmed suspect waits for the application, which may have turned to something else, in ms. */
+/**
+ * How long a suspect whose start is stored waits for the application to take it. After that it is released,
+ * because the application may have stopped asking for jobs.
+ */
 const TAKE_MS = 100;
 
-/** A suspect that has run for this part of the lock time without a crash is assumed to be a long job, and the next one starts beside it. */
+/**
+ * Records that are suspected of causing repeated crashes run one at a time. Once such a record has run for
+ * this fraction of the lock duration, it is assumed to be merely a long job, and the next one may start.
+ */
 const ALONE_PART = 1 / 3;
 
 export class JobStartReporter<K, V> {
@@ -44,11 +60,16 @@ export class JobStartReporter<K, V> {
   readonly #timer: DeadlineTimer;
   #unreported: LockedRecords[] = [];
   #starting: Starting<K, V> | undefined;
-  /** The last suspect that has to be processed without other such suspects. */
+  /**
+   * The running record with the start rule `ALONE`. No other record with that rule starts while this is set.
+   */
   #alone: LockedRecords | undefined;
-  /** When the next one may start beside it. */
+  /** The monotonic time from which the record in `#alone` no longer blocks other suspects. */
   #aloneUntilMs = Infinity;
-  /** The group has a rate limit, in which a record counts from the report of its start. */
+  /**
+   * Whether starts are reported without delay. A rate limit needs this, because it counts a record from the
+   * report of its start.
+   */
   isUrgent = false;
 
   constructor(options: JobStartReporterOptions) {
@@ -57,7 +78,7 @@ export class JobStartReporter<K, V> {
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
   }
 
-  /** Number of records that are kept here: 0 or 1. */
+  /** 1 while a suspect waits here for the broker's confirmation or for the application, and otherwise 0. */
   get recordCount(): number {
     return this.#starting === undefined ? 0 : 1;
   }
@@ -66,7 +87,10 @@ export class JobStartReporter<K, V> {
     return this.#starting === undefined ? [] : [this.#starting.suspect.locked];
   }
 
-  /** The application has requested a job and is about to get a suspect. If it got another job first, the suspect would count without running. */
+  /**
+   * Whether the broker is still storing the start of a suspect. No other job is handed out meanwhile: if that
+   * job crashed the process, the suspect would lose an attempt without having run.
+   */
   get isConfirming(): boolean {
     return this.#starting?.isConfirmed === false && this.#nowMs < this.#starting.untilMs;
   }
@@ -76,12 +100,18 @@ export class JobStartReporter<K, V> {
     return (isSuspect(rule) && this.#starting !== undefined) || this.waitsForJob(rule);
   }
 
-  /** Whether records with this rule have to wait while another suspect runs. They must not take the place of other records meanwhile. */
+  /**
+   * Whether records with this start rule must wait for a running suspect to end. These waiting records do not
+   * count against the fetch limit, so that they do not crowd out other jobs.
+   */
   waitsForJob(rule: ShareStartRuleOutput): boolean {
     return this.#alone !== undefined && rule === 'SHARE_START_RULE_ALONE';
   }
 
-  /** Returns the record if the application can have it at once. A suspect comes from `takeConfirmed` later. */
+  /**
+   * Registers the start of a record, and returns the record if it can run at once. For a suspect, the broker
+   * must store the start first, so this returns undefined and `takeConfirmed` returns the record later.
+   */
   begin(delivered: DeliveredRecord<K, V>, rule: ShareStartRuleOutput): DeliveredRecord<K, V> | undefined {
     if (isSuspect(rule)) {
       if (rule === 'SHARE_START_RULE_ALONE') [this.#alone, this.#aloneUntilMs] = [delivered.locked, Infinity];
@@ -109,7 +139,10 @@ export class JobStartReporter<K, V> {
     return starting.suspect;
   }
 
-  /** A job is acknowledged or lost. */
+  /**
+   * Called when a job is acknowledged or lost. Unblocks the next suspect if the one that had to run alone is
+   * done.
+   */
   jobEnded(): void {
     const alone = this.#alone;
     if (alone === undefined) return;
@@ -120,7 +153,9 @@ export class JobStartReporter<K, V> {
     } else this.#timer.setAt(untilMs);
   }
 
-  /** Reports the jobs that are running, and returns the suspect that the application has not got yet. */
+  /**
+   * Reports the starts of running jobs now, and releases a suspect that the application has not taken yet.
+   */
   flush(): void {
     this.#reportTimer.cancel();
     this.#timer.cancel();
@@ -138,7 +173,8 @@ export class JobStartReporter<K, V> {
     const starting = { suspect, isConfirmed: false, untilMs: this.#nowMs + SLOW_RESPONSE_MS };
     this.#starting = starting;
     this.#timer.setAt(starting.untilMs);
-    // The start may be stored although the broker then fails. Only a release at the next leader gives that attempt back.
+    // The broker may store the start and then fail. Only a release at the next leader gives that attempt
+    // back, so keep sending acknowledgements even after the lock time has passed.
     suspect.locked.outlivesLock = true;
     const error = await acknowledger.send(suspect.locked, 'start');
     if (this.#starting !== starting) return;
@@ -147,7 +183,8 @@ export class JobStartReporter<K, V> {
       starting.untilMs = this.#nowMs + TAKE_MS;
       this.#timer.setAt(starting.untilMs);
     } else {
-      // After an error, the lock is lost, so a release could only end a later delivery.
+      // Release the record only if its start was stored. After an error the lock is already lost, and a
+      // release could wrongly end a later delivery.
       if (error === undefined) this.#release();
       this.#starting = undefined;
       if (this.#alone === suspect.locked) this.#alone = undefined;

@@ -1,8 +1,11 @@
-// Tells a new leader which records of a partition this member has, so that it releases the member's other locks.
-// Otherwise: 1. A leader stores a lock, and fails before its response is sent. 2. The next leader keeps the lock.
-// 3. The record waits until the lock expires. The same happens if a release is lost.
+// Sends a new leader an inventory: the list of a partition's records that this member really has. The leader
+// releases the member's other locks, which prevents this delay:
+// 1. A leader stores a lock, and fails before it sends the fetch response.
+// 2. The next leader restores the lock.
+// 3. No worker has the record, so it waits until the lock expires.
 //
-// Contract: a partition must not be fetched while its inventory `isDue`, because that would omit records on their way.
+// A lost release has the same effect. A partition must not be fetched while its inventory `isDue`, because
+// the inventory would omit the records in flight.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import { throwFromDetail } from '@tidemark/grpc';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
@@ -15,23 +18,34 @@ export type MemberPartition = Pick<LockedRecords, 'topic' | 'topicId' | 'partiti
 export type HeldRange = Pick<LockedRecords, 'firstOffset' | 'lastOffset'>;
 
 export interface LockInventoriesOptions extends Omit<AcknowledgerOptions, 'deletedTopics'> {
-  /** Returns the records that wait, run, or have an acknowledgement without a response. */
+  /**
+   * Returns the member's records in a partition: prefetched, running, or with an acknowledgement in flight.
+   */
   readonly held: (at: MemberPartition) => HeldRange[];
   /** Returns the IDs of the brokers with a pending fetch of the partition. */
   readonly fetchedFrom: (at: TopicPartition) => readonly number[];
-  /** Must call `sendDue`, and fetch the partitions that are not due. */
+  /**
+   * Called when an inventory may have become due or has finished. The callback must call `sendDue`, and fetch
+   * the partitions for which no inventory is due.
+   */
   readonly onChange: () => void;
 }
 
 interface Doubt extends MemberPartition {
-  /** Leaders after this epoch may have locks that the member does not know of. */
+  /**
+   * The leader epoch in which a request failed. A later leader may have inherited locks that the member does
+   * not know about.
+   */
   readonly failedEpoch: number;
   readonly backoff: LeaderBackoff;
-  /** The leader epoch of the pending request. */
+  /** The leader epoch for which an inventory is in flight, if any. */
   sentEpoch?: number | undefined;
 }
 
-/** An application may never acknowledge a job whose lock it has lost. Beyond this number, the oldest are forgotten. */
+/**
+ * Limits how many jobs with lost locks are remembered, because an application may never acknowledge them. The
+ * oldest are forgotten first.
+ */
 const MAX_OVERDUE = 2_000;
 
 export class LockInventories {
@@ -50,7 +64,10 @@ export class LockInventories {
     return this.#options.metadata.partition(topic, partition)?.leaderEpoch ?? -1;
   }
 
-  /** A fetch or a release has failed at the leader of this epoch, which is -1 if it is unknown. */
+  /**
+   * Records that a fetch or a release has failed, so that the next leader gets an inventory. `epoch` is the
+   * leader epoch of the failed request, or -1 if it is unknown.
+   */
   failed({ topic, topicId, partition, memberId }: MemberPartition, epoch: number): void {
     if (this.#isClosed) return;
     const name = partitionName(topic, partition);
@@ -71,7 +88,10 @@ export class LockInventories {
     return [...this.#overdue].filter(({ hasResult }) => hasResult !== true);
   }
 
-  /** The lock may last longer at the next leader. If an inventory released it, the late result would not count. */
+  /**
+   * Keeps a job in the inventories although the client considers its lock lost. The next leader may still
+   * have the lock, and if an inventory released it, the job's late result would be rejected.
+   */
   lockLost(records: LockedRecords): void {
     const [oldest] = this.#overdue.add(records);
     if (this.#overdue.size > MAX_OVERDUE) this.#overdue.delete(oldest!);
@@ -105,7 +125,11 @@ export class LockInventories {
     this.#timer.cancel();
   }
 
-  /** A fetch from an earlier leader can hang for long. It postpones the inventory, but not other fetches. */
+  /**
+   * Returns the leader that should get an inventory now, if any. While a fetch from an earlier leader is
+   * pending, the inventory is not due. That fetch can hang for a long time, and must not block fetches from
+   * the new leader.
+   */
   #dueAt(doubt: Doubt): Leader | undefined {
     const { metadata, fetchedFrom } = this.#options;
     if (this.leaderEpoch(doubt) <= doubt.failedEpoch) return undefined;
@@ -126,7 +150,7 @@ export class LockInventories {
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       if (isStaleMetadataError(error.error)) metadata.refreshSoon();
-      // The next fetch reports a final error.
+      // Give up silently after a permanent error, because the next fetch reports it.
       isDone = !error.retriable;
     }
     if (this.#doubts.get(name) !== doubt || doubt.sentEpoch !== leaderEpoch) return;

@@ -1,8 +1,9 @@
-// Takes over the locks of a worker's earlier members. Every partition is asked, because the worker does not know of
-// the jobs that were on their way to it.
+// A remote worker that reconnects becomes a new group member. This class transfers the locks of its earlier
+// members to the new one. Every partition is asked, because the worker does not know which jobs were in
+// flight to it.
 //
-// Contract: each partition is retried on its own, so one without a leader delays no other. A partition must not be
-// fetched before it `isDone`, or else a running job whose lock has expired could be delivered a second time.
+// Each partition is retried separately, so a partition without a leader delays no other. A partition must not
+// be fetched until `isDone`, or a running job whose lock has expired could be delivered a second time.
 import { retryUntilDone, Sleeper } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import { throwFromDetail } from '@tidemark/grpc';
@@ -25,7 +26,7 @@ export interface ResumedRecord extends Target {
 
 export interface LockTakeoverOptions extends AcknowledgerOptions {
   readonly memberId: string;
-  /** No two of these records have the same position. */
+  /** The jobs that the worker is still running. The list must not contain the same record twice. */
   readonly records: readonly ResumedRecord[];
   readonly onKept: (record: ResumedRecord, locked: LockedRecords, isCancelled: boolean) => void;
   readonly onEnded: (record: ResumedRecord) => void;
@@ -45,12 +46,14 @@ export class LockTakeover {
     this.#sleeper = new Sleeper(options.clock);
   }
 
-  /** Begins with the partitions of the resumed records. */
+  /** Starts the takeover in the partitions in which the worker has running jobs. */
   start(): void {
     for (const record of this.#options.records) this.#begin(record);
   }
 
-  /** Begins with all known partitions of these topics. Call it whenever the metadata has changed. */
+  /**
+   * Starts the takeover in all known partitions of these topics. Call it whenever the metadata has changed.
+   */
   include(topics: readonly string[]): void {
     for (const topic of topics) {
       const { id: topicId = '', partitions = [] } = this.#options.metadata.topic(topic) ?? {};
@@ -84,7 +87,7 @@ export class LockTakeover {
     onPartitionDone();
   }
 
-  /** Returns false if it has to be repeated. */
+  /** Tries once to transfer the locks of a partition. Returns false if the transfer must be retried. */
   async #attempt(target: Target, records: readonly ResumedRecord[]): Promise<boolean> {
     const { deletedTopics, metadata, onEnded, onError } = this.#options;
     try {
@@ -94,7 +97,7 @@ export class LockTakeover {
       if (!(error instanceof TidemarkError)) throw error;
       if (isStaleMetadataError(error.error)) metadata.refreshSoon();
       if (error.retriable || error.error === 'FENCED_STATE_EPOCH') return false;
-      // A partition that the group has never read has no locks.
+      // RESOURCE_NOT_FOUND is harmless: the group has never read the partition, so there are no locks.
       if (error.error !== 'RESOURCE_NOT_FOUND') onError(error);
       records.forEach(onEnded);
     }

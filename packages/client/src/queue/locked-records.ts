@@ -4,7 +4,7 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 
 /** What the records of a delivery have in common. */
 export interface RecordLock extends TopicPartition {
-  /** Another topic with the same name can have records with the same offsets. */
+  /** Distinguishes the topic from a recreated one with the same name, which reuses the offsets. */
   readonly topicId: string;
   /** The member that holds the lock. */
   readonly memberId: string;
@@ -19,23 +19,32 @@ export interface RecordLock extends TopicPartition {
 export interface LockedRecords extends RecordLock {
   readonly firstOffset: number;
   readonly lastOffset: number;
-  /** 1 for the first delivery. */
+  /** The number of this delivery, starting at 1. */
   readonly deliveryCount: number;
   /** The leader epoch in the batch of the records, or -1 if they were not read. */
   readonly recordEpoch: number;
-  /** Set when an acknowledgement that ends the lock is made. */
+  /**
+   * Set as soon as a final acknowledgement (such as accept, fail or release) is queued, before the broker has
+   * stored it.
+   */
   hasResult?: boolean;
   /** The final acknowledgement is stored or has failed for good, so a renewal that is not sent yet is dropped. */
   isSettled?: boolean;
-  /** The limit that holds the result back. */
+  /** The quota or limit error that currently prevents the job's result from being stored. */
   blockedBy?: TidemarkError | undefined;
   /** The broker has stored the start. If the lock is lost now, the next delivery has a higher count. */
   isStarted?: boolean;
-  /** Acknowledgements are sent also after `lockedUntilMs`. Set only while they cannot be mistaken for those of a later delivery to this consumer. */
+  /**
+   * Allows acknowledgements to be sent even after `lockedUntilMs`. It is set only while the broker cannot
+   * mistake them for acknowledgements of a later delivery to this consumer.
+   */
   outlivesLock?: boolean;
 }
 
-/** Without a spread, which takes several times as long. */
+/**
+ * Creates the lock state for a range of records. The fields are copied one by one, because object spread is
+ * several times slower.
+ */
 export function lockedRecords(
   { topic, topicId, partition, memberId, deliveryLimit, lockMs, lockedUntilMs }: RecordLock,
   firstOffset: number,
@@ -63,6 +72,6 @@ export function lockedRecords(
   };
 }
 
-/** For example `orders-3@17`. */
+/** Formats the records' position for messages, for example `orders-3@17`. */
 export const formatLockedRecords = ({ topic, partition, firstOffset, lastOffset }: LockedRecords): string =>
   `${partitionName(topic, partition)}@${firstOffset}${lastOffset === firstOffset ? '' : `-${lastOffset}`}`;

@@ -1,14 +1,17 @@
-// Renews the locks of jobs whose handlers have ended, until their results are stored. The renewal for a job that has
-// succeeded tells its leader so, and what blocks the result.
+// Renews the locks of jobs whose handlers have ended, until their results are stored. For a successful job,
+// the renewal also tells the leader that the job has succeeded and what blocks its result.
 //
-// Contract: a result that is stored within half a second needs no request and no timer of its own.
+// A result that is stored within half a second normally needs no renewal and no timer of its own.
 import { DeadlineTimer, type Clock, type ErrorName, type TidemarkError } from '@tidemark/core';
 import { MAX_REASON, type Acknowledger } from './acknowledger.ts';
 import type { LockedRecords } from './locked-records.ts';
 
 export interface EndedJob {
   readonly locked: Readonly<LockedRecords>;
-  /** The leader ends the attempt soon after its timeout, unless it learns that the job has succeeded. */
+  /**
+   * Whether the job has its own timeout. The leader fails the attempt soon after that timeout, unless it
+   * learns that the job has succeeded.
+   */
   readonly hasTimeout: boolean;
   /** Called if the leader has refused a renewal for good. */
   lockEnded(error: TidemarkError): void;
@@ -24,15 +27,24 @@ export interface PendingResultsOptions<Job> {
 interface PendingResult {
   readonly hasSucceeded: boolean;
   readonly sinceMs: number;
-  /** It is Infinity during a renewal, and after the lock has ended. */
+  /**
+   * The earliest time of the next renewal. It is Infinity while a renewal is in flight, and after the lock
+   * has ended.
+   */
   notBeforeMs: number;
   reported: ErrorName | undefined;
 }
 
 const CHECK_MS = 250;
-/** A result that is blocked or has a timeout is urgent. Any other is probably just being stored. */
+/**
+ * How long a result is pending before its first renewal. The renewal is urgent if the result is blocked by a
+ * limit or the job has a timeout. Other results are probably about to be stored.
+ */
 const FIRST_RENEWAL_MS = { urgent: 500, other: 3_000 };
-/** A new leader starts the timeout of a job again, and must hear of the success within `JOB_TIMEOUT_GRACE_MS`. */
+/**
+ * The interval of further renewals. It is short because a new leader restarts a job's timeout, and must learn
+ * of the success within `JOB_TIMEOUT_GRACE_MS`.
+ */
 const RENEWAL_INTERVAL_MS = 1_000;
 
 export class PendingResults<Job extends EndedJob> {
@@ -47,7 +59,10 @@ export class PendingResults<Job extends EndedJob> {
     this.#timer = new DeadlineTimer(options.clock, () => this.#check());
   }
 
-  /** The number of acknowledged jobs whose results wait for a quota. They keep their slots, or they would pile up. */
+  /**
+   * The number of finished jobs whose results wait for a quota. They keep occupying worker slots, or unsent
+   * results would pile up without bound.
+   */
   get throttledCount(): number {
     return this.#throttled.size;
   }

@@ -1,4 +1,4 @@
-// Implements `queue.run`: passes jobs to a handler, several at the same time.
+// Implements `ShareConsumer.run`, which passes records to a handler, several at a time.
 import { TidemarkError } from '@tidemark/core';
 import { type HandlerResult, errorMessageWithCauses } from '../handler-outcome.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
@@ -7,7 +7,7 @@ import type { ShareRecord } from './share-record.ts';
 export interface ShareRunOptions {
   /** Maximum number of jobs that are processed at the same time. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** Ends the run. Jobs that have begun are finished. */
+  /** Aborting this signal stops the run from taking new jobs. Running handlers are allowed to finish. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -16,7 +16,7 @@ const runOptions = createPropertyCheck<ShareRunOptions>({ concurrency: true, sig
 export type ShareRecordHandler<K, V> = (job: ShareRecord<K, V>) => HandlerResult;
 
 export interface JobRun<K, V> {
-  /** Undefined if no job is available now. Throws the errors that end the run. */
+  /** Returns the next job, or undefined if none is available now. An error that it throws ends the run. */
   readonly take: () => ShareRecord<K, V> | undefined;
   /** Resolves when there may be another job, or the run may have to end. */
   readonly changed: () => Promise<void>;
@@ -28,7 +28,9 @@ export interface JobRun<K, V> {
   readonly onError: (error: unknown, job: ShareRecord<K, V>) => void;
 }
 
-/** Settles when all handlers have finished. */
+/**
+ * Runs the handler for each job until the run is stopped. Settles when all running handlers have finished.
+ */
 export async function runJobs<K, V>({
   take,
   changed,
@@ -55,7 +57,7 @@ export async function runJobs<K, V>({
       return undefined;
     }
   };
-  // A loop exists only while it has jobs, so unused concurrency costs nothing.
+  // Each concurrent slot is a loop that exits when no job is available, so unused concurrency costs nothing.
   const work = async (first: ShareRecord<K, V>): Promise<void> => {
     try {
       for (let job: ShareRecord<K, V> | undefined = first; job !== undefined; job = next()) {
@@ -65,7 +67,8 @@ export async function runJobs<K, V>({
           if (!job.isAcknowledged && !job.wasInterrupted) job.acceptInBackground();
         } catch (error) {
           if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
-          // A handler that stops as it was told to has not failed.
+          // The handler of a cancelled job is expected to throw when its signal is aborted, so do not report
+          // that.
           if (!job.isCancelled) onError(error, job);
         }
       }

@@ -5,13 +5,22 @@ import type { JobDemand } from './share-fetcher.ts';
 import type { ShareRecord } from './share-record.ts';
 
 export interface RemoteMember<K, V> {
-  /** The consumer keeps this ID from `formatStreamMember`, even if the group removes it. */
+  /**
+   * The member ID, as built by `formatStreamMember`. The consumer rejoins with the same ID if the group
+   * removes it.
+   */
   readonly memberId: string;
-  /** Call `demandChanged` when it may have risen. */
+  /**
+   * How many jobs the remote worker can take. Call `ShareConsumer.demandChanged` when that number may have
+   * risen.
+   */
   readonly demand: JobDemand;
-  /** A later member of the worker has taken over. This is called before any job fails for that reason. */
+  /**
+   * Called when the worker has reconnected and a newer member has taken over its locks. The call comes before
+   * any job fails for that reason.
+   */
   readonly onFenced: () => void;
-  /** The result of this job waits for a limit of the cluster. */
+  /** Called when a job's result cannot be stored yet because the cluster is at a limit. */
   readonly onBlocked: (record: ConsumerRecord<K, V>) => void;
   readonly resume: MemberResume<K, V> | undefined;
 }
@@ -19,9 +28,12 @@ export interface RemoteMember<K, V> {
 export interface MemberResume<K, V> {
   readonly formerMemberId: string;
   readonly records: readonly ResumedRecord[];
-  /** Returns a substitute for the record, which is not read again. */
+  /** Builds a placeholder record for a resumed job, because the real record is not fetched again. */
   readonly toRecord: (record: ResumedRecord) => ConsumerRecord<K, V>;
-  /** One of these two is called for each record, unless the consumer is closed first. */
+  /**
+   * Called for each resumed record whose lock was transferred. `onEnded` is called for each of the remaining
+   * records. Neither is called if the consumer closes first.
+   */
   readonly onKept: (record: ResumedRecord, job: ShareRecord<K, V>) => void;
   readonly onEnded: (record: ResumedRecord) => void;
 }

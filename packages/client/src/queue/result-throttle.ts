@@ -2,13 +2,13 @@
 import { TidemarkError, type Clock } from '@tidemark/core';
 
 /**
- * A broker lets a request wait for a second. A result that is sent this early waits there together with the other
- * users of the quota, who would otherwise always be first.
+ * Results are sent this long before a throttle ends. A broker queues a throttled request for up to a second,
+ * so the result then waits in line with the quota's other users, who would otherwise always get ahead.
  */
 const EARLY_MS = 500;
 
 export interface Throttle {
-  /** In monotonic time. */
+  /** When the worker may send results again, on the monotonic clock. */
   readonly untilMs: number;
   readonly error: TidemarkError;
 }
@@ -21,15 +21,16 @@ export class ResultThrottle {
     this.#clock = clock;
   }
 
-  /** Returns undefined if the broker accepts results. */
+  /** Returns the broker's active throttle, or undefined if the broker accepts results. */
   current(brokerId: number): Throttle | undefined {
     const throttle = this.#byBroker.get(brokerId);
     return throttle !== undefined && throttle.untilMs > this.#clock.monotonicMs() ? throttle : undefined;
   }
 
   /**
-   * The response to a request without content can only shorten the wait, as after the quota was raised. Otherwise,
-   * other users of the quota could extend it for ever.
+   * Applies the throttle time of a response. If the request carried no results or reports (`hadContent` is
+   * false), the response can only shorten the wait, as after a quota increase. Otherwise, other users of the
+   * quota could extend the wait forever.
    */
   update(brokerId: number, throttleMs: number, hadContent: boolean): void {
     if (throttleMs > EARLY_MS) {

@@ -1,8 +1,9 @@
-// Sends the requests of a share consumer to brokers. Those to the same broker share a stream, because a call of its own costs several times as much
-// as a message, and those of one turn of the event loop share a message.
+// Sends the requests of a share consumer over one gRPC stream per broker, because a unary call costs several
+// times as much as a stream message. Requests made in the same turn of the event loop share a message.
 //
-// Contract: every call settles. If a response is late, the stream is closed, so that the broker locks no records for a call that was abandoned. The
-// other calls to the broker then fail with NETWORK_EXCEPTION, and their outcome is unknown.
+// Every call settles. If a call times out, the stream is closed, so that the broker locks no records for the
+// abandoned call. The other calls on that stream then fail with NETWORK_EXCEPTION, and their outcome is
+// unknown.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { errorFromStatus, logService } from '@tidemark/grpc';
 import type {
@@ -35,7 +36,7 @@ interface OpenStream {
   readonly pending: Map<number, Pending>;
   /** When the last message arrived, if any did. */
   heardMs: number | undefined;
-  /** The message that is sent at the end of the turn. */
+  /** The message that collects the calls of the current turn of the event loop. */
   next: NextMessage | undefined;
 }
 
@@ -45,9 +46,9 @@ interface NextMessage {
   readonly timer: Timer;
 }
 
-/** The limit of the brokers for one message. */
+/** The maximum number of calls that brokers accept in one message. */
 const MAX_CALLS = 16;
-/** Limits the results and log lines of a message. One call can exceed it. */
+/** Soft limit on the total size of results and log lines in a message. The last call can exceed it. */
 const MAX_CONTENT_BYTES = 1024 * 1024;
 
 function contentBytes({ acknowledge }: ShareCall): number {
@@ -107,7 +108,10 @@ export class ShareCalls {
     return response.fetch ?? unexpected(address);
   }
 
-  /** Rejects like `fetch`. */
+  /**
+   * Sends acknowledgements. Rejects with REQUEST_TIMED_OUT after `timeoutMs`, and with NETWORK_EXCEPTION for
+   * transport errors.
+   */
   async acknowledge(
     address: string,
     acknowledge: ShareAcknowledgeRequest,
@@ -139,7 +143,8 @@ export class ShareCalls {
       const open = this.#streams.get(address) ?? this.#open(address);
       const correlationId = ++this.#lastId;
       const hasProgressed = watchDownload(open.stream);
-      // While other responses complete, their bytes are no reason to wait for this one.
+      // Extend the timeout while one large response is still downloading. If other messages have completed
+      // recently, incoming bytes do not show that this call's response is arriving.
       const isArriving = (): boolean =>
         hasProgressed() && this.#clock.monotonicMs() - (open.heardMs ?? -Infinity) > timeoutMs / 2;
       const timer = setResponseTimer(this.#clock, timeoutMs, isArriving, () => {
@@ -164,7 +169,7 @@ export class ShareCalls {
     return (open.next ??= { calls: [], endsWaits: false, timer: this.#clock.setTimer(0, send) });
   }
 
-  /** Throws NETWORK_EXCEPTION if the consumer is closed. */
+  /** Opens the stream to a broker. Throws NETWORK_EXCEPTION if the consumer is closed. */
   #open(address: string): OpenStream {
     const stream: Stream = this.#connections.channel(address).stream(logService.ShareStream);
     const open: OpenStream = { address, stream, pending: new Map(), heardMs: undefined, next: undefined };
@@ -173,7 +178,8 @@ export class ShareCalls {
       if (this.#onFenced !== undefined && (fenced || results.some(isFenced))) this.#onFenced();
       open.heardMs = this.#clock.monotonicMs();
       if (cancelled !== null) this.#onCancelled?.(cancelled);
-      // The records of an earlier message of this turn have not reached the consumer yet.
+      // Defer the callback, which releases prefetched records. Records from an earlier message in this turn
+      // of the event loop have not reached the consumer yet, and would be missed.
       if (paused && this.#onPaused !== undefined) this.#clock.setTimer(0, this.#onPaused);
       for (const result of results) {
         const pending = open.pending.get(result.correlationId);
@@ -184,7 +190,8 @@ export class ShareCalls {
     });
     stream.on('error', (cause) => {
       const error = errorFromStatus(cause, address);
-      // The session has expired. The next stream logs in again, and fails with this error if it cannot.
+      // An authentication error on a working stream means that the login has expired. Make it retriable,
+      // because the next stream logs in again.
       const isExpired = open.heardMs !== undefined && error.error === 'SASL_AUTHENTICATION_FAILED';
       this.#end(open, isExpired ? new TidemarkError('NETWORK_EXCEPTION', error.detail, { cause }) : error);
     });

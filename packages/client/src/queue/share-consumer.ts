@@ -30,48 +30,67 @@ import { ShareMembership } from './share-membership.ts';
 import { ShareWiringPool, type ShareWiring } from './share-wiring.ts';
 
 export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientOptions {
-  /** The share group. All its consumers together get each record once, unless an attempt fails. */
+  /**
+   * The ID of the share group. Each record goes to one consumer of the group, and is delivered again only if
+   * that attempt does not succeed.
+   */
   readonly groupId: string;
   readonly topics: readonly string[];
   /** Settings by their Kafka names, e.g. `{ 'max.poll.records': 10 }`. */
   readonly config?: ShareConsumerConfigOptions | undefined;
-  /** Default: raw bytes. */
+  /** Converts record keys, as `valueDeserializer` converts values. Default: the raw bytes. */
   readonly keyDeserializer?: Deserializer<K> | undefined;
   readonly valueDeserializer?: Deserializer<V> | undefined;
-  /** How long a job may take, in ms. Until then, the client renews its lock. Afterwards, others get the record. Default: 1 hour. */
+  /**
+   * How long the client keeps renewing the lock of a record, in ms. After that, the lock expires and other
+   * consumers can get the record. Default: 1 hour.
+   */
   readonly maxProcessingMs?: number | undefined;
   /** Called when an acknowledgement had no effect, so that the record is delivered again. Default: emits a process warning. */
   readonly onLate?: ((job: ShareRecord<K, V>, error: TidemarkError) => void) | undefined;
   /**
-   * Receives errors of single topics, partitions and records, which do not stop the consumer, and the errors of the handler in `run`, with the
-   * job. Default: emits a process warning.
+   * Receives errors that concern a single topic, partition or record and do not stop the consumer. It also
+   * receives the errors that a handler of `run` throws, together with the job. Default: emits a process
+   * warning.
    */
   readonly onError?: ((error: unknown, job?: ShareRecord<K, V>) => void) | undefined;
   /**
-   * For `share.acquire.mode=record_limit`, with `max.poll.records` as the number of concurrent jobs. While jobs take less than 50 ms, fetches 5 ms of work
-   * beyond that limit. Records that have not started after 50 ms are released. If fetches take 15 ms or more, both times
-   * grow with them, up to 600 ms and 1 s. Default: false.
+   * Prefetches short jobs to hide the latency of fetches. It applies with `share.acquire.mode=record_limit`,
+   * where `max.poll.records` is the number of concurrent jobs. Default: false.
+   *
+   * While jobs take less than 50 ms, the consumer fetches about 5 ms of extra work, and releases records that
+   * have not started within 50 ms. If fetches take 15 ms or more, it prefetches up to 600 ms of work, and
+   * keeps records for up to 1 s.
    */
   readonly prefetchesShortJobs?: boolean | undefined;
-  /** The jobs run in another process. @internal */
+  /** Set if the consumer forwards its jobs to a worker in another process. @internal */
   readonly remote?: RemoteMember<K, V> | undefined;
   /** The consumer also reads the topics to which its group is bound. @internal */
   readonly followsBindings?: boolean;
-  /** Of consumers with the same `ClientOptions`. Default: one for this consumer. @internal */
+  /**
+   * A pool through which consumers with the same `ClientOptions` share connections and metadata. Default: a
+   * private pool. @internal
+   */
   readonly wirings?: ShareWiringPool;
-  /** See `ShareMembershipOptions`. @internal */
+  /** Called with the name and ID of each assigned topic when the assignment changes. @internal */
   readonly onTopic?: (topic: string, topicId: string) => void;
 }
 
 export interface ShareCloseOptions {
-  /** How long to wait for running jobs, for acknowledgements and for the coordinator. Default: 30 s. */
+  /**
+   * How long to wait in total for running jobs, acknowledgements and leaving the group, in ms. Default:
+   * 30,000.
+   */
   readonly timeoutMs?: number | undefined;
   /** Set this if one of the unfinished jobs may be the reason for closing. Their attempts then count, as after a crash. Default: false. */
   readonly hasCrashed?: boolean | undefined;
 }
 
 const CLOSE_TIMEOUT_MS = 30_000;
-/** How long `close` waits for the release of unfinished jobs, also after its timeout. They would otherwise lose an attempt. */
+/**
+ * The minimum time that `close` waits for unfinished jobs to be released, even after its timeout. Without the
+ * release, they would lose an attempt.
+ */
 const RELEASE_TIMEOUT_MS = 1_000;
 const MAX_PROCESSING_MS = 60 * 60_000;
 
@@ -93,9 +112,15 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #onError: (error: unknown, job?: ShareRecord<K, V>) => void;
   /** Jobs that the application has not acknowledged yet. */
   readonly #open = new Set<ShareRecord<K, V>>();
-  /** Jobs during which the application has left its loop, for example with an exception. */
+  /**
+   * Jobs that may have caused a failure, for example because the application left its `for await` loop while
+   * handling them. `close` lets their attempts count.
+   */
   readonly #dropped = new WeakSet<ShareRecord<K, V>>();
-  /** Most jobs end before their first renewal, and so never need a timer of their own. */
+  /**
+   * One shared timer that starts the renewal timers of the open jobs. Most jobs end before their first
+   * renewal, and so never need their own timer.
+   */
   readonly #renewals: DeadlineTimer;
   readonly #pendingResults: PendingResults<ShareRecord<K, V>>;
   readonly #calls: ShareCalls;
@@ -107,16 +132,25 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   #memberId = '';
   #assigned: readonly AssignedPartition[] = [];
   readonly #takeover: LockTakeover | undefined;
-  /** The member may hold locks that its successor needs, so it must not tell the leaders that it has gone. */
+  /**
+   * Set by `suspend` if the worker's next member will take over locks. Closing then does not tell the leaders
+   * that this member has left, which would end those locks.
+   */
   #keepsLocks = false;
-  /** Stop following the metadata. Undefined before the first job is requested. */
+  /**
+   * The functions that end the metadata subscriptions. Undefined until the application requests its first
+   * job.
+   */
   #unfollow: readonly (() => void)[] | undefined;
   #boundTopics: BoundTopicsOutput['topics'] = [];
-  /** Thrown by the next read. */
+  /** The error that ended the group membership. The next request for a job throws it. */
   #failure: TidemarkError | undefined;
   #closing: Promise<void> | undefined;
 
-  /** Does not connect yet. Throws INVALID_CONFIG. */
+  /**
+   * Creates the consumer, which connects when the first record is requested. Throws INVALID_CONFIG for an
+   * invalid setting.
+   */
   constructor(options: ShareConsumerOptions<K, V>) {
     requireNonEmptyList('topics', options.topics, 'topic');
     this.#options = options;
@@ -224,10 +258,15 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   /**
-   * Passes each job to the handler, up to `concurrency` at the same time. When the handler returns, the job is accepted, and when it throws, the
-   * attempt has failed and `onError` gets the error and the job. The handler can also acknowledge the job itself. If it returns after
-   * `job.signal` was aborted, it may have stopped early, so the job is not accepted. Resolves after an abort or `close()`, once running handlers
-   * have finished. Rejects with INVALID_REQUEST for invalid options, and with the errors of `jobs`.
+   * Calls `handler` for each job, up to `concurrency` at a time. Unless the handler acknowledges the job
+   * itself:
+   * - If it returns, the job is accepted.
+   * - If it throws, the attempt fails and `onError` receives the error.
+   * - If it returns after `job.signal` was aborted, the job is not accepted, because the handler may have
+   *   stopped early.
+   *
+   * Resolves after an abort or `close()`, once the running handlers have finished. Rejects with
+   * INVALID_REQUEST for invalid options, and with the errors of `records()`.
    */
   async run(handler: ShareRecordHandler<K, V>, options: ShareRunOptions = {}): Promise<void> {
     const run = runJobs({
@@ -243,17 +282,21 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     await run.finally(() => this.#runs.delete(run));
   }
 
-  /** The demand of a remote worker may allow more jobs. @internal */
+  /** Tells the consumer that its remote worker may be able to take more jobs. @internal */
   demandChanged(): void {
     this.#wake();
   }
 
   /**
-   * Returns records to the group that the application has not received, waits for the handlers of `run` and for acknowledgements, leaves the group and
-   * closes the connections. Jobs that are not acknowledged by then have their signal aborted, and are released. That uses no attempt, except for a
-   * job during which the application has left its `for await` loop, because the job may have thrown. Idempotent.
+   * Releases prefetched records, waits for the handlers of `run` and for acknowledgements, leaves the group
+   * and closes the connections. Calling it again is safe.
    *
-   * In a handler of `run`, call it without `await`. Otherwise, it waits for that handler until `timeoutMs` has passed.
+   * Jobs that are still unacknowledged have their signal aborted, and are released without using an attempt.
+   * The exception is a job during which the application left its `for await` loop. That job may have thrown,
+   * so its attempt counts.
+   *
+   * Inside a handler of `run`, call this without `await`, or it waits for that handler until `timeoutMs` has
+   * passed.
    */
   close({ timeoutMs = CLOSE_TIMEOUT_MS, hasCrashed = false }: ShareCloseOptions = {}): Promise<void> {
     const { clock } = this.#wiring;
@@ -309,7 +352,11 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#acknowledger.close();
   }
 
-  /** A long poll of this consumer that is still open can get the released records. `fetching` resolves when it has released them again. */
+  /**
+   * Aborts and releases the unfinished jobs. A pending fetch of this consumer could receive the released
+   * records again, so this also waits for `fetching`, which resolves after the fetcher has released
+   * everything.
+   */
   async #endOpenJobs(fetching: Promise<void>, timeoutMs: number): Promise<void> {
     const why = 'the consumer was closed before the job had ended';
     for (const job of this.#open) {
@@ -382,12 +429,12 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   #followTopics(topics: readonly string[]): void {
     if (this.#unfollow !== undefined) return;
     const { metadata } = this.#wiring;
-    // Also requests their metadata.
+    // Besides reporting unknown topics, this call requests the topics' metadata.
     this.#unknown.want(topics);
     const unauthorized = new UnauthorizedTopics(metadata, this.#onError);
     this.#unfollow = [
       metadata.keepTopics(() => [...topics, ...this.#boundTopics.map(({ topic }) => topic)]),
-      // Reports new leaders at once.
+      // The watch tells the consumer about leader changes at once.
       metadata.watchTopics('tracked'),
       metadata.onChange(() => unauthorized.check(topics)),
       metadata.onChange(() => this.#cancelled.followLeaders()),

@@ -1,7 +1,8 @@
-// Fetches records of a share group ahead of the application, with one long poll to each broker that leads assigned partitions.
+// Prefetches the records of a share group, with one long poll to each broker that leads assigned partitions.
 //
-// Contract: records that the application does not take within half of their lock time, or with a `JobPrefetchWindow` within its limits, are returned to
-// the group. Nothing is fetched then until the application requests more.
+// Records that the application has not taken within half of the lock duration, or within the shorter limit of
+// a `JobPrefetchWindow`, are released to the group. Fetching then pauses until the application asks for
+// another record.
 import { Backoff, settledWithin, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
@@ -21,7 +22,10 @@ import { LockInventories, type HeldRange, type MemberPartition } from './lock-in
 import type { LockedRecords, RecordLock } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
-/** Replaces `max.poll.records` of an exact limit, for an application whose capacity changes. */
+/**
+ * The current capacity of an application whose concurrency changes. With `share.acquire.mode=record_limit`,
+ * it replaces the fixed `max.poll.records`.
+ */
 export interface JobDemand {
   /** How many jobs the application can run at the same time. */
   readonly slots: number;
@@ -29,9 +33,12 @@ export interface JobDemand {
   readonly freeSlots: number;
   /** The application has no memory for another job at the moment, so fetched records have to wait. */
   readonly isBehind: boolean;
-  /** The memory that is available for fetched records. With 0, fetches are small, and only for free slots. */
+  /**
+   * The memory available for fetched records. At 0, nothing is prefetched, and fetches for free slots use a
+   * small byte limit.
+   */
   readonly spareBytes: number;
-  /** Reports the memory of all records that are fetched, but not taken. */
+  /** Receives the total size of the records that are fetched but not yet taken by the application. */
   onBuffered(bytes: number): void;
 }
 
@@ -45,11 +52,14 @@ export interface ShareFetcherOptions<K, V> {
   readonly deserializers: RecordDeserializers<K, V>;
   /** Number of records that the application has taken, but not acknowledged yet. */
   readonly inProgress: () => number;
-  /** The offsets of these records in a partition. */
+  /** Returns the offsets in a partition that the application has taken but not acknowledged yet. */
   readonly offsetsInProgress: (topicId: string, partition: number) => readonly number[];
-  /** See `JobStartReporterOptions`. */
+  /** Whether the jobs run in another process, which changes when their starts are reported. */
   readonly runsJobsRemotely?: boolean | undefined;
-  /** Raises an exact limit while jobs are short. */
+  /**
+   * Lets a consumer in the mode `record_limit` fetch more records than it has free slots, as long as jobs are
+   * short.
+   */
   readonly prefetch?: JobPrefetchWindow | undefined;
   readonly demand?: JobDemand | undefined;
   readonly onUpdate: () => void;
@@ -58,7 +68,7 @@ export interface ShareFetcherOptions<K, V> {
 }
 
 export interface AssignedPartition extends TopicPartition {
-  /** Default: the current topic with this name. */
+  /** Restricts fetches to the topic with this ID. Default: whichever topic currently has the name. */
   readonly topicId?: string;
 }
 
@@ -93,13 +103,16 @@ export class ShareFetcher<K, V> {
   readonly #reportedErrors = new Map<string, string>();
   readonly #closing = new AbortController();
   readonly #stopListening: () => void;
-  /** For records that wait too long, and for partitions with an error. */
+  /** Fires when prefetched records must be released, or when a partition's backoff after an error ends. */
   readonly #timer: DeadlineTimer;
   /** Brokers that have delivered records. */
   readonly usedAddresses = new Set<string>();
   #memberId = '';
   #partitions: readonly AssignedPartition[] = [];
-  /** The application does not request records. */
+  /**
+   * Set when prefetched records were released because the application did not take them. Fetching stops until
+   * the next `take`.
+   */
   #isPaused = false;
   #leaderCount = 0;
   /** All prefetched records are released unless the application takes one before this time. */
@@ -120,7 +133,10 @@ export class ShareFetcher<K, V> {
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
   }
 
-  /** Replaces the partitions to read. Records of an earlier member are dropped. */
+  /**
+   * Replaces the partitions to read. If the member ID has changed, the records fetched under the old ID are
+   * dropped.
+   */
   assign(memberId: string, partitions: readonly AssignedPartition[]): void {
     if (memberId !== this.#memberId) {
       this.#deliveries.clear();
@@ -140,7 +156,8 @@ export class ShareFetcher<K, V> {
     this.#isPaused = false;
     const taken = this.#starts.takeConfirmed() ?? (this.#starts.isConfirming ? undefined : this.#next());
     this.#reportMemory();
-    // With an exact limit, the record that was taken needs its place until the job has ended.
+    // In the mode `record_limit`, a taken record occupies its slot until the job ends, so there is no room to
+    // fetch more.
     if (taken !== undefined && this.#options.settings.isExact) return taken;
     if (wasPaused || (this.#polls.size < this.#leaderCount && this.#isLow())) this.#poll();
     return taken;
@@ -149,7 +166,7 @@ export class ShareFetcher<K, V> {
   #next(): DeliveredRecord<K, V> | undefined {
     const nowMs = this.#options.clock.monotonicMs();
     for (const delivery of this.#deliveries) {
-      // The application has blocked the event loop, so that the timer is late.
+      // Check the deadline here too, because the timer is late if the application has blocked the event loop.
       if (delivery.staleAtMs <= nowMs) this.#releaseStale(delivery);
       if (this.#starts.isBlocked(delivery.start)) continue;
       const next = this.#nextUnexpired(delivery, nowMs - delivery.receivedAtMs);
@@ -161,7 +178,10 @@ export class ShareFetcher<K, V> {
     return undefined;
   }
 
-  /** Releases the jobs that have expired during a long wait for a slot. The broker decides what becomes of them. */
+  /**
+   * Returns the next record, skipping and releasing jobs whose expiration time passed while they waited for a
+   * slot. The broker then handles their expiration.
+   */
   #nextUnexpired(delivery: ShareDelivery<K, V>, waitedMs: number): DeliveredRecord<K, V> | undefined {
     const { acknowledger, clock, prefetch } = this.#options;
     if (prefetch === undefined || waitedMs <= NEAR_PREFETCH_WAIT_MS) return delivery.next();
@@ -174,7 +194,7 @@ export class ShareFetcher<K, V> {
     return undefined;
   }
 
-  /** The group was paused or drained, so the jobs that wait for a slot must not start. */
+  /** Releases all prefetched jobs, which must not start because the group was paused or drained. */
   releasePrefetched(): void {
     if (this.#options.prefetch === undefined) return;
     for (const delivery of this.#deliveries) this.#releaseStale(delivery);
@@ -197,13 +217,16 @@ export class ShareFetcher<K, V> {
     demand.onBuffered(bytes);
   }
 
-  /** A job is acknowledged or lost. With an exact limit, there may be capacity for another record. */
+  /**
+   * Called when a job is acknowledged or lost. In the mode `record_limit`, that frees a slot for another
+   * fetch.
+   */
   jobEnded(): void {
     this.#starts.jobEnded();
     if (this.#options.settings.isExact && this.#polls.size < this.#leaderCount) this.#poll();
   }
 
-  /** With an exact limit, the number of jobs that the application can start now. */
+  /** The number of jobs that the application can start now. It is used only in the mode `record_limit`. */
   get #freeSlots(): number {
     const { demand, settings, inProgress } = this.#options;
     return demand?.freeSlots ?? settings.maxRecords - inProgress();
@@ -238,14 +261,15 @@ export class ShareFetcher<K, V> {
     return this.#recordCount * 2 <= this.#options.settings.maxRecords;
   }
 
-  /** Fetches no more, and returns all records that were not taken. They do not count as delivered. */
+  /** Stops fetching, and releases all records that the application has not taken. They use no attempt. */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#stopListening();
     this.inventories.close();
     this.#timer.cancel();
     this.#starts.flush();
-    // An aborted request could leave records locked that the broker has just sent.
+    // Ask the brokers to answer the pending fetches instead of aborting them. An aborted fetch could leave
+    // records locked that were already in flight.
     const { clock, calls } = this.#options;
     const polls = [...this.#polls.values()];
     for (const { leader } of polls) calls.endWaits(leader.address);
@@ -286,7 +310,11 @@ export class ShareFetcher<K, V> {
     }
   }
 
-  /** Call this when partitions or their leaders may have changed. A long poll for other partitions would delay the next one. */
+  /**
+   * Ends the long polls whose partition lists are outdated, and starts new ones. Call this when the
+   * assignment or leaders may have changed. Each broker has only one poll, so an outdated poll would delay
+   * the new one.
+   */
   #repoll(): void {
     if (this.#closing.signal.aborted) return;
     const leaders = this.#polls.size === 0 ? [] : this.#leaders();
@@ -316,7 +344,10 @@ export class ShareFetcher<K, V> {
     return [...leaders.values()];
   }
 
-  /** Undefined if more than half of the broker's share is already here. */
+  /**
+   * Returns how many records and bytes to fetch from a broker, or undefined if enough is buffered. The limits
+   * are divided among the brokers, and are normally refilled when half empty.
+   */
   #wanted(
     { id }: Leader,
     leaderCount: number,
@@ -338,10 +369,14 @@ export class ShareFetcher<K, V> {
     return maxRecords > 0 && maxBytes > 0 ? { maxRecords, maxBytes } : undefined;
   }
 
-  /** The brokers share the window. Each is asked for all free slots, because it may be the only one with jobs. */
+  /**
+   * Returns how many jobs to request from one broker. The prefetch window (`ahead`) is divided among the
+   * brokers. Each broker is asked to fill all free slots, because it may be the only one with jobs.
+   */
   #wantedJobs(ahead: number, leaderCount: number): number {
     const [held, limit] = [this.#recordCount, this.#freeSlots + ahead];
-    // A distant worker would run out of jobs if it waited until half of them are gone.
+    // A worker with high latency refills continuously. It would run out of jobs if it waited until its buffer
+    // was half empty.
     const missing = ahead > 0 && this.#options.prefetch!.isDistant ? limit - held : refill(held, limit);
     const missingAhead = Math.min(missing, ahead);
     return missing - missingAhead + Math.ceil(missingAhead / leaderCount);
@@ -388,7 +423,8 @@ export class ShareFetcher<K, V> {
       if (!(error instanceof TidemarkError)) throw error;
       if (isStaleMetadataError(error.error)) metadata.refreshSoon();
       if (error.retriable) for (const at of named.keys()) failed(at);
-      // The heartbeats find out whether the group has removed the member.
+      // Just back off and retry. If the group has removed this member, the heartbeat loop notices and
+      // rejoins.
       await sleep(clock, this.#backoff.next(), this.#closing.signal).catch(() => undefined);
     }
   }
@@ -411,7 +447,8 @@ export class ShareFetcher<K, V> {
     if (acquired.length === 0 || lock.memberId !== this.#memberId) return;
     const { memberId, deliveryLimit, lockMs, lockedUntilMs } = lock;
     const locked = { topic, topicId, partition, memberId, deliveryLimit, lockMs, lockedUntilMs };
-    // Suspects may have to wait while the other records are taken.
+    // Split the records by start rule, so that suspects (records whose previous lock was lost) can wait
+    // without blocking the other records.
     const deliveries = [...new Set(acquired.map(({ start }) => start))].map(
       (start) =>
         new ShareDelivery<K, V>({
@@ -439,7 +476,12 @@ export class ShareFetcher<K, V> {
     }
   }
 
-  /** A job whose lock has expired can be delivered again while it still runs here. Its next acknowledgement takes that delivery over. */
+  /**
+   * Filters out records that this consumer is still running, so that they do not run twice:
+   * 1. A job's lock expires while its handler runs.
+   * 2. The broker delivers the job again, to the same consumer.
+   * 3. The next acknowledgement of the running job takes over the new lock.
+   */
   #withoutRunningJobs({
     topicId,
     partition,
@@ -452,7 +494,11 @@ export class ShareFetcher<K, V> {
     return acquired.flatMap((range) => (isSuspect(range.start) ? splitAround(range, running) : [range]));
   }
 
-  /** Suspects may have to wait for each other, and would only come back if they were released early. */
+  /**
+   * Returns when to release records that the application has not taken. Suspects (records whose previous lock
+   * was lost) always get half the lock duration. They may have to wait for each other, and would only be
+   * fetched again if released earlier.
+   */
   #staleAtMs(
     { lockedUntilMs, lockMs }: Pick<RecordLock, 'lockMs' | 'lockedUntilMs'>,
     start: ShareStartRuleOutput,
@@ -464,7 +510,10 @@ export class ShareFetcher<K, V> {
     return Math.min(halfMs, nowMs + prefetch.maxWaitMs(nowMs - (lockedUntilMs - lockMs)));
   }
 
-  /** Another broker was faster. Other consumers should get these records at once, unless this one finishes them within moments. */
+  /**
+   * Whether a delivery exceeds the worker's capacity, because another broker has filled the free slots first.
+   * Surplus records are released at once, unless the prefetch window has room.
+   */
   #isSurplus({ recordCount }: ShareDelivery<K, V>): boolean {
     const { settings, prefetch } = this.#options;
     if (!settings.isExact) return false;
@@ -479,7 +528,8 @@ export class ShareFetcher<K, V> {
       const releaseAtMs = this.#releaseAtMs(delivery);
       if (releaseAtMs > nowMs) this.#timer.setAt(releaseAtMs);
       else {
-        // Others may have time for these records. The application may well be waiting for a job if they are blocked.
+        // Release the records to other consumers, and pause fetching because the application is busy. Do not
+        // pause if the records only waited for a suspect, because the application may then be idle.
         this.#isPaused ||= !this.#starts.isBlocked(delivery.start);
         this.#releaseStale(delivery);
       }
@@ -488,7 +538,11 @@ export class ShareFetcher<K, V> {
     this.#repoll();
   }
 
-  /** A missing codec is a fault of this worker. Its jobs use no attempt, and it pauses so that others get them. */
+  /**
+   * Fails records that cannot be decoded. A missing compression codec is this worker's fault, so in that case
+   * the records are released without using an attempt, and the partition is paused to let other workers get
+   * them.
+   */
   #unreadable(name: string, records: LockedRecords, error: TidemarkError): void {
     const lacksCodec = error.error === 'UNSUPPORTED_COMPRESSION_TYPE';
     void this.#options.acknowledger.send(records, lacksCodec ? 'release' : 'fail');
@@ -510,7 +564,10 @@ export class ShareFetcher<K, V> {
   }
 }
 
-/** Returns what is missing to the limit once at least half of it is, so that fetches are not tiny. */
+/**
+ * Returns the amount that fills a buffer up to `limit`, or 0 while the buffer is more than half full. This
+ * avoids tiny fetches.
+ */
 const refill = (held: number, limit: number): number => (2 * held > limit ? 0 : limit - held);
 
 const areSame = (one: readonly AssignedPartition[], other: readonly AssignedPartition[]): boolean =>

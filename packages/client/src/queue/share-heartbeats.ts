@@ -1,7 +1,10 @@
-// Sends the heartbeats of share consumers to their coordinators, over one stream for each broker. Heartbeats of one turn of the event loop share a
-// message, and all of them stop waiting for news at the same time. So the number of messages does not grow with the number of idle consumers.
+// Sends the heartbeats of share consumers to their coordinators, over one stream per broker.
 //
-// Contract: every call settles. A call that is late or aborted does not affect the others.
+// A heartbeat is a long poll for a new assignment. All polls of a client are timed to end together, and
+// heartbeats sent in the same turn of the event loop share a message. So the number of messages does not grow
+// with the number of idle consumers.
+//
+// Every call settles. A call that times out or is aborted does not affect other calls.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { errorFromStatus, groupService, type CallOptions } from '@tidemark/grpc';
 import type {
@@ -29,7 +32,7 @@ interface OpenStream {
   readonly address: string;
   readonly stream: CallStream<ShareGroupHeartbeatStreamRequest, ShareGroupHeartbeatStreamResponseOutput>;
   readonly pending: Map<number, Settle>;
-  /** By correlation ID. */
+  /** Map from correlation ID to the heartbeats for the next message. */
   readonly unsent: Map<number, StreamedHeartbeat>;
   turnEnd: Timer | undefined;
   hasResponded: boolean;
@@ -37,9 +40,11 @@ interface OpenStream {
 
 export class ShareHeartbeats {
   readonly #options: ShareHeartbeatsOptions;
-  /** The streams for new calls. */
+  /** Map from broker address to the stream that new heartbeats use. */
   readonly #streams = new Map<string, OpenStream>();
-  /** Keeps the heartbeats of different clients apart. */
+  /**
+   * A random shift of the heartbeat schedule, so that different clients do not all send at the same moment.
+   */
   readonly #phaseMs: number;
   #lastId = 0;
 
@@ -48,17 +53,25 @@ export class ShareHeartbeats {
     this.#phaseMs = options.random() * MAX_HEARTBEAT_WAIT_MS;
   }
 
-  /** The `maxWaitMs` with which a heartbeat returns together with the others. */
+  /**
+   * The `maxWaitMs` that makes a heartbeat sent now return at the same time as the client's other heartbeats.
+   */
   get waitMs(): number {
     return Math.ceil(this.#untilMultipleOf(MAX_HEARTBEAT_WAIT_MS));
   }
 
-  /** Extends a pause between heartbeats by up to a half, so that it ends together with those that began at about the same time. */
+  /**
+   * Returns the pause before the next heartbeat. It is up to 50% longer than `intervalMs`, so that the pauses
+   * of several consumers end together and their heartbeats share a message.
+   */
   pauseMs(intervalMs: number): number {
     return intervalMs <= 0 ? 0 : intervalMs + this.#untilMultipleOf(intervalMs / 2);
   }
 
-  /** Rejects like `Connection.unary`. Closing the connection fails the pending calls. */
+  /**
+   * Sends one heartbeat. Rejects with REQUEST_TIMED_OUT after `timeoutMs`, with the signal's reason, or with
+   * the error of the stream.
+   */
   send(
     address: string,
     request: ShareGroupHeartbeatRequest,
@@ -80,7 +93,8 @@ export class ShareHeartbeats {
       };
       const abort = (): void => settle(signal!.reason as Error);
       const timer = clock.setTimer(timeoutMs, () => {
-        // The stream may be stuck. It ends with its last pending call.
+        // The stream may be stuck, so new calls get a new one. The old stream is cancelled when its last call
+        // has settled.
         this.#retire(open);
         settle(new TidemarkError('REQUEST_TIMED_OUT', `${address} did not respond within ${timeoutMs} ms`));
       });
@@ -99,7 +113,7 @@ export class ShareHeartbeats {
     return periodMs - ((this.#options.clock.monotonicMs() + this.#phaseMs) % periodMs);
   }
 
-  /** Throws NETWORK_EXCEPTION if the client is closed. */
+  /** Opens the heartbeat stream to a broker. Throws NETWORK_EXCEPTION if the client is closed. */
   #open(address: string): OpenStream {
     const stream: OpenStream['stream'] = this.#options.connections
       .channel(address)
@@ -125,7 +139,8 @@ export class ShareHeartbeats {
     });
     stream.on('error', (cause) => {
       const error = errorFromStatus(cause, address);
-      // The session has expired. The next stream logs in again, and fails with this error if it cannot.
+      // An authentication error on a working stream means that the login has expired. Make it retriable,
+      // because the next stream logs in again.
       const isExpired = open.hasResponded && error.error === 'SASL_AUTHENTICATION_FAILED';
       fail(isExpired ? new TidemarkError('NETWORK_EXCEPTION', error.detail, { cause }) : error);
     });

@@ -21,7 +21,10 @@ export interface ShareMembershipOptions {
   readonly topics: readonly string[];
   /** The member joins with this ID, also after the coordinator has removed it. */
   readonly fixedMemberId?: string | undefined;
-  /** This member is removed, because the partitions that only it reads would wait for the end of its session. */
+  /**
+   * The ID of the worker's previous member, which is removed from the group at the start. Otherwise,
+   * partitions assigned only to that member would go unread until its session expired.
+   */
   readonly replacedMemberId?: string | undefined;
   readonly calls: CoordinatorCalls;
   readonly heartbeats: ShareHeartbeats;
@@ -33,7 +36,7 @@ export interface ShareMembershipOptions {
   readonly onBoundTopics?: ((bound: BoundTopicsOutput) => void) | undefined;
   /** Called for each assigned partition when the assignment changes. A recreated topic has another ID. */
   readonly onTopic?: ((topic: string, topicId: string) => void) | undefined;
-  /** The membership has ended with an error that cannot be retried. */
+  /** Called when the membership has ended with an error that cannot be retried. */
   readonly onFailed: (error: TidemarkError) => void;
 }
 
@@ -48,10 +51,13 @@ export class ShareMembership {
   readonly #loop: Promise<void>;
   #memberId: string;
   #epoch = JOIN_EPOCH;
-  /** The coordinator may know the member. */
+  /**
+   * Whether a heartbeat was sent. The coordinator may then have registered the member, so `close` must leave
+   * the group.
+   */
   #hasRequested = false;
   #bound = UNBOUND;
-  /** The coordinator does not have the current subscription. */
+  /** Whether the bound topics have changed, so that the next heartbeat must send the subscription again. */
   #hasNewTopics = false;
   #assigned: readonly GroupPartitionOutput[] = [];
 
@@ -69,7 +75,8 @@ export class ShareMembership {
     this.#closing.abort(new Error('the consumer is closing'));
     await this.#loop;
     if (!this.#hasRequested) return;
-    // The coordinator may have received a request that was interrupted. If it did not, there is no need to wait for it.
+    // If the join was never answered, the coordinator may not know the member or may be unreachable. Try to
+    // leave anyway, but wait only briefly.
     const limitMs = this.#epoch === JOIN_EPOCH ? UNCERTAIN_LEAVE_MS : settings.requestTimeoutMs;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, limitMs);
     await this.#leave(this.#memberId, { deadlineMs });
@@ -80,7 +87,7 @@ export class ShareMembership {
     try {
       await this.#call(() => request, options);
     } catch (error) {
-      // The session expires on its own, which only takes longer.
+      // Ignore a failure to leave. The coordinator removes the member anyway when its session expires.
       if (!(error instanceof TidemarkError) && options.signal?.aborted !== true) throw error;
     }
   }
@@ -96,7 +103,8 @@ export class ShareMembership {
       } catch (error) {
         if (this.#isClosing()) return;
         const known = TidemarkError.wrap(error);
-        // A new member creates the group, so this is a group of another type.
+        // Joining creates a missing group, so GROUP_ID_NOT_FOUND on a join means that the ID belongs to a
+        // group of another type.
         const isOtherType = known.error === 'GROUP_ID_NOT_FOUND' && this.#epoch === JOIN_EPOCH;
         this.#epoch = JOIN_EPOCH;
         this.#hasRequested = false;
@@ -118,7 +126,7 @@ export class ShareMembership {
     return this.#closing.signal.aborted;
   }
 
-  /** Returns when to send the next heartbeat. Retries transient errors. */
+  /** Sends one heartbeat, retrying transient errors. Returns the pause before the next heartbeat, in ms. */
   async #heartbeat(signal: AbortSignal): Promise<number> {
     const { heartbeats, settings, topics, onBoundTopics } = this.#options;
     const names = [...new Set([...topics, ...this.#bound.topics.map(({ topic }) => topic)])];
@@ -130,9 +138,11 @@ export class ShareMembership {
         memberId: this.#memberId,
         memberEpoch: this.#epoch,
         clientId: settings.clientId,
-        // A new member needs enough time to get its first partitions.
+        // A joining member uses the full wait, because the aligned wait could end before its first assignment
+        // is ready.
         maxWaitMs: this.#epoch === JOIN_EPOCH ? MAX_HEARTBEAT_WAIT_MS : heartbeats.waitMs,
-        // After a lost response, the coordinator must send the whole assignment again.
+        // Also send the subscription on a retry. That makes the coordinator repeat the whole assignment,
+        // which a lost response may have contained.
         subscribedTopics:
           this.#epoch === JOIN_EPOCH || this.#hasNewTopics || attempts++ > 0 ? { names } : null,
         knownBoundTopics: onBoundTopics === undefined ? null : this.#bound,
@@ -161,7 +171,8 @@ export class ShareMembership {
     this.#assigned = assignment?.partitions ?? this.#assigned;
     this.#bound = boundTopics ?? this.#bound;
     if (boundTopics !== null) onBoundTopics?.(boundTopics);
-    // Subscriptions are by name, so the coordinator also assigns a recreated topic, which has no bindings.
+    // Match bound topics by ID. Subscriptions are by name, so the coordinator also assigns a recreated topic,
+    // to which the group is not bound.
     const boundIds = new Set(this.#bound.topics.map(({ topicId }) => topicId));
     const partitions = this.#assigned.flatMap(({ topic, topicId, partition }): AssignedPartition[] => {
       if (topics.includes(topic)) return [{ topic, partition }];

@@ -1,7 +1,10 @@
-// A record of a share group that this consumer has locked (KIP-932). The client renews the lock until the application has acknowledged the job.
+// A record of a share group that this consumer has locked (KIP-932). The client renews the lock until the
+// application acknowledges the record.
 //
-// A lock that could not be renewed in time is only in doubt: the next leader keeps it, and the broker gives an expired one back while no other member
-// has the record. So the signal is aborted, but the renewal goes on. If it succeeds, a job whose signal nothing has seen continues, and any other is released.
+// A lock that could not be renewed in time is not necessarily lost: a new leader keeps it, and a broker
+// returns an expired lock if no other member has the record. So the client aborts the job's signal but keeps
+// trying to renew. If the renewal succeeds and the handler never accessed the signal, the job continues. If
+// the handler did access the signal, it may have stopped, so the record is released.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
@@ -19,7 +22,10 @@ import { JobReporter, type JobReport } from './job-reporter.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 import type { PendingResults } from './pending-results.ts';
 
-/** How a consumer leaves its jobs to the worker's next member. */
+/**
+ * How a closing consumer leaves its running jobs locked, so that a remote worker can resume them after
+ * reconnecting.
+ */
 export interface SuspendOptions {
   /** The jobs stay locked for this time. The default is the lock duration of the group. */
   readonly lockMs?: number | undefined;
@@ -45,7 +51,10 @@ export interface RejectOptions {
 }
 
 export interface FailOptions extends RejectOptions {
-  /** The delay until the next attempt in ms, 0 to 7 days. Default: that of the group (`share.retry.*`). */
+  /**
+   * The delay until the next attempt in ms, from 0 to 7 days. Default: the group's retry delay
+   * (`share.retry.*`).
+   */
   readonly delayMs?: number | undefined;
 }
 
@@ -58,16 +67,22 @@ const releaseOptions = createPropertyCheck<ReleaseOptions>({ delayMs: true });
 const rejectOptions = createPropertyCheck<RejectOptions>({ reason: true });
 const failOptions = createPropertyCheck<FailOptions>({ reason: true, delayMs: true });
 
-/** The limit of the brokers. */
+/** The longest retry delay that brokers accept. */
 const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
-/** The signal is aborted this part of the lock time before the lock expires, because timers can be late and clocks differ. */
+/**
+ * The job's signal is aborted this fraction of the lock duration before the lock expires, because timers can
+ * be late and clocks can drift.
+ */
 const LOCK_MARGIN = 0.05;
 
 /**
- * A record that only this consumer processes at the moment. Call exactly one of `accept`, `fail`, `release` and `reject`. They resolve with
- * true when the broker has stored the result, and with false if it came too late. Others then get the record again, unless the broker had
- * stored the result and failed before it could confirm it. While no broker can be reached, they wait for up to 10 minutes after the end of the lock.
- * They never reject, but a second call throws INVALID_REQUEST.
+ * A record that is locked for this consumer. Call exactly one of `accept`, `fail`, `release` and `reject`. A
+ * second call throws INVALID_REQUEST.
+ *
+ * These methods never reject. They resolve with true when the broker has stored the result, and with false if
+ * the result came too late. After false, the record is delivered again, unless a broker stored the result but
+ * failed before confirming it. While no broker is reachable, the methods retry until 10 minutes after the
+ * lock has expired.
  *
  * @example
  * for await (const job of shareConsumer) {
@@ -77,20 +92,26 @@ const LOCK_MARGIN = 0.05;
  */
 export class ShareRecord<K, V> {
   readonly record: ConsumerRecord<K, V>;
-  /** 1 for the first attempt. After `share.delivery.count.limit` attempts, the group archives the record. */
+  /**
+   * The number of this attempt, starting at 1. After `share.delivery.count.limit` attempts, the record is not
+   * delivered again.
+   */
   readonly deliveryCount: number;
   /** The job has a time limit of its own, which its leader enforces. @internal */
   hasTimeout = false;
   readonly #context: JobContext<K, V>;
   readonly #locked: LockedRecords;
   readonly #startedMs: number;
-  /** Created on first use, because that takes time. */
+  /** The controller of `signal`. It is created lazily, because creating one for every record is expensive. */
   #controller: AbortController | undefined;
-  /** Why others can get the record. */
+  /**
+   * Set when the lock is lost or in doubt, so that other consumers may get the record. It is the signal's
+   * abort reason.
+   */
   #abortedBy: TidemarkError | undefined;
   /** Set if the job was cancelled. Its lock is still renewed, so that the next job with its key waits for the handler. */
   #cancelledBy: TidemarkError | undefined;
-  /** For the next renewal, and then for the end of the lock. */
+  /** Fires when the next renewal is due. During a renewal, it fires shortly before the lock expires. */
   #timer: Timer | undefined;
   #renewedUntilMs: number;
   #isRenewing = false;
@@ -101,7 +122,7 @@ export class ShareRecord<K, V> {
   #result: AcknowledgeType | undefined;
   #stored: Promise<TidemarkError | undefined> | undefined;
   #reporter: JobReporter | undefined;
-  /** Sent with the acknowledgement that ends the attempt. */
+  /** The result, stack trace and last reports to send with the final acknowledgement. */
   #content: JobContent | undefined;
   /** Exists once the handler has returned, if a transaction completes the job. */
   #completion: JobCompletion | undefined;
@@ -122,15 +143,23 @@ export class ShareRecord<K, V> {
     return this.#locked.lockedUntilMs - this.#locked.lockMs / 2;
   }
 
-  /** Must be called by `renewalAtMs`, unless the job has ended. Idempotent. @internal */
+  /**
+   * Starts this job's renewal timer. The consumer must call it no later than `renewalAtMs`, unless the job
+   * has ended. Idempotent. @internal
+   */
   scheduleRenewals(): void {
     if (this.#timer === undefined && this.#completion === undefined) this.#renewLater();
   }
 
   /**
-   * Aborted before others can get the record: shortly before the lock expires without a renewal, when the group has removed the consumer, and when
-   * `close` stops waiting for the job. Also when the job is cancelled. Not after the job is acknowledged. If the application blocks the event loop, listeners are called late, but `aborted`
-   * and `throwIfAborted()` are up to date.
+   * Aborted when the application should stop working on the record:
+   * - The lock is about to expire without a renewal.
+   * - The group has removed this consumer.
+   * - `close` has stopped waiting for the job.
+   * - The job was cancelled.
+   *
+   * The signal is not aborted after the record is acknowledged. If the application blocks the event loop,
+   * listeners are called late, but `aborted` and `throwIfAborted()` stay up to date.
    */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
@@ -141,12 +170,15 @@ export class ShareRecord<K, V> {
     return this.#controller.signal;
   }
 
-  /** The application has the signal, and it is aborted. It may therefore have stopped early. @internal */
+  /**
+   * Whether the application has accessed the signal and the lock is lost or in doubt. The handler may then
+   * have stopped early. @internal
+   */
   get wasInterrupted(): boolean {
     return this.#controller !== undefined && this.#abortedBy !== undefined;
   }
 
-  /** The broker ignores the result. @internal */
+  /** Whether the job was cancelled, in which case the broker ignores its result. @internal */
   get isCancelled(): boolean {
     return this.#cancelledBy !== undefined;
   }
@@ -176,12 +208,14 @@ export class ShareRecord<K, V> {
     void this.#end('accept', { mayLinger: true });
   }
 
-  /** Adds to what a queue stores with the end of this attempt. @internal */
+  /**
+   * Attaches data, such as a result or a stack trace, to the final acknowledgement of this attempt. @internal
+   */
   attach(content: JobContent): void {
     this.#content = { ...this.#content, ...content };
   }
 
-  /** Has no effect after the end of the attempt. @internal */
+  /** Queues progress or log lines for sending. Has no effect after the attempt has ended. @internal */
   report(report: JobReport): void {
     if (this.#result !== undefined || this.#isLost) return;
     const { clock, acknowledger } = this.#context;
@@ -191,14 +225,15 @@ export class ShareRecord<K, V> {
     this.#reporter.add(report);
   }
 
-  /** See `EndedJob`. @internal */
+  /** Stops a pending transactional completion, because the leader has refused to renew the lock. @internal */
   lockEnded(error: TidemarkError): void {
     this.#completion?.stop.abort(error);
   }
 
   /**
-   * The handler has succeeded, so its time limits end, and a lock that is in doubt is no reason to give up. Call
-   * `committed` after the commit, and otherwise acknowledge the job. @internal
+   * Begins to complete the job in a transaction. The handler has succeeded, so its time limits no longer
+   * apply, and the commit is tried even if the lock is in doubt. Call `committed` after the commit, or
+   * acknowledge the job if the commit fails. @internal
    */
   beginCompletion(result: Uint8Array | undefined): JobCompletion {
     const { acknowledger, clock, pendingResults } = this.#context;
@@ -238,14 +273,20 @@ export class ShareRecord<K, V> {
     return this.#end('fail', { retryDelayMs: delayMs, reason });
   }
 
-  /** The record was not processed. It is delivered again, and this attempt does not count. Throws INVALID_REQUEST like `fail`. */
+  /**
+   * Returns the record to the group unprocessed. It is delivered again, and this attempt does not count.
+   * Throws INVALID_REQUEST unless `delayMs` is a whole number of ms from 0 to 7 days.
+   */
   release(options: ReleaseOptions = {}): Promise<boolean> {
     requireKnownProperties('release', releaseOptions, options);
     requireDelay(options.delayMs);
     return this.#end('release', { retryDelayMs: options.delayMs });
   }
 
-  /** The record cannot be processed. It becomes a dead letter at once. */
+  /**
+   * Gives up on a record that can never be processed. It is not delivered again, and becomes a dead letter if
+   * the group keeps dead letters.
+   */
   reject(options: RejectOptions = {}): Promise<boolean> {
     requireKnownProperties('reject', rejectOptions, options);
     return this.#end('reject', options);
@@ -293,7 +334,8 @@ export class ShareRecord<K, V> {
   suspend({ lockMs, mayHaveCrashed }: SuspendOptions): void {
     if (this.#locked.hasResult === true) return;
     const { acknowledger } = this.#context;
-    // The acknowledger would not repeat the renewal of records that have a result.
+    // Send with a copy. `hasResult` is set on the original to stop further acknowledgements, but it would
+    // also keep the acknowledger from retrying this renewal.
     const records = { ...this.#locked };
     this.#locked.hasResult = true;
     if (mayHaveCrashed && this.#completion === undefined) void acknowledger.send(records, 'start');
@@ -320,10 +362,11 @@ export class ShareRecord<K, V> {
     // JavaScript callers may pass anything, such as an error.
     const text = reason === undefined ? undefined : errorMessageOf(reason).slice(0, MAX_REASON);
     this.#result = type;
-    // The application has stopped as it was told to. `#renew` or `interrupt` releases the record.
+    // The handler gave up only because a shutdown or a broker failure aborted its signal. Send nothing:
+    // `#renew` or `interrupt` releases the record without using an attempt.
     if (this.#isExcused && this.wasInterrupted && (type === 'fail' || type === 'release'))
       return Promise.resolve(false);
-    // The record was released already.
+    // The client has already released or suspended the record, so the application's result is too late.
     if (this.#locked.hasResult === true) {
       this.#context.onLate(this, this.#abortedBy!);
       return Promise.resolve(false);
@@ -339,7 +382,9 @@ export class ShareRecord<K, V> {
     onResult(this, nowMs - this.#startedMs);
     this.#locked.blockedBy = undefined;
     this.#stored = acknowledger.send(this.#locked, type, details);
-    // A renewal that arrives after a release could lock the record again. Only content makes a release wait for long.
+    // Keep renewing the lock until the result is stored, except for a plain release: a renewal that arrived
+    // after it could lock the record again. A release with progress or logs does need renewals, because a
+    // quota can delay it.
     if (type === 'release' && details.content === undefined) pendingResults.delete(this);
     else pendingResults.add(this, type === 'accept' && details.reason === undefined, nowMs);
     return this.#stored.then((error) => {
@@ -351,12 +396,12 @@ export class ShareRecord<K, V> {
     });
   }
 
-  /** The broker needs some time to store the renewal, so it begins after half of the lock time. */
+  /** Schedules the next renewal for half of the lock duration, which leaves the broker time to store it. */
   #renewLater(): void {
     this.#setTimer(this.renewalAtMs, () => {
       this.#checkLock();
       if (this.#abortedBy !== undefined) return;
-      // A renewal can wait for its response for longer than the lock lasts.
+      // Set the expiry timer now, because the renewal's response may not arrive before the lock ends.
       this.#setTimer(this.#safeUntilMs, () => this.#expire());
       if (this.#context.clock.monotonicMs() < this.#renewedUntilMs) void this.#renew();
     });
@@ -372,7 +417,7 @@ export class ShareRecord<K, V> {
     this.#isRenewing = true;
     const error = await this.#context.acknowledger.send(this.#locked, 'renew');
     this.#isRenewing = false;
-    // The result of the job replaces the renewal.
+    // The job ended while the renewal was in flight, so `PendingResults` looks after the lock from now on.
     if (this.#locked.hasResult === true || this.#completion !== undefined)
       return error === undefined && this.#abortedBy === undefined;
     if (error !== undefined) this.#lose(error);
@@ -406,7 +451,8 @@ export class ShareRecord<K, V> {
       const error = this.#error(
         'the lock could not be renewed in time: the application blocked the event loop',
       );
-      // A job that always blocks must run out of attempts, so it is never released.
+      // Do not release the record, which would give the attempt back. A job that always blocks the event loop
+      // must run out of attempts.
       if (this.#controller !== undefined) this.#lose(error);
       else {
         this.#abort(error);
@@ -423,7 +469,8 @@ export class ShareRecord<K, V> {
   }
 
   #releaseInterrupted(): void {
-    // A listener of the signal may have acknowledged the job.
+    // An abort listener of the application may have just acknowledged the job, which must then not be
+    // released.
     if (this.#locked.hasResult !== true) void this.#context.acknowledger.send(this.#locked, 'release');
     this.#lose(this.#abortedBy!);
   }
@@ -437,7 +484,9 @@ export class ShareRecord<K, V> {
     this.#isLost = true;
     if (this.#reporter !== undefined) this.attach(this.#reporter.end());
     this.#reporter = undefined;
-    // From now on, this consumer takes the record again. Without a stored start, that delivery has the same count.
+    // This consumer may now fetch the record again. Unless the start was stored, the new delivery has the
+    // same count, and a late acknowledgement would be mistaken for it. So allow late acknowledgements only
+    // after a stored start.
     if (this.#locked.hasResult !== true) this.#locked.outlivesLock = this.#locked.isStarted === true;
     this.#abort(error);
     this.#context.onEnd(this);

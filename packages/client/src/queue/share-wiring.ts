@@ -1,5 +1,5 @@
-// What share consumers with the same options can share: connections, metadata and the streams for heartbeats. A process with many queues then needs
-// no connection, login or metadata watch for each.
+// Pools the wiring (connections, metadata and heartbeat streams) of share consumers with the same options. A
+// process with many queues then does not need a connection, login and metadata watch for each queue.
 import { TidemarkError } from '@tidemark/core';
 import type { Connections } from '../connection/connections.ts';
 import { createWiring, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
@@ -7,15 +7,21 @@ import { ShareHeartbeats } from './share-heartbeats.ts';
 
 export interface ShareWiring extends Wiring {
   readonly heartbeats: ShareHeartbeats;
-  /** For records and acknowledgements. A broker rejects new calls on a connection on which too many bytes wait. */
+  /**
+   * Separate connections for fetches and acknowledgements. A broker rejects new calls on a connection with
+   * too many pending bytes, which must not affect heartbeats and metadata.
+   */
   readonly recordConnections: Pick<Connections, 'channel'>;
-  /** Call this once. `recordConnections` throws afterwards. The last consumer closes the connections. */
+  /**
+   * Returns the wiring to the pool, after which `recordConnections` throws. Call it exactly once. The
+   * connections close when their last consumer has released them.
+   */
   release(): void;
 }
 
 /**
- * Further consumers get another wiring. Each needs a stream, of which a broker allows 1,000 on a connection. The limit also bounds the work for a
- * change of the metadata, and for one message with heartbeats.
+ * How many consumers share one set of connections. Each consumer needs a stream, and a broker allows 1,000
+ * streams per connection. The limit also bounds the work for one metadata change or heartbeat message.
  */
 const MAX_CONSUMERS = 100;
 
@@ -33,7 +39,10 @@ export class ShareWiringPool {
     this.#options = options;
   }
 
-  /** Does not connect yet. Throws INVALID_CONFIG. */
+  /**
+   * Returns shared connections for one consumer, without connecting yet. Throws INVALID_CONFIG for invalid
+   * options.
+   */
   acquire(): ShareWiring {
     const [shared = this.#create()] = this.#available;
     shared.consumers += 1;
