@@ -125,7 +125,7 @@ export class JobIds {
       if (result!.outcome === 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER')
         return isRepeated ? 'cancelled' : 'not-found';
       const outcome = OUTCOMES[result!.outcome];
-      if (outcome !== 'cancelled' && (await this.#isSucceeded(topic, id, job))) continue;
+      if (outcome !== 'cancelled' && (await this.#hasSuccessor(topic, id, job))) continue;
       if (outcome !== undefined || !job.isDelayed) return outcome ?? 'not-found';
       // The delayed job was not found. An earlier attempt may have cancelled it, which a new leader does not
       // know, so check the scheduled record. Otherwise the job has become due, and the loop locates it again.
@@ -137,7 +137,7 @@ export class JobIds {
    * Whether `job` was unfinished when it was located, and a different unfinished job (its successor) now
    * holds the ID.
    */
-  async #isSucceeded(queue: string, id: string, job: LocatedJob): Promise<boolean> {
+  async #hasSuccessor(queue: string, id: string, job: LocatedJob): Promise<boolean> {
     if (job.isFinished || job.isDelayed || parseDerivedJobId(id) !== undefined) return false;
     const now = await this.locate(queue, id);
     return now?.isFinished === false && (now.partition !== job.partition || now.offset !== job.offset);

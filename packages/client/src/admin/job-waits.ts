@@ -212,7 +212,7 @@ export class JobWaits {
         // A job that was removed without an event must not get the result of an earlier one with its ID.
         if (end !== undefined && end.offset >= earlierEnd) return end;
         if (wasMissing) notFound(queue, id);
-        const dead = await this.#outlast(queue, limits, () => this.#deadEvent(queue, id));
+        const dead = await this.#retryLookup(queue, limits, () => this.#deadEvent(queue, id));
         if (dead !== undefined && (unfinished === undefined || isEventOf(dead, unfinished))) return dead;
         // Try once more before giving up. Both lookups miss a dead job that an operator resends after
         // `#locate` and before the search for its dead letter.
@@ -268,14 +268,14 @@ export class JobWaits {
   }
 
   #locate(queue: string, id: string, limits: ReadLimits): ReturnType<JobIds['locate']> {
-    return this.#outlast(queue, limits, () => this.#ids.locate(queue, id));
+    return this.#retryLookup(queue, limits, () => this.#ids.locate(queue, id));
   }
 
   /**
    * Retries `lookUp` after retriable errors, such as the outage of a leader. Between attempts it reads the
    * event log, which throws and so ends the loop if the queue does not exist.
    */
-  async #outlast<T>(queue: string, { signal }: ReadLimits, lookUp: () => Promise<T>): Promise<T> {
+  async #retryLookup<T>(queue: string, { signal }: ReadLimits, lookUp: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await lookUp();

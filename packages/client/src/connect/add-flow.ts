@@ -79,7 +79,7 @@ const flowOptions = createPropertyCheck<Flow>(
   },
 );
 const addFlowOptions = createPropertyCheck<FlowOptions>({ transaction: true });
-const HOLD: RecordHeader = { key: DELIVER_AT_HEADER, value: Buffer.from(HELD) };
+const WAIT_FOR_CHILDREN: RecordHeader = { key: DELIVER_AT_HEADER, value: Buffer.from(HELD) };
 
 /**
  * Implements `Tidemark.addFlow`. `format` serializes the data of jobs whose queue is given by name instead of
@@ -94,7 +94,7 @@ export function addFlow(
   let writes: BufferedWrite[];
   const create = (): BufferedWrite[] => {
     requireKnownProperties('addFlow', addFlowOptions, options);
-    return (writes = writesOf(clients, flow, format));
+    return (writes = serializeFlow(clients, flow, format));
   };
   // JavaScript callers may pass null or undefined. Tolerate that here, so that `create` can report a proper
   // error.
@@ -105,7 +105,7 @@ export function addFlow(
 }
 
 /** Validates and serializes all jobs of a flow. The first write in the result is the root job. */
-function writesOf(clients: SharedClients, root: Flow, format: FormatOptions<never>): BufferedWrite[] {
+function serializeFlow(clients: SharedClients, root: Flow, format: FormatOptions<never>): BufferedWrite[] {
   const { random } = clients.options;
   const newToken = (): string => (random === undefined ? randomUUID() : newMemberId(random));
   /** The parent jobs that the current attempt of the transaction has stored. */
@@ -133,14 +133,14 @@ function writesOf(clients: SharedClients, root: Flow, format: FormatOptions<neve
     addParents: (producer, sourceQueue) =>
       clients.provisioner.admin.queues.flows.addParents(parents.map(toParent), producer, sourceQueue),
   };
-  const writeOf = queueResolver(clients, format);
-  const levels = levelsOf(root, (...job) => ({ ...writeOf(...job), flow: buffered }));
+  const serializeJob = queueResolver(clients, format);
+  const levels = groupByDepth(root, (...job) => ({ ...serializeJob(...job), flow: buffered }));
   return levels.flat().map(({ write }) => write);
 }
 
-type WriteOf = (queue: Flow['queue'], data: unknown, options: AddOptions) => BufferedWrite;
+type SerializeJob = (queue: Flow['queue'], data: unknown, options: AddOptions) => BufferedWrite;
 
-function queueResolver(clients: SharedClients, format: FormatOptions<never>): WriteOf {
+function queueResolver(clients: SharedClients, format: FormatOptions<never>): SerializeJob {
   const named = new Map<string, { readonly queue: Queue<never>; readonly setUp: () => Promise<unknown> }>();
   return (given, data, options) => {
     if (given instanceof Queue) return given.toWrite(data, options);
@@ -167,7 +167,7 @@ function queueResolver(clients: SharedClients, format: FormatOptions<never>): Wr
  * Validates a flow and groups its jobs by depth. Throws INVALID_REQUEST, RECORD_LIST_TOO_LARGE, or the error
  * of `Queue.add` for an invalid job.
  */
-function levelsOf(root: Flow, writeOf: WriteOf): FlowJob[][] {
+function groupByDepth(root: Flow, serializeJob: SerializeJob): FlowJob[][] {
   let [count, bytes] = [0, 0];
   const create = (flow: Flow, parent: FlowJob | undefined, index: number): FlowJob => {
     if (typeof (flow as unknown) !== 'object' || (flow as unknown) === null)
@@ -192,7 +192,7 @@ function levelsOf(root: Flow, writeOf: WriteOf): FlowJob[][] {
       throw invalid(
         'a job with children runs when they have ended, so it can have no delay; delay the children instead',
       );
-    const write = writeOf(queue, data, options);
+    const write = serializeJob(queue, data, options);
     if (++count > FLOW_LIMITS.jobs || (bytes += writeBytes(write)) > MAX_TRANSACTION_BYTES) {
       const text = `the flow has more than ${FLOW_LIMITS.jobs} jobs or ${MAX_TRANSACTION_BYTES} bytes; divide it`;
       throw new TidemarkError('RECORD_LIST_TOO_LARGE', text);
@@ -213,7 +213,7 @@ function levelsOf(root: Flow, writeOf: WriteOf): FlowJob[][] {
 }
 
 function flowHeaders({ parent, index }: FlowJob, token: string): readonly RecordHeader[] {
-  const headers = token === '' ? [] : [childrenHeader(token), HOLD];
+  const headers = token === '' ? [] : [childrenHeader(token), WAIT_FOR_CHILDREN];
   if (parent !== undefined) {
     const { id, token: parentToken, receipt } = parent.stored!;
     const link = formatParentLink({

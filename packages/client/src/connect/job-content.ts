@@ -63,14 +63,14 @@ const MAX_STACK_LENGTH = Math.floor(JOB_LIMITS.stackBytes / 3);
  * Returns the stack trace of an error followed by the traces of its causes, because a wrapper such as
  * `RetryAfter` does not show where the work failed. Never throws.
  */
-export function stackOf(thrown: unknown): string | undefined {
-  const stack = ownStackOf(thrown);
+export function stackWithCauses(thrown: unknown): string | undefined {
+  const stack = truncatedStack(thrown);
   if (stack === undefined) return undefined;
-  const causes = causesOf(thrown).flatMap((cause) => ownStackOf(cause) ?? []);
+  const causes = causesOf(thrown).flatMap((cause) => truncatedStack(cause) ?? []);
   return [stack, ...causes].join('\nCaused by: ').slice(0, MAX_STACK_LENGTH);
 }
 
-function ownStackOf(thrown: unknown): string | undefined {
+function truncatedStack(thrown: unknown): string | undefined {
   try {
     const stack: unknown = thrown instanceof Error ? thrown.stack : undefined;
     if (typeof stack !== 'string') return undefined;

@@ -15,7 +15,7 @@ import { droppedJobsError, namePredecessor } from './follow-up-jobs.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { JobAttempt } from './job-attempt.ts';
 import { CommitRejected } from './job-committer.ts';
-import { encodeResult, stackOf } from './job-content.ts';
+import { encodeResult, stackWithCauses } from './job-content.ts';
 import {
   JobReleased,
   toResumableJob,
@@ -337,7 +337,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       attempt.end();
       if (error instanceof JobReleased) return void job.release();
       if (error instanceof Postpone) return void job.release({ delayMs: error.delayMs });
-      job.attach({ stack: stackOf(error) });
+      job.attach({ stack: stackWithCauses(error) });
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
       if (request !== undefined && (error instanceof TimeLimitExceeded || !job.wasInterrupted))
         return this.#failRequest(job, request, error);

@@ -286,7 +286,7 @@ export class Queue<T = unknown, R = unknown> {
 
   /**
    * Permanently cancels an unfinished job. If its handler is running, `job.signal` is aborted and the result
-   * is ignored. Resolves with `'not-found'` if the queue does not exist.
+   * is ignored. Resolves with `'not-found'` if the job or the queue does not exist.
    */
   async cancel(id: string): Promise<CancelJobOutcome> {
     requireJobId(id);

@@ -82,7 +82,7 @@ class Lane {
  * Errors that a single bad acknowledgement can cause. The broker then rejects all acknowledgements for the
  * partition, so they are retried in halves.
  */
-const SPOILED: ReadonlySet<string> = new Set(['INVALID_RECORD_STATE', 'INVALID_REQUEST']);
+const ERRORS_TO_BISECT: ReadonlySet<string> = new Set(['INVALID_RECORD_STATE', 'INVALID_REQUEST']);
 /**
  * Errors after which the broker may or may not have stored the acknowledgement. A release is not retried
  * then:
@@ -356,7 +356,7 @@ export class Acknowledger {
     const { groupId, requestTimeoutMs: timeoutMs } = settings;
     const partitions = parts.map((part) => {
       const { topic, topicId, partition } = part[0]!.records;
-      return { topic, topicId, partition, acknowledgements: rangesOf(part) };
+      return { topic, topicId, partition, acknowledgements: toWireRanges(part) };
     });
     const mayLinger = parts.every((part) => part.every(({ details }) => details.mayLinger === true));
     const request = { groupId, memberId: parts[0]![0]!.records.memberId, partitions, mayLinger };
@@ -375,7 +375,7 @@ export class Acknowledger {
       for (const [at, part] of parts.entries()) {
         const error = errorFromDetail(response.results[at]?.error);
         if (error === undefined) this.#stored(part, sentMs, response.lockDurationMs);
-        else if (part.length > 1 && SPOILED.has(error.error))
+        else if (part.length > 1 && ERRORS_TO_BISECT.has(error.error))
           isDone = (await this.#requestHalves(leader, part)) && isDone;
         else isDone = this.#onRejected(part, error) && isDone;
       }
@@ -475,7 +475,7 @@ function nextPart(
 }
 
 /** Joins acknowledgements of the same type for successive records. */
-function rangesOf(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
+function toWireRanges(part: readonly Acknowledgement[]): ShareAcknowledgement[] {
   const sorted = [...part].sort((one, other) => one.records.firstOffset - other.records.firstOffset);
   const ranges: (ShareAcknowledgement & { lastOffset: number })[] = [];
   let previous: Acknowledgement | undefined;

@@ -31,7 +31,7 @@ export interface LockInventoriesOptions extends Omit<AcknowledgerOptions, 'delet
   readonly onChange: () => void;
 }
 
-interface Doubt extends MemberPartition {
+interface PendingInventory extends MemberPartition {
   /**
    * The leader epoch in which a request failed. A later leader may have inherited locks that the member does
    * not know about.
@@ -50,7 +50,7 @@ const MAX_OVERDUE = 2_000;
 
 export class LockInventories {
   readonly #options: LockInventoriesOptions;
-  readonly #doubts = new Map<string, Doubt>();
+  readonly #pending = new Map<string, PendingInventory>();
   readonly #overdue = new Set<LockedRecords>();
   readonly #timer: DeadlineTimer;
   #isClosed = false;
@@ -71,8 +71,8 @@ export class LockInventories {
   failed({ topic, topicId, partition, memberId }: MemberPartition, epoch: number): void {
     if (this.#isClosed) return;
     const name = partitionName(topic, partition);
-    const failedEpoch = Math.min(epoch, this.#doubts.get(name)?.failedEpoch ?? epoch);
-    this.#doubts.set(name, {
+    const failedEpoch = Math.min(epoch, this.#pending.get(name)?.failedEpoch ?? epoch);
+    this.#pending.set(name, {
       topic,
       topicId,
       partition,
@@ -98,30 +98,30 @@ export class LockInventories {
   }
 
   isDue({ topic, partition }: TopicPartition): boolean {
-    const doubt = this.#doubts.size === 0 ? undefined : this.#doubts.get(partitionName(topic, partition));
-    return doubt !== undefined && this.#dueAt(doubt) !== undefined;
+    const pending = this.#pending.size === 0 ? undefined : this.#pending.get(partitionName(topic, partition));
+    return pending !== undefined && this.#leaderIfDue(pending) !== undefined;
   }
 
   sendDue(): void {
     const { calls, clock, metadata, fetchedFrom } = this.#options;
-    for (const [name, doubt] of this.#doubts) {
-      const { topic, topicId, partition } = doubt;
+    for (const [name, pending] of this.#pending) {
+      const { topic, topicId, partition } = pending;
       if (metadata.topic(topic)?.id !== topicId) {
-        this.#doubts.delete(name);
+        this.#pending.delete(name);
         continue;
       }
-      const leader = this.#dueAt(doubt);
-      if (leader === undefined || doubt.sentEpoch === this.leaderEpoch(doubt)) continue;
-      const retryAtMs = doubt.backoff.endsAt(clock.monotonicMs(), metadata.learnedAt(topic, partition));
+      const leader = this.#leaderIfDue(pending);
+      if (leader === undefined || pending.sentEpoch === this.leaderEpoch(pending)) continue;
+      const retryAtMs = pending.backoff.endsAt(clock.monotonicMs(), metadata.learnedAt(topic, partition));
       if (retryAtMs !== undefined) this.#timer.setAt(retryAtMs);
-      else if (fetchedFrom(doubt).length > 0) calls.endWaits(leader.address);
-      else void this.#send(name, doubt, leader);
+      else if (fetchedFrom(pending).length > 0) calls.endWaits(leader.address);
+      else void this.#send(name, pending, leader);
     }
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#doubts.clear();
+    this.#pending.clear();
     this.#timer.cancel();
   }
 
@@ -130,18 +130,18 @@ export class LockInventories {
    * pending, the inventory is not due. That fetch can hang for a long time, and must not block fetches from
    * the new leader.
    */
-  #dueAt(doubt: Doubt): Leader | undefined {
+  #leaderIfDue(pending: PendingInventory): Leader | undefined {
     const { metadata, fetchedFrom } = this.#options;
-    if (this.leaderEpoch(doubt) <= doubt.failedEpoch) return undefined;
-    const leader = metadata.leader(doubt.topic, doubt.partition);
-    return fetchedFrom(doubt).every((id) => id === leader?.id) ? leader : undefined;
+    if (this.leaderEpoch(pending) <= pending.failedEpoch) return undefined;
+    const leader = metadata.leader(pending.topic, pending.partition);
+    return fetchedFrom(pending).every((id) => id === leader?.id) ? leader : undefined;
   }
 
-  async #send(name: string, doubt: Doubt, { address }: Leader): Promise<void> {
+  async #send(name: string, pending: PendingInventory, { address }: Leader): Promise<void> {
     const { calls, metadata, settings, held, onChange } = this.#options;
-    const { topic, topicId, partition, memberId } = doubt;
-    const leaderEpoch = (doubt.sentEpoch = this.leaderEpoch(doubt));
-    const partitions = [{ topic, topicId, partition, inventory: { leaderEpoch, held: held(doubt) } }];
+    const { topic, topicId, partition, memberId } = pending;
+    const leaderEpoch = (pending.sentEpoch = this.leaderEpoch(pending));
+    const partitions = [{ topic, topicId, partition, inventory: { leaderEpoch, held: held(pending) } }];
     let isDone = true;
     try {
       const request = { groupId: settings.groupId, memberId, partitions };
@@ -153,10 +153,10 @@ export class LockInventories {
       // Give up silently after a permanent error, because the next fetch reports it.
       isDone = !error.retriable;
     }
-    if (this.#doubts.get(name) !== doubt || doubt.sentEpoch !== leaderEpoch) return;
-    doubt.sentEpoch = undefined;
-    if (isDone) this.#doubts.delete(name);
-    else doubt.backoff.begin(settings.retryBackoff, this.#options);
+    if (this.#pending.get(name) !== pending || pending.sentEpoch !== leaderEpoch) return;
+    pending.sentEpoch = undefined;
+    if (isDone) this.#pending.delete(name);
+    else pending.backoff.begin(settings.retryBackoff, this.#options);
     onChange();
   }
 }
