@@ -19,7 +19,7 @@ import {
   type ServerProcess,
 } from '../start-server.ts';
 
-describe('a cluster with SASL users', () => {
+describe('a cluster with SASL users @extended', () => {
   let folder: string;
   let authority: Authority;
   let operator: Identity;
@@ -281,8 +281,8 @@ describe('a cluster with SASL users', () => {
   });
 });
 
-describe('a producer with a password', () => {
-  it('continues when its session expires @extended', async () => {
+describe('a producer with a password @extended', () => {
+  it('continues when its session expires', async () => {
     const secured = await SecuredBroker.start({
       'connections.max.reauth.ms': '700',
       'super.users': 'User:ANONYMOUS;User:ann',

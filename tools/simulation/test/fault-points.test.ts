@@ -7,10 +7,10 @@ import { exploreFaultPoints } from '@tidemark/simulation';
 const firstSeed = Number(process.env['SEED'] ?? 1);
 const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 1) }, (_, at) => firstSeed + at);
 
-describe('a log after a failure of every disk operation', () => {
+describe('a log after a failure of every disk operation @extended', () => {
   for (const flushPolicy of ['ack', 'os'] as const) {
     for (const seed of seeds) {
-      it(`keeps all guarantees after an I/O error with flush.policy=${flushPolicy} (seed ${seed})${flushPolicy === 'ack' ? '' : ' @extended'}`, async () => {
+      it(`keeps all guarantees after an I/O error with flush.policy=${flushPolicy} (seed ${seed})`, async () => {
         const report = await exploreFaultPoints({ seed, steps: 40, flushPolicy, error: 'EIO' });
         expect(report.faults.join('\n')).to.equal('');
         expect(report.runs).to.be.greaterThan(40);
@@ -18,7 +18,7 @@ describe('a log after a failure of every disk operation', () => {
         expect(report.offline / report.runs).to.be.greaterThan(0.2);
       });
 
-      it(`keeps all guarantees and accepts writes again after a full disk with flush.policy=${flushPolicy} (seed ${seed}) @extended`, async () => {
+      it(`keeps all guarantees and accepts writes again after a full disk with flush.policy=${flushPolicy} (seed ${seed})`, async () => {
         const report = await exploreFaultPoints({ seed, steps: 40, flushPolicy, error: 'ENOSPC', times: 2 });
         expect(report.faults.join('\n')).to.equal('');
         expect(report.runs).to.be.greaterThan(40);

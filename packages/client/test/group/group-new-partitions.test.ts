@@ -23,7 +23,7 @@ const topic = (name: string, count: number, id = name) => ({
   })),
 });
 
-describe('a group with auto.offset.reset=latest', () => {
+describe('a group with auto.offset.reset=latest @extended', () => {
   let fixture: Fixture;
   let scenario: GroupScenario;
   beforeEach(async () => {

@@ -31,9 +31,9 @@ async function expectRepaired(cluster: TieredCluster, key: string): Promise<void
   expect(await cluster.consume()).to.deep.equal(range(0, COUNT));
 }
 
-describe('objects that disappear from the bucket', () => {
+describe('objects that disappear from the bucket @extended', () => {
   for (const kind of ['/segments/', '/pages/', '/manifests/', '/']) {
-    it(`are noticed before local retention, and uploaded again: all with ${kind}${kind === '/segments/' ? '' : ' @extended'}`, async () => {
+    it(`are noticed before local retention, and uploaded again: all with ${kind}`, async () => {
       const cluster = await withTwoCopies();
       const keys = cluster.keys(kind);
       await cluster.alter({ 'local.retention.ms': 3 * CLEANUP_DELAY_MS });
@@ -43,7 +43,7 @@ describe('objects that disappear from the bucket', () => {
       await expectRepaired(cluster, kind === '/' ? 'test/t/' : keys[0]!);
     });
 
-    it(`are noticed by a new leader, and uploaded again: all with ${kind}${kind === '/segments/' ? '' : ' @extended'}`, async () => {
+    it(`are noticed by a new leader, and uploaded again: all with ${kind}`, async () => {
       const cluster = await withTwoCopies();
       const keys = cluster.keys(kind);
       for (const key of keys) cluster.store.bucket.delete(key);
@@ -69,7 +69,7 @@ describe('objects that disappear from the bucket', () => {
     expect(cluster.keys('/segments/')).to.include(orphan);
   });
 
-  it('include a segment that was cut short @extended', async () => {
+  it('include a segment that was cut short', async () => {
     const cluster = await withTwoCopies();
     const { bucket } = cluster.store;
     const key = cluster.keys('/segments/')[3]!;
@@ -107,7 +107,7 @@ describe('objects that disappear from the bucket', () => {
     expect(cluster.problems('inventory')).to.include(key);
   });
 
-  it('stay in the health check if no disk has their records, until they are back @extended', async () => {
+  it('stay in the health check if no disk has their records, until they are back', async () => {
     const cluster = await TieredCluster.start();
     await cluster.create();
     for (const from of [0, 10]) await cluster.upload(from, from + 10);

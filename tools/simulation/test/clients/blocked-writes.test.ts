@@ -57,8 +57,8 @@ async function moveTo(
   await fixture.pause(1_000);
 }
 
-describe('a queue that accepts nothing', () => {
-  it('leaves memory for other queues @extended', () =>
+describe('a queue that accepts nothing @extended', () => {
+  it('leaves memory for other queues', () =>
     ClientFixture.run(async (fixture) => {
       const { uploads, mails } = await queues(fixture);
       const failed: number[] = [];
@@ -67,7 +67,7 @@ describe('a queue that accepts nothing', () => {
       expect(failed, 'beyond the memory of the client').to.deep.equal([70, 71, 72, 73, 74]);
     }));
 
-  it('loses its newest records when those of another queue need the memory, and gets the others in order @extended', () =>
+  it('loses its newest records when those of another queue need the memory, and gets the others in order', () =>
     ClientFixture.run(async (fixture) => {
       const { uploads } = await queues(fixture);
       const config = { 'buffer.memory': 8_192, 'batch.size': 200, 'linger.ms': 0 };
@@ -89,7 +89,7 @@ describe('a queue that accepts nothing', () => {
       expect(producer.metrics).to.include({ bufferedBytes: 0, recordsWaiting: 0 });
     }));
 
-  it('in one partition does not delay its other partitions @extended', () =>
+  it('in one partition does not delay its other partitions', () =>
     ClientFixture.run(async (fixture) => {
       const jobs = connected(fixture).queue<string>('jobs', { partitions: 2 });
       await jobs.add('first');
@@ -104,7 +104,7 @@ describe('a queue that accepts nothing', () => {
       await expectPrompt(fixture, jobs.add('meanwhile', { key: 'd' }));
     }));
 
-  it('because its requests wait at the broker does not delay the requests of other queues @extended', () =>
+  it('because its requests wait at the broker does not delay the requests of other queues', () =>
     ClientFixture.run(async (fixture) => {
       const { tidemark, mails } = await queues(fixture);
       const orders = tidemark.queue<string>('orders', { partitions: 1 });
@@ -125,7 +125,7 @@ describe('a queue that accepts nothing', () => {
       );
     }));
 
-  it('delays neither other transactions nor the workers of queues in its own transaction @extended', () =>
+  it('delays neither other transactions nor the workers of queues in its own transaction', () =>
     ClientFixture.run(async (fixture) => {
       const { tidemark, uploads, mails } = await queues(fixture);
       const seen: string[] = [];
@@ -173,8 +173,8 @@ describe('a queue that accepts nothing', () => {
     }));
 });
 
-describe('the timeout of a write', () => {
-  it('applies to each call for a full queue, and nothing is sent after it @extended', () =>
+describe('the timeout of a write @extended', () => {
+  it('applies to each call for a full queue, and nothing is sent after it', () =>
     ClientFixture.run(async (fixture) => {
       const { tidemark, uploads } = await queues(fixture, { sendTimeout: '2s' });
       const calls = [];
@@ -200,7 +200,7 @@ describe('the timeout of a write', () => {
       expect(await fixture.values('uploads')).to.deep.equal(['"first"', '"last"']);
     }));
 
-  it('includes the setup and the metadata if the brokers do not respond @extended', () =>
+  it('includes the setup and the metadata if the brokers do not respond', () =>
     ClientFixture.run(async (fixture) => {
       const tidemark = connected(fixture, { sendTimeout: '2s' });
       const [used, unused] = [tidemark.queue('used'), tidemark.queue('unused')];
@@ -237,7 +237,7 @@ describe('the timeout of a write', () => {
       expect(await unused.removeCron('late')).to.equal(false);
     }));
 
-  it('has a counterpart in every other call of a queue @extended', () =>
+  it('has a counterpart in every other call of a queue', () =>
     ClientFixture.run(async (fixture) => {
       const tidemark = connected(fixture);
       await tidemark.queue('used').add('first');
