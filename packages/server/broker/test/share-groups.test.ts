@@ -159,7 +159,7 @@ describe('share groups over gRPC', () => {
     stream.cancel();
   });
 
-  it('reject clients that are not members, and invalid values @extended', async () => {
+  it('reject clients that are not members, and invalid values', async () => {
     await join('b');
     expect(await fetch('stranger')).to.equal('UNKNOWN_MEMBER_ID');
     // An acknowledgement needs the lock, which can outlast the membership.
