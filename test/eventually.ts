@@ -1,8 +1,12 @@
-// Polling for tests in real time, where no event announces a change. Tests on a simulated clock advance the clock instead.
+// Polling for tests in real time, where no event announces a change. Tests on a simulated clock advance the
+// clock instead.
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 20;
-/** Only ends the wait for a condition that never comes. A test passes no shorter limit, because it would fail on a slow machine. */
+/**
+ * Only ends the wait for a condition that never comes. A test passes no shorter limit, because it would fail
+ * on a slow machine.
+ */
 const LIMIT_MS = 120_000;
 
 /** Resolves when `condition` is true. Rejects if it throws, or after `withinMs`. */
@@ -15,7 +19,10 @@ export async function until(condition: () => boolean | Promise<boolean>, withinM
   }
 }
 
-/** Returns the first result of `probe` other than undefined and false. Unlike `until`, it retries after errors, such as those of a failover. */
+/**
+ * Returns the first result of `probe` other than undefined and false. Unlike `until`, it retries after
+ * errors, such as those of a failover.
+ */
 export async function eventually<T>(
   what: string,
   probe: () => Promise<T | undefined> | T | undefined,

@@ -18,7 +18,10 @@ const REQUIREMENTS = {
   'ephemeral-ports': 'Linux with net.ipv4.ip_local_port_range above 12000',
 };
 
-/** Call this in a test or in `before`. Throws without the tag `@extended`, even if nothing is missing, because `make test` must run anywhere. */
+/**
+ * Call this in a test or in `before`. Throws without the tag `@extended`, even if nothing is missing, because
+ * `make test` must run anywhere.
+ */
 export function needs(context: Context, requirement: keyof typeof REQUIREMENTS, isMet: boolean): void {
   const test = context.test!;
   if (!test.fullTitle().includes('@extended')) {

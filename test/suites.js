@@ -1,4 +1,5 @@
-// `make suite NAME=name`: the tests that `make test-all` leaves out, because they need other programs or take minutes.
+// `make suite NAME=name`: the tests that `make test-all` leaves out, because they need other programs or take
+// minutes.
 import { runProgram } from '@tidemark/harness';
 
 await runProgram({

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-// `make demo NAME=console`: runs three brokers with a console, and a shop that has some problems to find. Ctrl-C ends it and removes its data.
+// `make demo NAME=console`: runs three brokers with a console, and a shop that has some problems to find.
+// Ctrl-C ends it and removes its data.
 import { fileURLToPath } from 'node:url';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
 import { runShop } from './shop.js';

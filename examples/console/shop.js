@@ -1,5 +1,5 @@
-// The application of the console demo. One queue is paused and has a failing key, another has dead jobs, a group has lost its consumer, and a
-// transaction stays open.
+// The application of the console demo. One queue is paused and has a failing key, another has dead jobs, a
+// group has lost its consumer, and a transaction stays open.
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, Producer } from '@tidemark/client';

@@ -1,8 +1,9 @@
 #!/usr/bin/env node
-// `make demo`: sends a file line by line through a cluster of three real servers, and kills one of the partition leaders with SIGKILL
-// halfway. The other nodes take over, the producer retries, and the killed node restarts and catches up. At the end all records are read
-// and compared with the file: every line exactly once and in order within its partition, by SHA-256. The exit code is 0 if everything
-// matches, otherwise 1. All temporary data is removed.
+// `make demo`: sends a file line by line through a cluster of three real servers, and kills one of the
+// partition leaders with SIGKILL halfway. The other nodes take over, the producer retries, and the killed
+// node restarts and catches up. At the end all records are read and compared with the file: every line
+// exactly once and in order within its partition, by SHA-256. The exit code is 0 if everything matches,
+// otherwise 1. All temporary data is removed.
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -19,7 +20,8 @@ const NODES = 3;
 const IN_SYNC_MS = 30_000;
 const START_MS = 60_000;
 const CLI = cliOf(fileURLToPath(new URL('../..', import.meta.url)));
-// Maximum number of unacknowledged records. It keeps the producer busy, but ensures that the kill happens in the middle of the file.
+// Maximum number of unacknowledged records. It keeps the producer busy, but ensures that the kill happens in
+// the middle of the file.
 const AHEAD = 5_000;
 
 const begunMs = performance.now();
@@ -34,8 +36,8 @@ const sha256 = (lines) => {
 };
 
 /**
- * Sends all lines and limits only the number of unacknowledged ones. Halfway through, it kills the leader of partition 0. Returns the
- * receipts by line, and the killed node.
+ * Sends all lines and limits only the number of unacknowledged ones. Halfway through, it kills the leader of
+ * partition 0. Returns the receipts by line, and the killed node.
  * @param {readonly import('@tidemark/launcher').LocalNode[]} nodes
  * @param {Admin} admin
  * @param {readonly import('./input.js').InputLine[]} lines
@@ -138,7 +140,8 @@ function compare(input, receipts, partitions) {
     const expected = sentHere.map((at) => lineOf(input.lines[at]));
     const before = sha256(expected);
     const after = sha256(records.map(({ line }) => line));
-    // Offsets without gaps, and each line at the offset of its receipt, prove that records are stored exactly once and in order.
+    // Offsets without gaps, and each line at the offset of its receipt, prove that records are stored exactly
+    // once and in order.
     const gapless = records.every(({ offset }, at) => offset === at);
     const asReceipted = sentHere.every((at, place) => receipts[at].offset === place);
     const good = before === after && gapless && asReceipted && records.length === expected.length;

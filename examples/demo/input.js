@@ -1,5 +1,6 @@
-// The demo's input: lines of real text with keys. It uses the Node.js API documentation in @types/node. Every clone has the same version of
-// this package, so every run has the same lines and the same SHA-256. The key of a line is its file name.
+// The demo's input: lines of real text with keys. It uses the Node.js API documentation in @types/node. Every
+// clone has the same version of this package, so every run has the same lines and the same SHA-256. The key
+// of a line is its file name.
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';

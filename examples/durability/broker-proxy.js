@@ -1,9 +1,13 @@
-// A TCP proxy in front of a broker's PEER listener, which can drop the data of chosen senders without special privileges. Freezing a follower
-// would not do: its kernel would still receive the leader's records, and the follower would store them later.
+// A TCP proxy in front of a broker's PEER listener, which can drop the data of chosen senders without special
+// privileges. Freezing a follower would not do: its kernel would still receive the leader's records, and the
+// follower would store them later.
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 
-/** A connection between nodes begins with a handshake that has the sender's ID at this position. See the README of `net`. */
+/**
+ * A connection between nodes begins with a handshake that has the sender's ID at this position. See the
+ * README of `net`.
+ */
 const SENDER_AT = 12;
 
 export class BrokerProxy {

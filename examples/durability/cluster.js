@@ -1,4 +1,5 @@
-// Three brokers and a separate controller, so that topics keep their metadata while two brokers are down. Broker 1 leads every topic at first.
+// Three brokers and a separate controller, so that topics keep their metadata while two brokers are down.
+// Broker 1 leads every topic at first.
 import { rm } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,7 +31,10 @@ export class DemoCluster {
   #proxies = new Map();
   #ports = new AbortController();
 
-  /** With `hasProxies`, the brokers reach each other through proxies, which `cutOff` needs. Call `dispose` even if this fails. */
+  /**
+   * With `hasProxies`, the brokers reach each other through proxies, which `cutOff` needs. Call `dispose`
+   * even if this fails.
+   */
   async start({ settings = {}, hasProxies = false }) {
     const nodes = [{ id: CONTROLLER, roles: 'controller' }];
     for (const id of BROKERS) {

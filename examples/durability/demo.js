@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-// `make demo NAME=durability`: shows what `acks`, `min.insync.replicas` and `flush.policy` cost, and what they protect from. docs/guides/durability.md
-// explains the tables. The exit code is 1 if a guarantee was broken. `--short` runs the same steps without waiting, for the test.
+// `make demo NAME=durability`: shows what `acks`, `min.insync.replicas` and `flush.policy` cost, and what
+// they protect from. docs/guides/durability.md explains the tables. The exit code is 1 if a guarantee was
+// broken. `--short` runs the same steps without waiting, for the test.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { DemoCluster } from './cluster.js';
@@ -80,7 +81,10 @@ async function withCluster(hasProxies, body) {
   }
 }
 
-/** The combinations take turns, so that other load on the machine affects all of them alike. Prints the medians of the rounds. */
+/**
+ * The combinations take turns, so that other load on the machine affects all of them alike. Prints the
+ * medians of the rounds.
+ */
 async function showSpeed(cluster) {
   await measureSpeed(cluster, 'warm-up', DEFAULTS, plan.measureMs * plan.rounds);
   const results = COMBINATIONS.map(() => []);

@@ -1,4 +1,5 @@
-// The faults of the demo. Each one gets a new cluster with a running writer for every combination of settings, and ends with all brokers running.
+// The faults of the demo. Each one gets a new cluster with a running writer for every combination of
+// settings, and ends with all brokers running.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FOLLOWERS, LEADER } from './cluster.js';
 
@@ -47,7 +48,8 @@ export const FAULTS = [
       await cluster.kill(LEADER);
       await cluster.eraseDisk(LEADER);
       await Promise.all(FOLLOWERS.map((id) => cluster.startNode(id)));
-      // With min.insync.replicas=1, no follower is known to have all committed records. An operator must accept the loss.
+      // With min.insync.replicas=1, no follower is known to have all committed records. An operator must
+      // accept the loss.
       const stuck = writers.filter(({ combination }) => combination.minInSync === 1);
       const hasLeader = ({ leaderId }) => FOLLOWERS.includes(leaderId);
       await cluster.untilPartitions(

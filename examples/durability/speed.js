@@ -1,4 +1,5 @@
-// Measures one combination of settings on a healthy cluster: first the latency of single records, then the rate of many.
+// Measures one combination of settings on a healthy cluster: first the latency of single records, then the
+// rate of many.
 import { Buffer } from 'node:buffer';
 import { performance } from 'node:perf_hooks';
 import { Consumer, Producer } from '@tidemark/client';

@@ -1,4 +1,5 @@
-// Writes numbered records at a steady rate, remembers what the producer reported for each, and compares that with the log.
+// Writes numbered records at a steady rate, remembers what the producer reported for each, and compares that
+// with the log.
 import { performance } from 'node:perf_hooks';
 import { clearInterval, setInterval } from 'node:timers';
 import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
@@ -9,7 +10,10 @@ export const RECORDS_PER_SECOND = 100;
 export class Writer {
   topic;
   combination;
-  /** By the number of the record: `acknowledged`, `refused`, `unknown`, or undefined while the producer still tries. */
+  /**
+   * By the number of the record: `acknowledged`, `refused`, `unknown`, or undefined while the producer still
+   * tries.
+   */
   outcomes = [];
   #brokers;
   #producer;
@@ -91,8 +95,8 @@ export class Writer {
   }
 
   /**
-   * Returns how often the log has each number. It reads up to a record that is sent after this call, so that a record that is only not
-   * committed yet does not count as lost.
+   * Returns how often the log has each number. It reads up to a record that is sent after this call, so that
+   * a record that is only not committed yet does not count as lost.
    */
   async #readBack() {
     const end = this.outcomes.length;

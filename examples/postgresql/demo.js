@@ -1,7 +1,8 @@
 #!/usr/bin/env node
-// `make demo NAME=postgresql`: a shop stores orders in PostgreSQL and publishes their events in Tidemark. After each step of an order, one of the
-// three processes is killed with SIGKILL and restarted. At the end, every order must have a row and an event, or neither. The exit code is 0
-// if that is so. All temporary data is removed. Prints `skipped` if PostgreSQL is not installed.
+// `make demo NAME=postgresql`: a shop stores orders in PostgreSQL and publishes their events in Tidemark.
+// After each step of an order, one of the three processes is killed with SIGKILL and restarted. At the end,
+// every order must have a row and an event, or neither. The exit code is 0 if that is so. All temporary data
+// is removed. Prints `skipped` if PostgreSQL is not installed.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
@@ -100,7 +101,10 @@ const restart = {
   },
 };
 
-/** Places an order and kills `victim` after a step. Returns what the shop reports, and the shop that is alive afterwards. */
+/**
+ * Places an order and kills `victim` after a step. Returns what the shop reports, and the shop that is alive
+ * afterwards.
+ */
 async function placeOrder(shop, order, victim, step) {
   shop.child.send({ order });
   for (;;) {

@@ -1,4 +1,5 @@
-// What a shop needs to store an order and publish its event, both or neither. Copy this into your application.
+// What a shop needs to store an order and publish its event, both or neither. Copy this into your
+// application.
 const TOPIC = 'order-events';
 
 export const SCHEMA = `
@@ -8,7 +9,8 @@ export const SCHEMA = `
 `;
 
 /**
- * Stores the order and publishes its event. If this fails, neither has happened, unless the process ends: then the next one decides.
+ * Stores the order and publishes its event. If this fails, neither has happened, unless the process ends:
+ * then the next one decides.
  * @param {import('pg').Pool} database
  * @param {import('@tidemark/client').Producer} producer
  * @param {{ id: string, item: string }} order
@@ -39,8 +41,9 @@ export async function placeOrder(database, producer, order, reached) {
 }
 
 /**
- * Returns the outcome of a prepared transaction, for `onPreparedTransaction`. If there is none yet, it becomes `abort`, and the process that
- * has prepared the transaction can no longer commit the order. If it is just committing, the first query waits for that.
+ * Returns the outcome of a prepared transaction, for `onPreparedTransaction`. If there is none yet, it
+ * becomes `abort`, and the process that has prepared the transaction can no longer commit the order. If it is
+ * just committing, the first query waits for that.
  * @param {import('pg').Pool} database
  * @param {string} token
  * @returns {Promise<'abort' | 'commit'>}

@@ -1,4 +1,5 @@
-// A private PostgreSQL server in its own directory. It listens only on a Unix socket there, so it needs no port.
+// A private PostgreSQL server in its own directory. It listens only on a Unix socket there, so it needs no
+// port.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
@@ -44,7 +45,9 @@ export class Postgres {
     execFileSync(join(programs, 'initdb'), initdb, { ...this.user, cwd: directory, stdio: 'pipe' });
   }
 
-  /** Resolves when the server accepts queries. Retries while processes of a killed server are still running. */
+  /**
+   * Resolves when the server accepts queries. Retries while processes of a killed server are still running.
+   */
   async start() {
     const { programs, directory, user } = this;
     const args = ['-D', directory, '-k', directory, '-c', 'listen_addresses='];

@@ -1,5 +1,5 @@
-// A process of the shop. The demo starts it, tells it which orders to place, and kills it. After an error it ends, and a new process with the
-// same `transactional.id` takes over.
+// A process of the shop. The demo starts it, tells it which orders to place, and kills it. After an error it
+// ends, and a new process with the same `transactional.id` takes over.
 import process from 'node:process';
 import { Producer } from '@tidemark/client';
 import pg from 'pg';
@@ -7,7 +7,8 @@ import { outcomeOf, placeOrder } from './orders.js';
 
 const [transactionalId, broker, databaseDirectory] = process.argv.slice(2);
 const database = new pg.Pool({ host: databaseDirectory, user: 'shop', database: 'postgres' });
-// A lost connection also fails its query, and the pool opens a new one. Without these listeners, it would end the process.
+// A lost connection also fails its query, and the pool opens a new one. Without these listeners, it would end
+// the process.
 database.on('error', () => undefined);
 database.on('connect', (client) => client.on('error', () => undefined));
 const producer = new Producer({

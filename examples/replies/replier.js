@@ -1,5 +1,5 @@
-// Answers requests in the topic `greetings` from clients that use reply topics, such as ReplyingKafkaTemplate of
-// Spring for Apache Kafka. Between Node programs, `queue.request` is simpler. Both topics must exist.
+// Answers requests in the topic `greetings` from clients that use reply topics, such as ReplyingKafkaTemplate
+// of Spring for Apache Kafka. Between Node programs, `queue.request` is simpler. Both topics must exist.
 //
 //   node examples/replies/replier.js [ADDRESS]
 import { Buffer } from 'node:buffer';

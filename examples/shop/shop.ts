@@ -1,4 +1,5 @@
-// A small shop. `shop.ts work` runs the workers, and `shop.ts order` orders the item in each line of its input.
+// A small shop. `shop.ts work` runs the workers, and `shop.ts order` orders the item in each line of its
+// input.
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { connect, HandlerError } from '@tidemark/client';

@@ -1,4 +1,5 @@
-// An upload service: it resizes each image three times, publishes it when all sizes exist, and then calls a webhook.
+// An upload service: it resizes each image three times, publishes it when all sizes exist, and then calls a
+// webhook.
 import { connect, RetryAfter } from '@tidemark/client';
 import { deleteOldFiles, resize } from './images.ts';
 import { callWebhook } from './webhook.ts';

@@ -1,4 +1,5 @@
-// Builds the examples of `examples/` as docs/guides/clients.md says: with nothing but the protos and the packages of the language.
+// Builds the examples of `examples/` as docs/guides/clients.md says: with nothing but the protos and the
+// packages of the language.
 import { execFile } from 'node:child_process';
 import { cp, symlink } from 'node:fs/promises';
 import { join } from 'node:path';

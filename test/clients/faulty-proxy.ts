@@ -1,5 +1,5 @@
-// An HTTP/2 proxy with TLS on both sides that can lose messages, cut connections and refuse calls. It answers pings
-// itself, as real proxies do.
+// An HTTP/2 proxy with TLS on both sides that can lose messages, cut connections and refuse calls. It answers
+// pings itself, as real proxies do.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import {

@@ -1,4 +1,5 @@
-// `make suite NAME=clients`: checks the examples in all languages that are installed. `make test-all` leaves out Java, because Maven needs the internet.
+// `make suite NAME=clients`: checks the examples in all languages that are installed. `make test-all` leaves
+// out Java, because Maven needs the internet.
 import { defineScenario, option, print } from '@tidemark/harness';
 import { checks, startFixture } from './example-checks.ts';
 import { buildExample, examples, isAvailable } from './examples.ts';

@@ -1,5 +1,5 @@
-// A node that writes or reads the fixtures of a release, with its clients. All of them run at a given date instead of today's, so retention,
-// expiry and schedules do the same whenever a test runs.
+// A node that writes or reads the fixtures of a release, with its clients. All of them run at a given date
+// instead of today's, so retention, expiry and schedules do the same whenever a test runs.
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

@@ -1,4 +1,5 @@
-// Loaded with `node --import`. Moves the wall clock of the process by CLOCK_OFFSET_MS. Timers and the monotonic clock are not affected.
+// Loaded with `node --import`. Moves the wall clock of the process by CLOCK_OFFSET_MS. Timers and the
+// monotonic clock are not affected.
 const RealDate = Date;
 const now = () => RealDate.now() + Number(process.env['CLOCK_OFFSET_MS']);
 

@@ -1,4 +1,5 @@
-// `make fixtures`: writes the fixtures of the current version, which every later version must read. An argument names another folder.
+// `make fixtures`: writes the fixtures of the current version, which every later version must read. An
+// argument names another folder.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';

@@ -1,5 +1,6 @@
-// `make suite NAME=follower-reads`: real clients with `client.rack` read from three brokers in three zones, one client after another. Measures the
-// bytes that cross a zone and the latency that a follower adds, and checks that each record arrives exactly once through a rolling restart.
+// `make suite NAME=follower-reads`: real clients with `client.rack` read from three brokers in three zones,
+// one client after another. Measures the bytes that cross a zone and the latency that a follower adds, and
+// checks that each record arrives exactly once through a rolling restart.
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { defineScenario, messageOf, option, print, UsageError } from '@tidemark/harness';
@@ -9,7 +10,10 @@ import { consumerPrograms } from './zone-consumer.ts';
 import { zoneOf, ZoneTrial } from './zone-trial.ts';
 
 const MAX_CROSS_ZONE_SHARE = 0.01;
-/** For the median. The tail depends on how the machine schedules seven processes; compare it with `--baseline`. */
+/**
+ * For the median. The tail depends on how the machine schedules seven processes; compare it with
+ * `--baseline`.
+ */
 const MAX_ADDED_LATENCY_MS = 10;
 /** Some clients wait this long between two metadata requests, and so before they use a restarted broker. */
 const RETURN_MS = 6_000;

@@ -1,5 +1,5 @@
-// A consumer in its own process. Arguments: addresses of the brokers, topic and rack. It reads all partitions from the start with
-// `read_committed`, and prints each value, which is a number, and each error on a line.
+// A consumer in its own process. Arguments: addresses of the brokers, topic and rack. It reads all partitions
+// from the start with `read_committed`, and prints each value, which is a number, and each error on a line.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';

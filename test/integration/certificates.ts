@@ -1,5 +1,5 @@
-// Creates test certificates: an authority and the certificates that it signs, as PEM files in a directory. Uses Node.js for the keys and
-// node-forge for the certificates, so `openssl` is not needed.
+// Creates test certificates: an authority and the certificates that it signs, as PEM files in a directory.
+// Uses Node.js for the keys and node-forge for the certificates, so `openssl` is not needed.
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -54,7 +54,10 @@ function certificate(key: KeyPair, spec: CertificateSpec): forge.pki.Certificate
   return made;
 }
 
-/** Computes the signature with Node.js, because the RSA code of node-forge is written in JavaScript and is far slower. */
+/**
+ * Computes the signature with Node.js, because the RSA code of node-forge is written in JavaScript and is far
+ * slower.
+ */
 function signCertificate(made: forge.pki.Certificate, key: KeyPair): void {
   made.signatureOid = forge.pki.oids['sha256WithRSAEncryption']!;
   made.siginfo.algorithmOid = made.signatureOid;

@@ -1,4 +1,5 @@
-// The launcher's `LocalCluster` for tests: it runs this build, and has clients for the cluster and for each node.
+// The launcher's `LocalCluster` for tests: it runs this build, and has clients for the cluster and for each
+// node.
 import { rm } from 'node:fs/promises';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { Admin } from '@tidemark/client/admin';
@@ -32,8 +33,9 @@ type ChannelOptions = Pick<ClusterOptions, 'credentials'>;
 const TRIES = 4;
 
 /**
- * Settings with which a slow or frozen broker is never fenced. A killed node is still replaced soon, because its host refuses connections.
- * The timeouts of the quorum cannot outlast a test, because it needs them after a split vote and to replace a voter's disk.
+ * Settings with which a slow or frozen broker is never fenced. A killed node is still replaced soon, because
+ * its host refuses connections. The timeouts of the quorum cannot outlast a test, because it needs them after
+ * a split vote and to replace a voter's disk.
  */
 export const ONLY_KILLS_FAIL_OVER: Readonly<Record<string, string>> = {
   'controller.quorum.election.timeout.ms': '3000',
@@ -62,12 +64,17 @@ export class ClusterNode {
     this.#channel = new Channel(this.address, { maxReconnectBackoffMs: 100, ...channel });
   }
 
-  /** Resolves when the node accepts clients. If another process temporarily uses a port that the node had before, it retries. */
+  /**
+   * Resolves when the node accepts clients. If another process temporarily uses a port that the node had
+   * before, it retries.
+   */
   start(): Promise<void> {
     return this.server.restart();
   }
 
-  /** Resolves when the node accepts clients. Restarts the process if it ends before that, like a supervisor. */
+  /**
+   * Resolves when the node accepts clients. Restarts the process if it ends before that, like a supervisor.
+   */
   async supervise(): Promise<void> {
     for (let tries = 1; ; tries++) {
       try {

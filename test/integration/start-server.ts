@@ -1,5 +1,5 @@
-// Starts real processes for integration tests: `tidemark server` with its own directory on free ports, and `tidemark` commands. Tests use
-// the build in `packages/cli/dist`.
+// Starts real processes for integration tests: `tidemark server` with its own directory on free ports, and
+// `tidemark` commands. Tests use the build in `packages/cli/dist`.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -87,7 +87,8 @@ export function startCommand(
   child.stdout!.on('data', (chunk: Buffer) => out.push(chunk));
   child.stderr!.on('data', (chunk: Buffer) => errors.push(chunk));
   if (input !== undefined) {
-    // A command that ends before it has read all input closes the pipe. Its exit code shows whether it failed.
+    // A command that ends before it has read all input closes the pipe. Its exit code shows whether it
+    // failed.
     child.stdin!.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'EPIPE') throw error;
     });
@@ -106,7 +107,10 @@ export function runCommand(...parameters: Parameters<typeof startCommand>): Prom
   return startCommand(...parameters).result;
 }
 
-/** Like `runCommand`, but without the cost of a process. Not for commands that need signals, real pipes, or a process of their own. */
+/**
+ * Like `runCommand`, but without the cost of a process. Not for commands that need signals, real pipes, or a
+ * process of their own.
+ */
 export async function runInProcess(
   args: readonly string[],
   input: string | Uint8Array = '',

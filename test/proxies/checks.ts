@@ -76,8 +76,8 @@ export async function keepsSlowReader(client: ProxyClient, slowMs: number): Prom
 }
 
 /**
- * The broker fails a stream whose client is behind and has not closed its own side. The check uses HTTP/2 directly,
- * to control when the client accepts messages.
+ * The broker fails a stream whose client is behind and has not closed its own side. The check uses HTTP/2
+ * directly, to control when the client accepts messages.
  */
 export async function deliversLastMessages(client: ProxyClient): Promise<void> {
   const { path, requestSerialize } = recordService.ProduceRecordStream;

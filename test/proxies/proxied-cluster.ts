@@ -1,5 +1,6 @@
-// Three brokers with TLS and passwords, and the proxies of deploy/proxies in front of them. Only addresses, ports and
-// folders are replaced in those files. The brokers share their ports on three loopback addresses, which needs Linux.
+// Three brokers with TLS and passwords, and the proxies of deploy/proxies in front of them. Only addresses,
+// ports and folders are replaced in those files. The brokers share their ports on three loopback addresses,
+// which needs Linux.
 import { spawn } from 'node:child_process';
 import { copyFileSync, mkdtempSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,6 @@
-// Keeps every internal topic and the cleaner busy during the upgrade test, through a given version of the client library: transactions that
-// commit and abort, a consumer group, a share group, scheduled records, and tombstones in a compacted topic.
+// Keeps every internal topic and the cleaner busy during the upgrade test, through a given version of the
+// client library: transactions that commit and abort, a consumer group, a share group, scheduled records, and
+// tombstones in a compacted topic.
 import { pause, until } from '../deploy/compose/steps.js';
 
 const PAUSE_MS = 50;

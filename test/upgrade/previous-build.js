@@ -9,8 +9,8 @@ import { REPOSITORY, run } from '../deploy/compose/steps.js';
 const git = (...args) => spawnSync('git', args, { cwd: REPOSITORY, encoding: 'utf8' }).stdout?.trim() ?? '';
 
 /**
- * The tag of a release. In a clone without it, the commit that has written the fixtures of the release, which has the same formats.
- * Throws `Skipped` if the clone has neither.
+ * The tag of a release. In a clone without it, the commit that has written the fixtures of the release, which
+ * has the same formats. Throws `Skipped` if the clone has neither.
  */
 function commitOfRelease(version) {
   const tagged = git('rev-parse', '--quiet', '--verify', `refs/tags/v${version}`);

@@ -1,5 +1,6 @@
-// `make suite NAME=upgrade`: upgrades a loaded cluster of three nodes from an earlier release to this checkout, rolls it back, upgrades it
-// again and raises `metadata.version`. Clients of both versions run throughout. They must get no errors, and every acknowledged record.
+// `make suite NAME=upgrade`: upgrades a loaded cluster of three nodes from an earlier release to this
+// checkout, rolls it back, upgrades it again and raises `metadata.version`. Clients of both versions run
+// throughout. They must get no errors, and every acknowledged record.
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { pathToFileURL } from 'node:url';

@@ -1,5 +1,6 @@
-// Writes packages/cli/dist/bundle, a `tidemark` command for `make test`, which starts it hundreds of times. Most of a start is spent on
-// finding and compiling code, so everything behind `main.js` becomes one script with a V8 code cache (`cached-command.js`).
+// Writes packages/cli/dist/bundle, a `tidemark` command for `make test`, which starts it hundreds of times.
+// Most of a start is spent on finding and compiling code, so everything behind `main.js` becomes one script
+// with a V8 code cache (`cached-command.js`).
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -36,7 +37,8 @@ const { metafile } = await build({
   lineLimit: 200,
   metafile: true,
 });
-// `main.js` changes V8's flags. After that, V8 rejects the code cache of Node's own modules, so they are loaded first.
+// `main.js` changes V8's flags. After that, V8 rejects the code cache of Node's own modules, so they are
+// loaded first.
 const imported = Object.values(metafile.outputs).flatMap(({ imports }) => imports.map(({ path }) => path));
 const builtins = [...new Set(imported)].filter(isBuiltin);
 await build({

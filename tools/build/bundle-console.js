@@ -1,4 +1,5 @@
-// Compiles the pages of the console into packages/management/console/dist/pages.js. As a module, they need no step of their own in the npm package or the image.
+// Compiles the pages of the console into packages/management/console/dist/pages.js. As a module, they need no
+// step of their own in the npm package or the image.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { gzipSync } from 'node:zlib';

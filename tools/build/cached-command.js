@@ -1,5 +1,5 @@
-// Takes the place of `run-command-line.js` in the bundle of `bundle-command.js`. If the code cache does not fit the version or the flags of
-// V8, the script is compiled as usual.
+// Takes the place of `run-command-line.js` in the bundle of `bundle-command.js`. If the code cache does not
+// fit the version or the flags of V8, the script is compiled as usual.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';

@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 
 /**
- * Returns the sorted names. Throws unless the file consists of export lists, because `export *` would publish a new name unnoticed.
+ * Returns the sorted names. Throws unless the file consists of export lists, because `export *` would publish
+ * a new name unnoticed.
  * @param {string} file
  * @returns {{ values: string[], types: string[] }}
  */

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
 
 /**
- * Kills the given processes and their descendants. A signal to a process group would miss the servers, because the launcher starts each
- * server in its own group. On a machine without `ps`, only the given processes are killed.
+ * Kills the given processes and their descendants. A signal to a process group would miss the servers,
+ * because the launcher starts each server in its own group. On a machine without `ps`, only the given
+ * processes are killed.
  * @param {readonly number[]} roots
  */
 export function killProcessTrees(roots) {

@@ -1,5 +1,5 @@
-// Defines the kind and the allowed imports of every package. `sync-layers.js` and the lint rules generate the import rules, TypeScript
-// references and workspace dependencies from this table.
+// Defines the kind and the allowed imports of every package. `sync-layers.js` and the lint rules generate the
+// import rules, TypeScript references and workspace dependencies from this table.
 //
 //   pure   synchronous; no promises, clock, randomness, I/O, `node:*`
 //   ports  async, but all effects go through the injected Clock, Prng, Disk and Network

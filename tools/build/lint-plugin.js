@@ -10,7 +10,10 @@ const noRestrictedSyntax = {
     ),
 };
 
-/** Each option is `{ regex, message }`. Oxlint's own rule has no lookahead, which a list of allowed imports needs. */
+/**
+ * Each option is `{ regex, message }`. Oxlint's own rule has no lookahead, which a list of allowed imports
+ * needs.
+ */
 const noRestrictedImports = {
   meta: { schema: { type: 'array' } },
   create: (context) => ({

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 
-// Tests do not use the internet. With this variable, each Node process that they start first loads all certificates, which takes about 80 ms.
+// Tests do not use the internet. With this variable, each Node process that they start first loads all
+// certificates, which takes about 80 ms.
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
 // Fails the test run on unhandled promise rejections.
@@ -8,6 +9,6 @@ process.on('unhandledRejection', (reason) => {
   throw reason instanceof Error ? reason : new Error(String(reason));
 });
 
-// By default, fast-check generates about ten elements at most, even if a test asks for `maxLength: 120`. Property tests would then never
-// see the long sequences of events that they were written for.
+// By default, fast-check generates about ten elements at most, even if a test asks for `maxLength: 120`.
+// Property tests would then never see the long sequences of events that they were written for.
 fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true });

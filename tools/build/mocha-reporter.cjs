@@ -1,5 +1,6 @@
-// Mocha's spec reporter with more lines at the end: `SLOW title: N of N s` for each test that used more than half of its timeout and would fail
-// on a slower machine, `SKIPPED title: reason` (see test/requirements.ts), `FAILED title: error`, and `N passed, N failed[, N skipped]`.
+// Mocha's spec reporter with more lines at the end: `SLOW title: N of N s` for each test that used more than
+// half of its timeout and would fail on a slower machine, `SKIPPED title: reason` (see test/requirements.ts),
+// `FAILED title: error`, and `N passed, N failed[, N skipped]`.
 const { reporters } = require('mocha');
 
 /** Longest line for a failed test, in characters. */

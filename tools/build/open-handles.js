@@ -6,7 +6,10 @@ import { Server, Socket } from 'node:net';
 const MAX_LISTED = 12;
 const MAX_COMMAND_LENGTH = 160;
 
-/** Running child processes. Node's list of handles omits a child after `unref()`, although the child may still hold the pipes of this process. */
+/**
+ * Running child processes. Node's list of handles omits a child after `unref()`, although the child may still
+ * hold the pipes of this process.
+ */
 const children = new Set();
 subscribe('child_process', ({ process: child }) => {
   children.add(child);
@@ -29,8 +32,10 @@ function describe(handle) {
 }
 
 /**
- * Returns one description for each child process, server, socket and other open handle, and the number of pending timers.
- * @param {string} file The running test file. A handle that was opened by an earlier file is listed with the name of that file.
+ * Returns one description for each child process, server, socket and other open handle, and the number of
+ * pending timers.
+ * @param {string} file The running test file. A handle that was opened by an earlier file is listed with the
+ *   name of that file.
  */
 export function describeOpenHandles(file) {
   const started = [...children].filter(({ pid }) => pid !== undefined);

@@ -1,5 +1,5 @@
-// The lint configuration of the whole repository: the rules of ESLint's `recommended` and typescript-eslint's `strictTypeChecked` presets, and
-// our own. The import rules are generated from layers.js.
+// The lint configuration of the whole repository: the rules of ESLint's `recommended` and typescript-eslint's
+// `strictTypeChecked` presets, and our own. The import rules are generated from layers.js.
 import { folderOf, layers, packagesAbove } from './layers.js';
 
 const packages = Object.keys(layers);

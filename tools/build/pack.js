@@ -1,7 +1,8 @@
-// Writes the published packages to dist/*.tgz. Workspace packages are bundled, other dependencies are not. A library is one CommonJS module.
-// Its entry points only re-export it, so that all of them share one copy of every class, with `import` and with `require`. This also supports
-// tools that cannot `require` an ES module, such as Jest. Run `make build` first, because the type declarations and the console's pages are
-// taken from the build.
+// Writes the published packages to dist/*.tgz. Workspace packages are bundled, other dependencies are not. A
+// library is one CommonJS module. Its entry points only re-export it, so that all of them share one copy of
+// every class, with `import` and with `require`. This also supports tools that cannot `require` an ES module,
+// such as Jest. Run `make build` first, because the type declarations and the console's pages are taken from
+// the build.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +17,10 @@ const root = new URL('../..', import.meta.url).pathname;
 const destination = process.argv[2] ?? join(root, 'dist');
 const { version, license, engines } = readJson(join(root, 'package.json'));
 
-/** In an application that is bundled as an ES module, the library has no `__filename`. It is part of the main script. */
+/**
+ * In an application that is bundled as an ES module, the library has no `__filename`. It is part of the main
+ * script.
+ */
 const IMPORT_META_URL = `const importMetaUrl = require('node:url').pathToFileURL(
   typeof __filename === 'string' ? __filename : (process.argv[1] ?? process.execPath)).href;`;
 
@@ -69,7 +73,10 @@ async function bundle({ source, exports = {}, entries = {}, kind }, folder) {
   return new Set(inputs.map((input) => /([^/]+)\/(?:src|dist)\//.exec(input)[1]));
 }
 
-/** Bundlers fail on native code, so a library loads it in a way that they do not follow. `crc32c.ts` works without it. */
+/**
+ * Bundlers fail on native code, so a library loads it in a way that they do not follow. `crc32c.ts` works
+ * without it.
+ */
 function makeChecksumsOptional({ onResolve, onLoad }) {
   onResolve({ filter: /^@node-rs\/crc32$/ }, ({ path }) => ({ path, namespace: 'optional' }));
   onLoad({ filter: /./, namespace: 'optional' }, ({ path }) => ({
@@ -89,7 +96,10 @@ function keepDependencies({ onResolve }) {
   );
 }
 
-/** Writes a single declaration file without references to the workspace. Returns whether it needs the types of Node.js. */
+/**
+ * Writes a single declaration file without references to the workspace. Returns whether it needs the types of
+ * Node.js.
+ */
 async function declarations({ source, exports }, folder) {
   const built = (entry) => join(root, folderOf(source), entry.replace(/^src(.*)\.ts$/, 'dist$1.d.ts'));
   const input = join(folder, 'library.d.ts');
@@ -155,7 +165,10 @@ const command = {
   exports: { './command': './dist/main.js', './package.json': './package.json' },
 };
 
-/** The dependencies of all bundled packages. Caret ranges let a project share one copy of each and get the latest fixes. */
+/**
+ * The dependencies of all bundled packages. Caret ranges let a project share one copy of each and get the
+ * latest fixes.
+ */
 function dependenciesOf(bundled, siblings = []) {
   const all = [...bundled].flatMap((name) =>
     Object.entries(readJson(join(root, `${folderOf(name)}/package.json`)).dependencies)

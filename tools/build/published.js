@@ -5,8 +5,10 @@
  * @property {string} source      folder in `packages/`; its README.npm.md, or else its README.md, is published
  * @property {string} description
  * @property {readonly string[]} keywords
- * @property {Readonly<Record<string, string>>} [exports] the entry points of a library by name, from `source`; `index` is the main one
- * @property {Readonly<Record<string, string>>} [entries] files that run as a process or thread, by name, from `source`
+ * @property {Readonly<Record<string, string>>} [exports] the entry points of a library by name, from
+ *   `source`; `index` is the main one
+ * @property {Readonly<Record<string, string>>} [entries] files that run as a process or thread, by name, from
+ *   `source`
  * @property {'command' | 'library'} kind  a library is imported; a command only runs, and has no types
  * @property {readonly string[]} [siblings] published packages that it needs at run time, in the same version
  * @property {Readonly<Record<string, string>>} [imports] subpath imports (`#name`) of the published package

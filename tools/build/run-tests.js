@@ -1,5 +1,6 @@
-// Runs test files from a queue in a few processes, and prints the output of each file when it is done. The last lines name the slow, skipped and
-// failed tests, because a log may be cut, and have the sum: `N passed, N failed`.
+// Runs test files from a queue in a few processes, and prints the output of each file when it is done. The
+// last lines name the slow, skipped and failed tests, because a log may be cut, and have the sum:
+// `N passed, N failed`.
 //
 //   node tools/build/run-tests.js [PATTERN...]              the tests without `@extended` in their title or in that of their suite
 //   node tools/build/run-tests.js --extended [PATTERN...]   the other tests
@@ -11,13 +12,15 @@ import { lookupFiles } from 'mocha/lib/cli/lookup-files.js';
 import { isExtendedFile } from './extended-files.js';
 import { runInTestProcess } from './test-process.js';
 
-/** These patterns are not in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`. */
+/**
+ * These patterns are not in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`.
+ */
 const ALL = ['{packages,packages/*,tools}/*/test/**/*.test.ts', 'test/integration/**/*.test.ts'];
 const SIMULATED =
   '{packages/*,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,tiering,coordinators,delivery,node,simulation}/test/**/*.test.ts';
 /**
- * The order of the queues. Long files come first, so that all processes end at about the same time. Files that run the same code are
- * neighbors, so that only one process has to optimize it.
+ * The order of the queues. Long files come first, so that all processes end at about the same time. Files
+ * that run the same code are neighbors, so that only one process has to optimize it.
  */
 const FIRST = [
   'tools/simulation/test/**/*.test.ts',
@@ -32,7 +35,9 @@ const { values: flags, positionals } = parseArgs({
   options: { extended: { type: 'boolean' }, fast: { type: 'boolean' } },
   allowPositionals: true,
 });
-/** One filter and its inverse, so that each test is in exactly one tier. Only extended tests may be skipped. */
+/**
+ * One filter and its inverse, so that each test is in exactly one tier. Only extended tests may be skipped.
+ */
 const TIER = { fgrep: '@extended', invert: !flags.extended, forbidPending: !flags.extended };
 const NODE_OPTIONS = [
   ...mocha['node-option'].map((option) => `--${option}`),

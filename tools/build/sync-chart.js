@@ -1,4 +1,5 @@
-// Writes the version and the alerts to the Helm chart, which cannot read files outside its folder. `--check` only compares.
+// Writes the version and the alerts to the Helm chart, which cannot read files outside its folder. `--check`
+// only compares.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 
 const url = (path) => new URL(`../../${path}`, import.meta.url);

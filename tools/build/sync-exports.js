@@ -1,5 +1,5 @@
-// Writes the `exports.txt` of each published library, so that a review shows every change of its public names. `--check` writes nothing and
-// exits with 1 if a file is out of date.
+// Writes the `exports.txt` of each published library, so that a review shows every change of its public
+// names. `--check` writes nothing and exits with 1 if a file is out of date.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { exportedNames } from './exported-names.js';
 import { folderOf } from './layers.js';

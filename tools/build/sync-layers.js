@@ -1,5 +1,6 @@
-// Generates each package's tsconfig.json and the workspace part of its package.json from the layer table, and the root tsconfig.json.
-// Copies the version of the root package.json to all packages. `--check` writes nothing and exits with 1 if a file is out of date.
+// Generates each package's tsconfig.json and the workspace part of its package.json from the layer table, and
+// the root tsconfig.json. Copies the version of the root package.json to all packages. `--check` writes
+// nothing and exits with 1 if a file is out of date.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path/posix';
 import { folderOf, layers } from './layers.js';

@@ -1,5 +1,5 @@
-// Writes the indexes of requests, so that a new request needs no entry in a list. `--check` writes nothing and exits with 1 if an index is
-// out of date.
+// Writes the indexes of requests, so that a new request needs no entry in a list. `--check` writes nothing
+// and exits with 1 if an index is out of date.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { folderOf } from './layers.js';
 

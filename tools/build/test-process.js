@@ -1,5 +1,6 @@
-// Runs test files in a child process (`test-worker.js`) and supervises that process. Mocha's timeouts are not enough: they cannot interrupt a
-// synchronous loop, and they cover neither the loading of a file nor the exit of the process.
+// Runs test files in a child process (`test-worker.js`) and supervises that process. Mocha's timeouts are not
+// enough: they cannot interrupt a synchronous loop, and they cover neither the loading of a file nor the exit
+// of the process.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -9,8 +10,10 @@ import { killProcessTrees } from './kill-process-trees.js';
 /**
  * @typedef {object} Options
  * @property {readonly string[]} nodeOptions
- * @property {{ timeout: number }} mocha Options for Mocha. The timeout, in milliseconds, also applies to loading a file.
- * @property {number} graceMs Time that the process gets beyond a timeout, and for exiting after its last file.
+ * @property {{ timeout: number }} mocha Options for Mocha. The timeout, in milliseconds, also applies to
+ *   loading a file.
+ * @property {number} graceMs Time that the process gets beyond a timeout, and for exiting after its last
+ *   file.
  *
  * @typedef {object} Status What the test process last reported about itself.
  * @property {number} step Counter that increases whenever the timeout starts again.
@@ -23,12 +26,15 @@ import { killProcessTrees } from './kill-process-trees.js';
  */
 
 const END_OF_FILE = /END OF FILE (\{.*\})$/;
-/** The reporter's counts for one file. They are not passed on, so that the only such line in a log is the total. */
+/**
+ * The reporter's counts for one file. They are not passed on, so that the only such line in a log is the
+ * total.
+ */
 const COUNTS = /^\d+ passed, \d+ failed/;
 
 /**
- * Runs files until `next` returns undefined. If the process dies or hangs, it is killed with its children, its current file fails, and a new
- * process continues with the next file.
+ * Runs files until `next` returns undefined. If the process dies or hangs, it is killed with its children,
+ * its current file fails, and a new process continues with the next file.
  * @param {() => string | undefined} next
  * @param {Options} options
  * @returns {AsyncGenerator<Result>}

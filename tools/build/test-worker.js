@@ -1,7 +1,8 @@
-// Runs the test files that `test-process.js` names on stdin, one after another, so that modules are loaded and optimized once for all files.
-// The argument is JSON with options for Mocha.
+// Runs the test files that `test-process.js` names on stdin, one after another, so that modules are loaded
+// and optimized once for all files. The argument is JSON with options for Mocha.
 //
-// A process in a synchronous loop cannot answer questions, so this process reports its status to the runner before each step.
+// A process in a synchronous loop cannot answer questions, so this process reports its status to the runner
+// before each step.
 import { writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setInterval } from 'node:timers';
@@ -25,7 +26,8 @@ function beginStep(activity, timeoutMs, file = current.file) {
   report();
 }
 
-// Mocha emits no event when a running test changes its timeout, so the two methods that start a test or hook and set its timeout are wrapped.
+// Mocha emits no event when a running test changes its timeout, so the two methods that start a test or hook
+// and set its timeout are wrapped.
 const run = Reflect.get(Mocha.Runnable.prototype, 'run');
 Mocha.Runnable.prototype.run = function (done) {
   const timeout = this.timeout.bind(this);
@@ -60,7 +62,8 @@ async function runFile(file) {
     runner.on('fail', (_test, error) => {
       if (error.code !== 'ERR_MOCHA_TIMEOUT') return;
       timedOut ??= status();
-      // The code of the test is still running and would disturb later tests. Only the `after` hooks run before the runner ends this process.
+      // The code of the test is still running and would disturb later tests. Only the `after` hooks run
+      // before the runner ends this process.
       runner.abort();
     });
   });

@@ -1,5 +1,5 @@
-// Module hooks that remove the types from `.ts` files. tsx also wraps every closure in a call that sets its name, which takes a quarter of the
-// time of the tests on a simulated clock.
+// Module hooks that remove the types from `.ts` files. tsx also wraps every closure in a call that sets its
+// name, which takes a quarter of the time of the tests on a simulated clock.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -29,7 +29,10 @@ export function load(url, context, nextLoad) {
   return { format: 'module', source: readFileSync(cached, 'utf8'), shortCircuit: true };
 }
 
-/** Node's resolver asks the file system several times for every import. A relative import of a source file needs none of that work. */
+/**
+ * Node's resolver asks the file system several times for every import. A relative import of a source file
+ * needs none of that work.
+ */
 export function resolve(specifier, context, nextResolve) {
   if (!/^\.\.?\/.*\.ts$/.test(specifier) || !context.parentURL?.startsWith('file:'))
     return nextResolve(specifier, context);

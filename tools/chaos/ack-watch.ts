@@ -1,5 +1,5 @@
-// Tracks when each partition last had a write acknowledged, and its longest pause. It does this per partition, because a total would hide
-// one that has stopped.
+// Tracks when each partition last had a write acknowledged, and its longest pause. It does this per
+// partition, because a total would hide one that has stopped.
 import { setTimeout as pause } from 'node:timers/promises';
 
 const CHECK_INTERVAL_MS = 20;

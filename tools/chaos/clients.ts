@@ -1,4 +1,5 @@
-// Producers and a consumer for a chaos run. They write unique values at a constant rate and report all events to the history.
+// Producers and a consumer for a chaos run. They write unique values at a constant rate and report all events
+// to the history.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer, Producer, type Receipt } from '@tidemark/client';
 import type { AckWatch } from './ack-watch.ts';
@@ -11,7 +12,9 @@ export interface Workload {
   readonly partitions: readonly { readonly topic: string; readonly partition: number }[];
   readonly recordsPerSecond: number;
   readonly acks: 'all' | '1';
-  /** To test the checker: this many records of the first producer are reported as acknowledged but never sent. */
+  /**
+   * To test the checker: this many records of the first producer are reported as acknowledged but never sent.
+   */
   readonly plantedLosses?: number;
 }
 
@@ -33,7 +36,8 @@ export class ChaosClients {
     this.#history = history;
     this.#watch = watch;
     const { brokers, acks } = load;
-    // Without idempotence a retry may store a record twice. Without retries, only the broker can cause duplicates.
+    // Without idempotence a retry may store a record twice. Without retries, only the broker can cause
+    // duplicates.
     const config = acks === 'all' ? {} : { acks, 'enable.idempotence': false, retries: 0 };
     this.#producers = Array.from({ length: producers }, () => new Producer({ brokers, config }));
     this.#consumer = new Consumer({ brokers });

@@ -1,5 +1,5 @@
-// Measures how long a partition has no leader after its broker is killed or frozen.
-// Trials go to stderr, the summary goes to stdout. The results depend on the machine and its load, so there is no pass or fail.
+// Measures how long a partition has no leader after its broker is killed or frozen. Trials go to stderr, the
+// summary goes to stdout. The results depend on the machine and its load, so there is no pass or fail.
 import {
   defineScenario,
   option,

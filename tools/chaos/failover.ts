@@ -1,6 +1,7 @@
-// Failover trials. The leader of a partition is killed with SIGKILL or frozen with SIGSTOP, while a producer with the profile's settings
-// writes to the partition and a consumer reads it. A trial measures the time until the next write is acknowledged and until it is read.
-// Between trials the broker returns, gets in sync and leads again.
+// Failover trials. The leader of a partition is killed with SIGKILL or frozen with SIGSTOP, while a producer
+// with the profile's settings writes to the partition and a consumer reads it. A trial measures the time
+// until the next write is acknowledged and until it is read. Between trials the broker returns, gets in sync
+// and leads again.
 import { loadavg } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer, Producer, stringDeserializer } from '@tidemark/client';

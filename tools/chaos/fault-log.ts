@@ -1,13 +1,14 @@
-// Records the effect of every fault on clients: acknowledgements, the longest pause of each partition, and the delays of handlers. Checks two
-// liveness rules: the loss of a minority does not stop the others, and all partitions continue after the fault has ended.
+// Records the effect of every fault on clients: acknowledgements, the longest pause of each partition, and
+// the delays of handlers. Checks two liveness rules: the loss of a minority does not stop the others, and all
+// partitions continue after the fault has ended.
 import type { AckWatch } from './ack-watch.ts';
 import type { Fault, FaultContext } from './faults.ts';
 import type { DelaysMs, HandlerDelays } from './handler-delays.ts';
 import type { RecordedHistory } from './recorded-history.ts';
 
 /**
- * Minimum number of acknowledgements while one broker of three is down and two in-sync replicas are sufficient (like Redpanda's
- * `progress_during_fault`).
+ * Minimum number of acknowledgements while one broker of three is down and two in-sync replicas are
+ * sufficient (like Redpanda's `progress_during_fault`).
  */
 const MIN_PROGRESS = 100;
 

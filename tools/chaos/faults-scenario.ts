@@ -1,4 +1,5 @@
-// Runs a cluster of real processes with random faults, and reports the pauses and the anomalies that clients saw.
+// Runs a cluster of real processes with random faults, and reports the pauses and the anomalies that clients
+// saw.
 import { spawnSync } from 'node:child_process';
 import {
   defineScenario,

@@ -1,5 +1,5 @@
-// The faults of a chaos run. Each one ends before the next starts. At most one of the three nodes is down or isolated at a time. `skipped`
-// returns why a fault is not possible on this machine.
+// The faults of a chaos run. Each one ends before the next starts. At most one of the three nodes is down or
+// isolated at a time. `skipped` returns why a fault is not possible on this machine.
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Admin, PartitionOutcome } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
@@ -19,7 +19,10 @@ export interface FaultContext {
   readonly draw: (bound: number) => number;
   /** Duration of faults that the cluster detects immediately. */
   readonly shortMs: number;
-  /** Duration of faults that the cluster detects when a session expires. It is longer than the session and the following recovery. */
+  /**
+   * Duration of faults that the cluster detects when a session expires. It is longer than the session and the
+   * following recovery.
+   */
   readonly longMs: number;
   /** A node with a small disk, or why no disk can be filled. */
   readonly disk: { readonly node: ClusterNode; readonly small: SmallDisk } | string;
@@ -32,8 +35,8 @@ export interface FaultContext {
 export interface Fault {
   readonly name: string;
   /**
-   * `progress`: one broker is down or isolated, and the others must continue. `none`: the fault ends before the cluster detects it, or no
-   * broker is lost.
+   * `progress`: one broker is down or isolated, and the others must continue. `none`: the fault ends before
+   * the cluster detects it, or no broker is lost.
    */
   readonly promise: 'progress' | 'none';
   /** The fault keeps all replicas in sync. */
@@ -315,7 +318,10 @@ const hangingDisk: Fault = {
   },
 };
 
-/** Kills a node and starts it with an empty disk. Ends when it votes and is in sync again, without any command of an operator. */
+/**
+ * Kills a node and starts it with an empty disk. Ends when it votes and is in sync again, without any command
+ * of an operator.
+ */
 const replaceDisk: Fault = {
   name: 'replace-disk',
   promise: 'progress',

@@ -1,5 +1,5 @@
-// Measures the time from sending a record or a job to the start of its handler, as an application experiences it.
-// Sender and handlers have separate clients with default settings.
+// Measures the time from sending a record or a job to the start of its handler, as an application experiences
+// it. Sender and handlers have separate clients with default settings.
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, type Tidemark } from '@tidemark/client';
 
@@ -36,8 +36,8 @@ export class HandlerDelays {
   }
 
   /**
-   * Waits for all that was sent so far, and returns the longest delays since the last call. What is still missing
-   * after `timeoutMs` counts with its age.
+   * Waits for all that was sent so far, and returns the longest delays since the last call. What is still
+   * missing after `timeoutMs` counts with its age.
    */
   async take(timeoutMs: number): Promise<DelaysMs> {
     const startMs = performance.now();

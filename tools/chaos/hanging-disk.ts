@@ -1,4 +1,5 @@
-// Makes the disk of a real server hang, with a library that blocks its system calls (hanging-disk.c). Needs Linux and a C compiler.
+// Makes the disk of a real server hang, with a library that blocks its system calls (hanging-disk.c). Needs
+// Linux and a C compiler.
 import { spawnSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +8,10 @@ import { fileURLToPath } from 'node:url';
 export const hangingCalls = ['syncs', 'writes', 'reads'] as const;
 export type HangingCalls = (typeof hangingCalls)[number];
 
-/** Builds the library in `folder`. Returns the environment for the servers, or why their disks cannot hang as a string. */
+/**
+ * Builds the library in `folder`. Returns the environment for the servers, or why their disks cannot hang as
+ * a string.
+ */
 export function hangingDiskEnvironment(folder: string): Readonly<Record<string, string>> | string {
   if (process.platform !== 'linux') return 'needs Linux';
   const library = join(folder, 'hanging-disk.so');

@@ -30,7 +30,10 @@ export async function fullIsr(
   );
 }
 
-/** With acks=1, records are committed and readable some time after their acknowledgement. Call this when all producers have stopped. */
+/**
+ * With acks=1, records are committed and readable some time after their acknowledgement. Call this when all
+ * producers have stopped.
+ */
 export async function committedToTheEnd(
   admin: Admin,
   topics: readonly string[],

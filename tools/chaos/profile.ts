@@ -1,4 +1,5 @@
-// Settings for a cluster under test and its clients: the defaults, or the fast profile of docs/operations/failover.md.
+// Settings for a cluster under test and its clients: the defaults, or the fast profile of
+// docs/operations/failover.md.
 import { option } from '@tidemark/harness';
 
 type Settings = Readonly<Record<string, string>>;

@@ -1,5 +1,5 @@
-// The history of a run. Every event goes to the checker immediately and to a file, as `[ms since the start of the run, what, ...]`. `make
-// chaos-check HISTORY=file` checks the file again.
+// The history of a run. Every event goes to the checker immediately and to a file, as
+// `[ms since the start of the run, what, ...]`. `make chaos-check HISTORY=file` checks the file again.
 import { closeSync, createReadStream, openSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import {

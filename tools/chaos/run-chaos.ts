@@ -1,6 +1,6 @@
-// A chaos run: starts a cluster of three processes and clients, and injects faults in a random order derived from a seed. Then all faults
-// end, and the data is read and compared. All started processes are ended in any case. The caller decides whether to keep the files of a
-// failed run.
+// A chaos run: starts a cluster of three processes and clients, and injects faults in a random order derived
+// from a seed. Then all faults end, and the data is read and compared. All started processes are ended in any
+// case. The caller decides whether to keep the files of a failed run.
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { appendFile, readdir, rename, writeFile } from 'node:fs/promises';
@@ -66,7 +66,10 @@ const HURRIED_OF = 4;
 const ISR_MS = 60_000;
 /** Maximum time from one fault to the next, if the cluster has not recovered earlier. */
 const AT_MOST_BETWEEN_MS = 14_500;
-/** After this many consecutive faults that started before all replicas were in sync, only gentle faults follow until they are. */
+/**
+ * After this many consecutive faults that started before all replicas were in sync, only gentle faults follow
+ * until they are.
+ */
 const MOST_UNHEALED = 4;
 /** Time limit for this recovery. */
 const UNDER_REPLICATED_MS = 120_000;
@@ -268,7 +271,10 @@ async function inSync(admin: Admin, history: RecordedHistory): Promise<void> {
   }
 }
 
-/** Stops the nodes and compares the logs. After all replicas were in sync and all writes have ended, the logs must be identical. */
+/**
+ * Stops the nodes and compares the logs. After all replicas were in sync and all writes have ended, the logs
+ * must be identical.
+ */
 async function stopAndCompare(
   cluster: Cluster,
   dataOf: (node: ClusterNode) => string,

@@ -1,5 +1,5 @@
-// A small tmpfs as a disk that a test can fill. It is only mounted in a separate mount namespace (`unshare -rm`), so that it disappears
-// with the processes.
+// A small tmpfs as a disk that a test can fill. It is only mounted in a separate mount namespace
+// (`unshare -rm`), so that it disappears with the processes.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { type FileHandle, open, rm } from 'node:fs/promises';
@@ -24,8 +24,8 @@ export class SmallDisk {
   }
 
   /**
-   * Fills the disk completely. Only the unused parts of existing pages remain. That can take seconds, and must not block this process, which
-   * also runs the clients and the links between the nodes.
+   * Fills the disk completely. Only the unused parts of existing pages remain. That can take seconds, and
+   * must not block this process, which also runs the clients and the links between the nodes.
    */
   async fill(): Promise<void> {
     const file = await open(this.#filler, 'a');

@@ -1,5 +1,5 @@
-// The tiered part of a chaos run: kills and freezes a real store, independently of the faults of the brokers, while a consumer reads all
-// partitions from the start again and again.
+// The tiered part of a chaos run: kills and freezes a real store, independently of the faults of the brokers,
+// while a consumer reads all partitions from the start again and again.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
@@ -60,7 +60,10 @@ export class StoreFaults {
     );
   }
 
-  /** Rejects unless DeleteRecords leaves one manifest per partition, and the deletion of the topics leaves nothing. */
+  /**
+   * Rejects unless DeleteRecords leaves one manifest per partition, and the deletion of the topics leaves
+   * nothing.
+   */
   async expectNoLeftovers(admin: Admin): Promise<void> {
     const { partitions } = this.#load;
     const left = (count: number) =>

@@ -4,7 +4,10 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-/** Copied before the harness replaces TMPDIR. tsx keeps its cache there, and without it a worker needs seconds longer to start. */
+/**
+ * Copied before the harness replaces TMPDIR. tsx keeps its cache there, and without it a worker needs seconds
+ * longer to start.
+ */
 export const WORKER_ENVIRONMENT = { ...process.env };
 
 /** `stderr` is a file descriptor, or `inherit`. The worker's stdin ends with this process. */

@@ -1,6 +1,7 @@
-// Keeps short-lived buffers from causing full garbage collections. With HTTP/2 and TLS, Node allocates a buffer for
-// each read. V8 schedules the collections of young objects without regard to these bytes, but starts a full one for
-// every 25 to 64 MB of them. That took over a third of the CPU time of a broker with gRPC clients.
+// Keeps short-lived buffers from causing full garbage collections. With HTTP/2 and TLS, Node allocates a
+// buffer for each read. V8 schedules the collections of young objects without regard to these bytes, but
+// starts a full one for every 25 to 64 MB of them. That took over a third of the CPU time of a broker with
+// gRPC clients.
 
 import { constants, PerformanceObserver, type NodeGCPerformanceDetail } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
@@ -14,7 +15,10 @@ const MIB = 1024 * 1024;
 const NEW_BUFFER_BYTES = 24 * MIB;
 const POLL_MS = 10;
 const MAX_IDLE_POLLS = 200;
-/** Polling costs over 1 % of a core, so it ends early if the buffers grow as little as those of an idle server. */
+/**
+ * Polling costs over 1 % of a core, so it ends early if the buffers grow as little as those of an idle
+ * server.
+ */
 const QUIET_POLLS = 10;
 const QUIET_BYTES = MIB / 4;
 /**
@@ -50,7 +54,10 @@ export function collectBuffersEarly(growthPercent: number): void {
   }).observe({ type: 'gc' });
 }
 
-/** Collects the young objects whenever the buffers have grown. It stops when that has not happened for a while. */
+/**
+ * Collects the young objects whenever the buffers have grown. It stops when that has not happened for a
+ * while.
+ */
 class BufferWatch {
   #timer: NodeJS.Timeout | undefined;
   #collect: Collect | undefined;

@@ -39,8 +39,9 @@ export function clientOptions(
 }
 
 /**
- * With `--timeout`, records fail after this time instead of `delivery.timeout.ms`. The limit leaves time for one attempt with the linger and
- * request timeouts from `-X`. Without it, refused records fail soon, so that the command does not wait silently for minutes.
+ * With `--timeout`, records fail after this time instead of `delivery.timeout.ms`. The limit leaves time for
+ * one attempt with the linger and request timeouts from `-X`. Without it, refused records fail soon, so that
+ * the command does not wait silently for minutes.
  */
 export function deliveryLimits({
   patient,
@@ -69,7 +70,8 @@ const anyClient: ConfigKeys = {
 };
 
 /**
- * `-X` settings are meant for the producer or consumer. The admin client uses those it supports. Names unknown to all clients are rejected.
+ * `-X` settings are meant for the producer or consumer. The admin client uses those it supports. Names
+ * unknown to all clients are rejected.
  */
 function adminOptions(cluster: ClusterSettings): AdminOptions {
   const { brokers, namespace, timeoutMs, clientConfig } = cluster;
@@ -104,7 +106,10 @@ export async function withAdmin<T>(cluster: ClusterSettings, body: (admin: Admin
   }
 }
 
-/** Returns the topic's partitions. Fails immediately if the topic does not exist, while a producer would wait for it. */
+/**
+ * Returns the topic's partitions. Fails immediately if the topic does not exist, while a producer would wait
+ * for it.
+ */
 export function requireTopic(cluster: ClusterSettings, name: string): Promise<readonly number[]> {
   return withAdmin(cluster, async (admin) => {
     const topic = await admin.topics.describe(name);

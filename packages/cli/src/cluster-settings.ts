@@ -35,8 +35,8 @@ export const DEFAULT_CLUSTER: ClusterSettings = {
 };
 
 /**
- * Order of precedence: `-X`, then the options for a token and TLS, then the properties file. That file replaces all
- * settings of the profile, because a mix of two logins could act as the wrong user.
+ * Order of precedence: `-X`, then the options for a token and TLS, then the properties file. That file
+ * replaces all settings of the profile, because a mix of two logins could act as the wrong user.
  */
 export async function clusterSettings(io: CommandIo, options: ConnectionOptions): Promise<ClusterSettings> {
   // Like every option, --profile takes precedence over the variables, which may be meant for another cluster.

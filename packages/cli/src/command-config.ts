@@ -1,4 +1,5 @@
-// Client settings other than `-X`: a properties file (`--command-config`, as in Kafka's tools) and the options for TLS and tokens.
+// Client settings other than `-X`: a properties file (`--command-config`, as in Kafka's tools) and the
+// options for TLS and tokens.
 import { parseProperties } from '@tidemark/config';
 import type { CommandIo } from './command-context.ts';
 import { usageFailure } from './exit.ts';
@@ -51,8 +52,8 @@ export interface TokenOptions {
 }
 
 /**
- * A token replaces the login of the properties file, and an option takes precedence over the environment. It is sent
- * over TLS, unless the `earlier` settings select SASL_PLAINTEXT.
+ * A token replaces the login of the properties file, and an option takes precedence over the environment. It
+ * is sent over TLS, unless the `earlier` settings select SASL_PLAINTEXT.
  */
 export function tokenSettings(
   options: TokenOptions,

@@ -1,5 +1,5 @@
-// The context of a command: streams, settings (flag > environment > profile > default) and the interruption signal. Commands never use `process`
-// directly, so that tests can provide their own streams.
+// The context of a command: streams, settings (flag > environment > profile > default) and the interruption
+// signal. Commands never use `process` directly, so that tests can provide their own streams.
 import type { Readable, Writable } from 'node:stream';
 import type { OffsetSpec } from '@tidemark/operations';
 import { usageFailure } from './exit.ts';
@@ -38,7 +38,10 @@ export interface ClusterSettings {
   readonly namespace?: string | undefined;
   /** Timeout for one administrative request, in ms. */
   readonly timeoutMs: number;
-  /** True if the user has set a timeout. The command then keeps trying until it expires, even if no broker can be reached. */
+  /**
+   * True if the user has set a timeout. The command then keeps trying until it expires, even if no broker can
+   * be reached.
+   */
   readonly patient: boolean;
   /** What to add to short default timeouts because DNS is slow, in ms. Default: 0. */
   readonly dnsAllowanceMs?: number;

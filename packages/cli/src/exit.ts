@@ -1,5 +1,5 @@
-// The exit codes of commands, and the error that commands throw. The error contains a message and a hint for the next step, and
-// `run-command-line.ts` prints both. `toCommandFailure` converts all other errors.
+// The exit codes of commands, and the error that commands throw. The error contains a message and a hint for
+// the next step, and `run-command-line.ts` prints both. `toCommandFailure` converts all other errors.
 import type { BrokersUnreachable } from '@tidemark/client';
 import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { operationErrorHint, isOperationError } from './operation-hints.ts';

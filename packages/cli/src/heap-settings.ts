@@ -1,4 +1,5 @@
-// Tunes V8's garbage collector for this process. It cannot be done with options of Node, because users start the command in many ways.
+// Tunes V8's garbage collector for this process. It cannot be done with options of Node, because users start
+// the command in many ways.
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
@@ -15,10 +16,11 @@ const SERVER_GROWTH_PERCENT = 50;
 /** Call this before the code of the command is loaded. */
 export function tuneHeap(isServer: boolean): void {
   if (isServer) restartWithSmallerHeap();
-  // V8 counts buffers towards the heap size. The heap is small, so with the default settings every few MB of batches trigger a full garbage
-  // collection. A server reuses its buffers, and needs less headroom.
+  // V8 counts buffers towards the heap size. The heap is small, so with the default settings every few MB of
+  // batches trigger a full garbage collection. A server reuses its buffers, and needs less headroom.
   setFlagsFromString(`--heap-growing-percent=${isServer ? SERVER_GROWTH_PERCENT : 300}`);
-  // By default, a background thread frees unused buffers. Without a free core it falls behind, and the process grows past its memory limits.
+  // By default, a background thread frees unused buffers. Without a free core it falls behind, and the
+  // process grows past its memory limits.
   setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   if (isServer && !/semi.space/.test(`${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS']}`))
     limitYoungGeneration();

@@ -1,5 +1,5 @@
-// Reads a file or standard input in chunks until it ends or the command is interrupted. The next chunk is read only on demand, so that the
-// memory does not depend on the size of the input.
+// Reads a file or standard input in chunks until it ends or the command is interrupted. The next chunk is
+// read only on demand, so that the memory does not depend on the size of the input.
 import { createReadStream } from 'node:fs';
 import type { Readable } from 'node:stream';
 import type { CommandIo } from './command-context.ts';

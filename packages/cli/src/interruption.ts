@@ -1,5 +1,6 @@
-// Interrupts streaming commands on Ctrl-C, SIGTERM, or when the reader of stdout exits (`| head`). After the first signal, the command
-// stops reading input, flushes its data and exits with 0, or with 1 if it cannot flush them. A second signal exits immediately.
+// Interrupts streaming commands on Ctrl-C, SIGTERM, or when the reader of stdout exits (`| head`). After the
+// first signal, the command stops reading input, flushes its data and exits with 0, or with 1 if it cannot
+// flush them. A second signal exits immediately.
 
 export type InterruptionReason = 'SIGINT' | 'SIGTERM' | 'EPIPE';
 
@@ -8,7 +9,10 @@ export class Interruption {
   #reason: InterruptionReason | undefined;
   #onFirstUse: (() => void) | undefined;
 
-  /** `onFirstUse` installs the signal handlers. Commands that never use the signal keep Node's default, which is to exit immediately. */
+  /**
+   * `onFirstUse` installs the signal handlers. Commands that never use the signal keep Node's default, which
+   * is to exit immediately.
+   */
   constructor(onFirstUse?: () => void) {
     this.#onFirstUse = onFirstUse;
   }

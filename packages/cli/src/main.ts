@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The entry point of the `tidemark` command: connects the command to the streams and signals of the process. To start quickly, each command loads its own
-// code only when it runs.
+// The entry point of the `tidemark` command: connects the command to the streams and signals of the process.
+// To start quickly, each command loads its own code only when it runs.
 import { writeWithBackpressure } from './command-context.ts';
 import { exitCodes } from './exit.ts';
 import { tuneHeap } from './heap-settings.ts';
@@ -21,7 +21,8 @@ const interruption = new Interruption(() => {
   }
 });
 
-// The reader of stdout has exited (`| head`). Streaming commands finish their work, and others exit immediately.
+// The reader of stdout has exited (`| head`). Streaming commands finish their work, and others exit
+// immediately.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   if (streaming) interruption.request('EPIPE');

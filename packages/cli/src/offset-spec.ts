@@ -18,8 +18,8 @@ function parseUnixTime(digits: string, text: string): number {
 }
 
 /**
- * Parses a date (midnight) or a date and time. Without a time zone it is in UTC, so that scripts work the same everywhere (see
- * `assumedTimeZoneNote`).
+ * Parses a date (midnight) or a date and time. Without a time zone it is in UTC, so that scripts work the
+ * same everywhere (see `assumedTimeZoneNote`).
  */
 function parseIsoTime(iso: string, text: string): number {
   const zoned = /^\d{4}-\d{2}-\d{2}T[\d:.]+$/.test(iso) ? `${iso}Z` : iso;

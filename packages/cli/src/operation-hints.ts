@@ -1,4 +1,5 @@
-// The exit code and the next step for each error of an operation. Imports only types, because every command loads this file.
+// The exit code and the next step for each error of an operation. Imports only types, because every command
+// loads this file.
 import type { OperationError, OperationProblem } from '@tidemark/operations';
 
 const COPY_HINT = 'copy its dead letter to the topic, but then all groups get it';

@@ -1,4 +1,5 @@
-// Runs one command line: parses it, runs the command, and turns errors into messages and exit codes. It does not use `process`.
+// Runs one command line: parses it, runs the command, and turns errors into messages and exit codes. It does
+// not use `process`.
 import { CommanderError } from 'commander';
 import picocolors from 'picocolors';
 import { withNamespaceFlag } from '@tidemark/core';
@@ -33,7 +34,8 @@ export async function runCommandLine(
 }
 
 function report(error: unknown, { stderr, environment }: CommandIo, namespace: string | undefined): ExitCode {
-  // Commander has already printed the message. Requested help is a success, but help because of a missing command is not.
+  // Commander has already printed the message. Requested help is a success, but help because of a missing
+  // command is not.
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
   const failure = toCommandFailure(error);
   // `stderr.isTTY` is undefined for a pipe. picocolors would then decide by itself and enable colors in CI.

@@ -1,5 +1,5 @@
-// Extends the default timeouts of a command if DNS is slow. They are short, so that a frozen broker is noticed soon, and would otherwise
-// expire before the first connection. `--timeout` is never extended.
+// Extends the default timeouts of a command if DNS is slow. They are short, so that a frozen broker is
+// noticed soon, and would otherwise expire before the first connection. `--timeout` is never extended.
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { CommandContext } from './command-context.ts';

@@ -3,7 +3,10 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 
 const SETTINGS = new URL('../dist/heap-settings.js', import.meta.url).href;
-/** Replaces the timer of the collector, so that the program decides when the collector polls, however slow the machine is. A full collection starts the polling. */
+/**
+ * Replaces the timer of the collector, so that the program decides when the collector polls, however slow the
+ * machine is. A full collection starts the polling.
+ */
 const SETUP = `
   import { setImmediate } from 'node:timers/promises';
   import { tuneHeap } from '${SETTINGS}';
@@ -15,7 +18,10 @@ const SETUP = `
   gc();
   while (poll === undefined) await setImmediate();
 `;
-/** Allocates 1,000 MiB, with one poll after every 4 MiB. Prints the number of full collections, and the MiB that the polls have freed. */
+/**
+ * Allocates 1,000 MiB, with one poll after every 4 MiB. Prints the number of full collections, and the MiB
+ * that the polls have freed.
+ */
 const BUSY_PROGRAM = `
   import { GCProfiler, getHeapStatistics } from 'node:v8';
   const profiler = new GCProfiler();

@@ -1,4 +1,5 @@
-// Tests the output of group commands: explanations, lag and planned offset changes. Also tests options that are rejected before connecting.
+// Tests the output of group commands: explanations, lag and planned offset changes. Also tests options that
+// are rejected before connecting.
 import { expect } from 'chai';
 import type { CommittedOffset } from '@tidemark/client';
 import type { Admin, GroupInfo, GroupMemberInfo } from '@tidemark/client/admin';

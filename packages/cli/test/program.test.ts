@@ -1,4 +1,5 @@
-// Tests the command line: options that are rejected before connecting, the startup cost of help, and completion.
+// Tests the command line: options that are rejected before connecting, the startup cost of help, and
+// completion.
 import { expect } from 'chai';
 import { CommanderError } from 'commander';
 import { PassThrough } from 'node:stream';

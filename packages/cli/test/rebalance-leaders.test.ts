@@ -1,4 +1,5 @@
-// `tidemark cluster rebalance`: the plan shows every leader that changes, and nothing changes before the user has agreed.
+// `tidemark cluster rebalance`: the plan shows every leader that changes, and nothing changes before the user
+// has agreed.
 import { Readable, Writable } from 'node:stream';
 import { expect } from 'chai';
 import type { Admin, PartitionMove } from '@tidemark/client/admin';

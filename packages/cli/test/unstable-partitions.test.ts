@@ -1,4 +1,5 @@
-// Open transactions that block consumers with `isolation.level=read_committed`: what is found, said and suggested.
+// Open transactions that block consumers with `isolation.level=read_committed`: what is found, said and
+// suggested.
 import { expect } from 'chai';
 import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';

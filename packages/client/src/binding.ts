@@ -3,7 +3,10 @@
 import { TidemarkError } from '@tidemark/core';
 import type { Binding as WireBinding, BindingOutput } from '@tidemark/messages';
 
-/** Selects records by routing key or headers. A string is a topic pattern, in which `*` stands for one word and `#` for any number of words. */
+/**
+ * Selects records by routing key or headers. A string is a topic pattern, in which `*` stands for one word
+ * and `#` for any number of words.
+ */
 export type Binding = string | TypedBinding;
 
 /** A binding with its type. Keys and patterns have at most 255 bytes. */

@@ -9,8 +9,8 @@ const REMEDIES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Works like `JSON.stringify`, but also throws a TypeError for a value without a JSON form, and for an object at any
- * depth whose content would be replaced by `{}`, such as a Map.
+ * Works like `JSON.stringify`, but also throws a TypeError for a value without a JSON form, and for an object
+ * at any depth whose content would be replaced by `{}`, such as a Map.
  */
 export function checkedJson(value: unknown): string {
   const text = JSON.stringify(value) as string | undefined;
@@ -36,8 +36,8 @@ function rejectEmptied(key: string, value: unknown): unknown {
  * internal slots, getters or private fields.
  */
 function typeWithHiddenContent(value: object): string | undefined {
-  // Built-in classes keep their content in internal slots. Unlike `instanceof`, their tag also identifies objects from
-  // another realm, such as the sandbox of a test runner.
+  // Built-in classes keep their content in internal slots. Unlike `instanceof`, their tag also identifies
+  // objects from another realm, such as the sandbox of a test runner.
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
   if (tag !== 'Object') return tag;
   // Walk the prototype chain, except for its last element, which is `Object.prototype`.

@@ -1,4 +1,5 @@
-// What a handler of the application returns or throws. JavaScript can throw anything, and the message of an error need not be text.
+// What a handler of the application returns or throws. JavaScript can throw anything, and the message of an
+// error need not be text.
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
 
@@ -51,8 +52,8 @@ function directCausesOf(error: unknown): unknown[] {
 }
 
 /**
- * What a handler of the application can return: anything. A promise is awaited, and the result is ignored. Unlike `unknown`, this type lets the
- * compiler infer `Promise<void>` for `new Promise(...)`.
+ * What a handler of the application can return: anything. A promise is awaited, and the result is ignored.
+ * Unlike `unknown`, this type lets the compiler infer `Promise<void>` for `new Promise(...)`.
  */
 // oxlint-disable-next-line typescript/no-invalid-void-type, typescript/no-generated-empty-object-type -- together they include every value
 export type HandlerResult = Promise<void> | NonNullable<unknown> | null | undefined | void;

@@ -1,4 +1,5 @@
-// The entry point `@tidemark/client`. Export only what an application needs to name. `make generate` lists the names in ../exports.txt.
+// The entry point `@tidemark/client`. Export only what an application needs to name. `make generate` lists
+// the names in ../exports.txt.
 /** @module @tidemark/client */
 export { TidemarkError, type ErrorName } from '@tidemark/core';
 export type { Binding } from './binding.ts';

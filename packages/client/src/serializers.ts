@@ -1,5 +1,5 @@
-// Converts application values to key and value bytes, and back. `undefined` and `null` become a null key or a tombstone without calling a
-// serializer.
+// Converts application values to key and value bytes, and back. `undefined` and `null` become a null key or a
+// tombstone without calling a serializer.
 import { Buffer } from 'node:buffer';
 import { checkedJson } from './checked-json.ts';
 
@@ -20,7 +20,10 @@ export const bytesSerializer: Serializer<Bytes> = (value) =>
 /** Encodes a string as UTF-8. */
 export const stringSerializer: Serializer<string> = (value) => Buffer.from(value, 'utf8');
 
-/** Encodes a value as JSON in UTF-8. Throws TypeError for a BigInt, a cycle, or an object that JSON would empty, such as a Map. */
+/**
+ * Encodes a value as JSON in UTF-8. Throws TypeError for a BigInt, a cycle, or an object that JSON would
+ * empty, such as a Map.
+ */
 export const jsonSerializer: Serializer<unknown> = (value) => Buffer.from(checkedJson(value), 'utf8');
 
 /** Default of consumers: returns the bytes without copying them. */

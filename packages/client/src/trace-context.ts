@@ -1,5 +1,5 @@
-// Trace context in record headers: `traceparent` and `tracestate` of W3C Trace Context in ASCII, as written by other Kafka clients.
-// Brokers treat them like any other header.
+// Trace context in record headers: `traceparent` and `tracestate` of W3C Trace Context in ASCII, as written
+// by other Kafka clients. Brokers treat them like any other header.
 import { Buffer } from 'node:buffer';
 import { context, trace } from '@opentelemetry/api';
 import type { SpanContext } from '@opentelemetry/api';
@@ -9,7 +9,10 @@ import type { RecordHeader } from '@tidemark/record';
 const ascii = (value: Uint8Array): string =>
   Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1');
 
-/** Adds the headers of the active span. Returns `headers` unchanged if there is no span or they already contain `traceparent`. */
+/**
+ * Adds the headers of the active span. Returns `headers` unchanged if there is no span or they already
+ * contain `traceparent`.
+ */
 export function withTraceContext(headers: readonly RecordHeader[]): readonly RecordHeader[] {
   const active = trace.getSpanContext(context.active());
   if (active === undefined || headers.some(({ key }) => key === TRACE_PARENT)) return headers;

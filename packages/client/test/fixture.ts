@@ -1,4 +1,5 @@
-// Common setup of the client tests: a fake cluster, a clock that does not wait, and clients that are closed after the test.
+// Common setup of the client tests: a fake cluster, a clock that does not wait, and clients that are closed
+// after the test.
 import { Consumer, Producer, type ConsumerOptions, type ProducerOptions } from '@tidemark/client';
 import type { TopicId } from '@tidemark/core';
 import type { GroupSettings } from '@tidemark/group';

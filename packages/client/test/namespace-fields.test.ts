@@ -1,4 +1,5 @@
-// The option `namespace` must know every field of the API that contains the name of a topic, group or transactional ID.
+// The option `namespace` must know every field of the API that contains the name of a topic, group or
+// transactional ID.
 import { type MessageShape, methodSchemas } from '@tidemark/grpc';
 import { expect } from 'chai';
 import { fieldRenamer } from '../src/namespace/name-fields.ts';

@@ -1,5 +1,5 @@
-// Generates TypeScript interfaces for the client settings. Common misspellings and foreign names are members, too, with a type that accepts
-// no value. The compiler error then names the right setting.
+// Generates TypeScript interfaces for the client settings. Common misspellings and foreign names are members,
+// too, with a type that accepts no value. The compiler error then names the right setting.
 import {
   adminConfigs,
   clientConfigs,

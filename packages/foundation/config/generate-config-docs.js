@@ -1,5 +1,6 @@
-// Generates docs/reference/configuration.md and the types of the client settings from the config tables in dist/ (run `tsc -b packages/foundation/config` first).
-// `--check` writes nothing and exits with 1 if a committed file is out of date.
+// Generates docs/reference/configuration.md and the types of the client settings from the config tables in
+// dist/ (run `tsc -b packages/foundation/config` first). `--check` writes nothing and exits with 1 if a
+// committed file is out of date.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,5 @@
-// The calls from a test process to its guard process. Both run the same version, so the messages have no version.
+// The calls from a test process to its guard process. Both run the same version, so the messages have no
+// version.
 import type { PeerLinkMode } from '@tidemark/launcher';
 
 export interface GuardCalls {

@@ -1,6 +1,6 @@
-// The guard process of a test cluster. When the test process exits for any reason, the guard kills the brokers and removes their folder,
-// which is its only argument. It also forwards the connections between brokers, so that they keep working while the test process blocks its
-// event loop or stops at a breakpoint.
+// The guard process of a test cluster. When the test process exits for any reason, the guard kills the
+// brokers and removes their folder, which is its only argument. It also forwards the connections between
+// brokers, so that they keep working while the test process blocks its event loop or stops at a breakpoint.
 import { rmSync } from 'node:fs';
 import { PeerProxies } from '@tidemark/launcher';
 import type { GuardCalls, GuardRequest, GuardResponse } from './guard-calls.ts';
@@ -52,7 +52,8 @@ function cleanUp(): never {
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }
   }
-  // A killed broker may still write for a moment, so that the folder is not empty. Removal is therefore retried.
+  // A killed broker may still write for a moment, so that the folder is not empty. Removal is therefore
+  // retried.
   rmSync(folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
   process.exit(0);
 }

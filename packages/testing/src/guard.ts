@@ -23,7 +23,8 @@ export class Guard {
   constructor() {
     this.folder = mkdtempSync(join(tmpdir(), 'tidemark-testing-'));
     const script = createRequire(import.meta.url).resolve('#guard');
-    // Runs in its own process group, so that a signal to the test's group, such as Ctrl-C, does not end the guard before it has cleaned up.
+    // Runs in its own process group, so that a signal to the test's group, such as Ctrl-C, does not end the
+    // guard before it has cleaned up.
     this.#process = spawn(process.execPath, [script, this.folder], {
       detached: true,
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],

@@ -1,4 +1,5 @@
-// `startCluster` starts real brokers for tests, each in its own process with a free port and a temporary folder.
+// `startCluster` starts real brokers for tests, each in its own process with a free port and a temporary
+// folder.
 import { mkdir } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -74,9 +75,9 @@ export class TestCluster {
 }
 
 /**
- * Starts a cluster and resolves when all brokers serve clients. Call `stop` at the end. If the test process exits without calling it, the
- * brokers and their data are removed as well. Rejects with a RangeError unless `brokers` is from 1 to 9, and with an Error if a broker fails to
- * start.
+ * Starts a cluster and resolves when all brokers serve clients. Call `stop` at the end. If the test process
+ * exits without calling it, the brokers and their data are removed as well. Rejects with a RangeError unless
+ * `brokers` is from 1 to 9, and with an Error if a broker fails to start.
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const { brokers: count = 1, settings = {} } = options;
@@ -91,7 +92,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   try {
     const voters = count === 1 ? [] : await guard.call('link', count);
     const clientPorts = await freePorts(count, reservation.signal);
-    // Peers connect through the guard, so the system can choose their ports. A single broker needs the listener, too, for QueueService and RecordService.
+    // Peers connect through the guard, so the system can choose their ports. A single broker needs the
+    // listener, too, for QueueService and RecordService.
     const [peerPort = 0] = count === 1 ? await freePorts(1, reservation.signal) : [];
     const specOf = (id: number): NodeSpec => ({
       id,

@@ -59,7 +59,10 @@ export class TestBroker {
     return this.#server.stderr;
   }
 
-  /** Starts a stopped broker with its data, and resolves when it serves clients. Rejects if it is already running or fails to start. */
+  /**
+   * Starts a stopped broker with its data, and resolves when it serves clients. Rejects if it is already
+   * running or fails to start.
+   */
   async start(): Promise<void> {
     if (this.#server.isRunning) throw new Error(`broker ${this.id} is running`);
     const failed = new Promise<never>((_resolve, reject) => {
@@ -68,7 +71,10 @@ export class TestBroker {
     await Promise.race([this.#server.start(), failed]);
   }
 
-  /** Restarts the broker, with a clean shutdown if it is running. Resolves when it serves clients. Rejects if it fails to start. */
+  /**
+   * Restarts the broker, with a clean shutdown if it is running. Resolves when it serves clients. Rejects if
+   * it fails to start.
+   */
   async restart(): Promise<void> {
     if (this.#server.isRunning) await this.stop();
     await this.start();
@@ -86,7 +92,10 @@ export class TestBroker {
     await this.#refuse();
   }
 
-  /** Suspends the process (SIGSTOP) until `resume`. Connections stay open, but the broker does not respond. Throws if it is not running. */
+  /**
+   * Suspends the process (SIGSTOP) until `resume`. Connections stay open, but the broker does not respond.
+   * Throws if it is not running.
+   */
   freeze(): Promise<void> {
     this.#server.freeze();
     return Promise.resolve();
@@ -98,7 +107,10 @@ export class TestBroker {
     return Promise.resolve();
   }
 
-  /** Drops all traffic between this broker and the others until `heal`. Clients can still reach it. Rejects in a cluster with one broker. */
+  /**
+   * Drops all traffic between this broker and the others until `heal`. Clients can still reach it. Rejects in
+   * a cluster with one broker.
+   */
   async isolate(): Promise<void> {
     if (!this.#hasPeers)
       throw new Error(
@@ -112,7 +124,10 @@ export class TestBroker {
     if (this.#hasPeers) await this.#guard.call('set', this.id, 'open');
   }
 
-  /** Refuses connections from peers, so that they notice immediately that the process has exited, as without the guard in between. */
+  /**
+   * Refuses connections from peers, so that they notice immediately that the process has exited, as without
+   * the guard in between.
+   */
   async #refuse(): Promise<void> {
     if (this.#hasPeers) await this.#guard.call('refuse', this.id);
   }

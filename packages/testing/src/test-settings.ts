@@ -1,4 +1,5 @@
-// Default broker settings for tests: short timeouts, and no delays for syncing disks or for additional group members.
+// Default broker settings for tests: short timeouts, and no delays for syncing disks or for additional group
+// members.
 import { FAST_FAILOVER } from '@tidemark/launcher';
 
 export const testSettings: Readonly<Record<string, string>> = {
@@ -6,7 +7,8 @@ export const testSettings: Readonly<Record<string, string>> = {
   'logging.level': 'warn',
   // A killed broker is replaced within 1 s. An isolated or frozen one is replaced when its session expires.
   ...FAST_FAILOVER,
-  // The data is removed after the test, so it does not have to survive a crash of the machine. It still survives a killed broker.
+  // The data is removed after the test, so it does not have to survive a crash of the machine. It still
+  // survives a killed broker.
   'flush.policy': 'os',
   // Assigns partitions to the first member of a group without delay.
   'group.initial.rebalance.delay.ms': '0',

@@ -1,6 +1,6 @@
-// Generates from proto/: the message types of the public API (packages/foundation/messages), and the service definitions and the descriptor set
-// (packages/transport/grpc), which the process loads and serves through reflection. With `--check`, writes nothing and exits with code 1 if the
-// committed files are outdated.
+// Generates from proto/: the message types of the public API (packages/foundation/messages), and the service
+// definitions and the descriptor set (packages/transport/grpc), which the process loads and serves through
+// reflection. With `--check`, writes nothing and exits with code 1 if the committed files are outdated.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync, existsSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,8 +23,8 @@ function files(dir) {
 }
 
 /**
- * Joins the message types of both packages into one module, without dependencies. Their files are removed, and the service definitions
- * import the module instead.
+ * Joins the message types of both packages into one module, without dependencies. Their files are removed,
+ * and the service definitions import the module instead.
  */
 function joinMessages() {
   const folder = join(out, 'tidemark');
@@ -90,7 +90,8 @@ try {
     join(out, 'descriptor-set.ts'),
     `// Generated from proto/ by packages/transport/grpc/generate.js; do not edit.\n\n/** A google.protobuf.FileDescriptorSet of every .proto file, base64. */\nexport const descriptorSetBase64 = \`\n${base64}\`;\n`,
   );
-  // Reflection serves the descriptors as protoc writes them. The process itself loads this JSON form with camelCase names.
+  // Reflection serves the descriptors as protoc writes them. The process itself loads this JSON form with
+  // camelCase names.
   const protoRoot = new protobuf.Root();
   protoRoot.resolvePath = (origin, target) => join(root, 'proto', target);
   protoRoot.loadSync(protos, { keepCase: false });

@@ -1,4 +1,5 @@
-// Metadata besides topics and queues: users, ACLs, quotas, namespaces, bindings, and the settings of brokers and groups.
+// Metadata besides topics and queues: users, ACLs, quotas, namespaces, bindings, and the settings of brokers
+// and groups.
 import { expect } from 'chai';
 import type { Content } from '../content.ts';
 import { DAY_MS } from '../fixture-node.ts';

@@ -1,4 +1,5 @@
-// The files of partition logs: batches, indexes, producer state, compaction, and the objects of tiered storage.
+// The files of partition logs: batches, indexes, producer state, compaction, and the objects of tiered
+// storage.
 import { expect } from 'chai';
 import { until } from '../../eventually.ts';
 import type { Content } from '../content.ts';

@@ -1,5 +1,5 @@
-// The compose project of a test run, with its own name, image and free ports. Runs docker commands and the `tidemark` command of this
-// checkout.
+// The compose project of a test run, with its own name, image and free ports. Runs docker commands and the
+// `tidemark` command of this checkout.
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@tidemark/launcher';
 import { run } from './steps.js';
@@ -34,7 +34,10 @@ export class Project {
   kafkaBrokers;
   consoleUrls;
 
-  /** @param {{ readonly file: string, readonly override?: string, readonly name: string, readonly image: string }} options */
+  /**
+   * @param {{ readonly file: string, readonly override?: string, readonly name: string, readonly image:
+   *   string }} options
+   */
   static async make({ file, override, name, image }) {
     const ports = await freePorts(16);
     const project = new Project();

@@ -1,7 +1,9 @@
-// A Kafka client (kafkajs) that runs on this machine or in a container: node kafka-client.js BROKER TOPIC COUNT NAME
+// A Kafka client (kafkajs) that runs on this machine or in a container: node kafka-client.js BROKER TOPIC
+// COUNT NAME
 //
-// Writes COUNT records to every partition of the topic and reads them as the group NAME. It only knows the address BROKER, so it reaches the
-// other brokers through the addresses that the cluster advertises. Prints these addresses.
+// Writes COUNT records to every partition of the topic and reads them as the group NAME. It only knows the
+// address BROKER, so it reaches the other brokers through the addresses that the cluster advertises. Prints
+// these addresses.
 import { Kafka, logLevel } from 'kafkajs';
 
 const [broker, topic, count, name] = process.argv.slice(2);

@@ -1,5 +1,5 @@
-// A client on this machine that writes continuously while nodes are killed, and the check that every acknowledged record exists exactly
-// once at the offset in its receipt.
+// A client on this machine that writes continuously while nodes are killed, and the check that every
+// acknowledged record exists exactly once at the offset in its receipt.
 import { Buffer } from 'node:buffer';
 import { performance } from 'node:perf_hooks';
 import { clearInterval, setInterval } from 'node:timers';

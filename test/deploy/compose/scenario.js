@@ -1,6 +1,7 @@
-// `make suite NAME=compose`: follows the README, then starts the compose files again and simulates failures. A client writes from outside all the time. At the end
-// every acknowledged record must exist exactly once, after kills, pauses, a disconnected network, restarts, and `down` and `up`. The
-// project's containers, networks, volumes and image are always removed, also after SIGINT.
+// `make suite NAME=compose`: follows the README, then starts the compose files again and simulates failures.
+// A client writes from outside all the time. At the end every acknowledged record must exist exactly once,
+// after kills, pauses, a disconnected network, restarts, and `down` and `up`. The project's containers,
+// networks, volumes and image are always removed, also after SIGINT.
 import { defineScenario, option, Skipped } from '@tidemark/harness';
 import { followReadme } from '../../integration/docs/walk-through.ts';
 import { missingEngine, Project } from './engine.js';
@@ -27,7 +28,10 @@ function requireAdvertised(advertised, expected) {
     throw new Error(`Kafka clients should connect to ${expected.join(',')}, but got ${advertised.trim()}`);
 }
 
-/** Writes and reads through each of the published Kafka ports. The cluster must advertise exactly these addresses to clients on the host. */
+/**
+ * Writes and reads through each of the published Kafka ports. The cluster must advertise exactly these
+ * addresses to clients on the host.
+ */
 async function kafkaFromHost(project, topic, signal) {
   await Promise.all(
     project.kafkaBrokers.map(async (broker, at) => {
@@ -83,7 +87,8 @@ async function crash(project, service, signal) {
     return `process ${pid} killed, restarted by the restart policy`;
   } catch (error) {
     if (error.code !== 'ESRCH' && error.code !== 'EPERM') throw error;
-    // Docker runs on another machine or as another user. Its own kill counts as a manual stop, which does not trigger a restart.
+    // Docker runs on another machine or as another user. Its own kill counts as a manual stop, which does not
+    // trigger a restart.
     await project.compose(['kill', service], { signal });
     await project.compose(['start', service], { signal });
     return 'killed and restarted by Docker';

@@ -1,5 +1,5 @@
-// Test steps with time limits, and commands that end with their step. Prints a line at the start and at the end of each step, with the
-// time.
+// Test steps with time limits, and commands that end with their step. Prints a line at the start and at the
+// end of each step, with the time.
 import { spawn } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
 import { performance } from 'node:perf_hooks';
@@ -15,7 +15,10 @@ export function say(text) {
   process.stdout.write(`[${((performance.now() - begunMs) / 1_000).toFixed(1).padStart(6)} s] ${text}\n`);
 }
 
-/** Runs `body(signal)`. When the time limit is exceeded or `stop` aborts, the signal aborts and the step fails. */
+/**
+ * Runs `body(signal)`. When the time limit is exceeded or `stop` aborts, the signal aborts and the step
+ * fails.
+ */
 export async function step(name, limitMs, stop, body) {
   stop.throwIfAborted();
   say(name);
@@ -39,7 +42,8 @@ export async function step(name, limitMs, stop, body) {
 }
 
 /**
- * Runs a command and returns its stdout. Throws with the end of its output if the exit code is not in `codes`.
+ * Runs a command and returns its stdout. Throws with the end of its output if the exit code is not in
+ * `codes`.
  * @param {readonly string[]} command
  */
 export function run(
@@ -88,8 +92,8 @@ export const pause = (ms, signal) =>
   });
 
 /**
- * Repeats `probe` until it returns a value other than false or undefined. Errors count as "not yet". The last one is included when the time
- * is up.
+ * Repeats `probe` until it returns a value other than false or undefined. Errors count as "not yet". The last
+ * one is included when the time is up.
  */
 export async function until(what, signal, probe) {
   let last = 'the condition was not met';

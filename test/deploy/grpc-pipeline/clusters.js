@@ -1,5 +1,5 @@
-// Three brokers with TLS, passwords and ACLs, as containers of the compose file or as plain processes. The proxy reaches
-// the listener CLIENT_HOST. CLIENT stays open, so that the suite can create the users.
+// Three brokers with TLS, passwords and ACLs, as containers of the compose file or as plain processes. The
+// proxy reaches the listener CLIENT_HOST. CLIENT stays open, so that the suite can create the users.
 import { writeFile } from 'node:fs/promises';
 import { Skipped } from '@tidemark/harness';
 import { LocalCluster } from '@tidemark/launcher';

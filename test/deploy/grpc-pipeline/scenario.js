@@ -1,5 +1,6 @@
-// `make suite NAME=grpc-pipeline`: the examples' Go producer, Python transactions and Go reader work through HAProxy, with TLS
-// and passwords, while each broker is killed in turn. Each record must arrive once, in the order of its key, and without a long pause.
+// `make suite NAME=grpc-pipeline`: the examples' Go producer, Python transactions and Go reader work through
+// HAProxy, with TLS and passwords, while each broker is killed in turn. Each record must arrive once, in the
+// order of its key, and without a long pause.
 import { chmodSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { defineScenario, option, requirePrograms, Skipped } from '@tidemark/harness';

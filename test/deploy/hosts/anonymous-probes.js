@@ -1,4 +1,5 @@
-// Calls every listener for clients and nodes without credentials, with and without TLS, for as long as a test runs.
+// Calls every listener for clients and nodes without credentials, with and without TLS, for as long as a test
+// runs.
 import { Buffer } from 'node:buffer';
 import http from 'node:http';
 import http2 from 'node:http2';

@@ -1,5 +1,6 @@
-// The application `shop` of the page, with only the permissions that `tidemark app create` has given it. It writes
-// orders, turns each one into a job in a transaction, and works on the jobs. It keeps its first addresses.
+// The application `shop` of the page, with only the permissions that `tidemark app create` has given it. It
+// writes orders, turns each one into a job in a transaction, and works on the jobs. It keeps its first
+// addresses.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { connect, stringDeserializer } from '@tidemark/client';

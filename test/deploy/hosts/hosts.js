@@ -1,5 +1,6 @@
-// Emulates an operator's machine and several hosts on one Linux machine with Docker. A host is an IP address and
-// a home directory. Its compose project has its own network, so nodes reach each other only at published ports.
+// Emulates an operator's machine and several hosts on one Linux machine with Docker. A host is an IP address
+// and a home directory. Its compose project has its own network, so nodes reach each other only at published
+// ports.
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

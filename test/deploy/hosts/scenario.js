@@ -1,5 +1,6 @@
 // `make suite NAME=hosts`: runs the commands of docs/operations/production.md while an application writes and
-// processes records. Every record must be stored once and processed, and no anonymous call may ever be served.
+// processes records. Every record must be stored once and processed, and no anonymous call may ever be
+// served.
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { randomUUID, X509Certificate } from 'node:crypto';
@@ -157,7 +158,8 @@ const ACTIONS = {
     await hosts.compose(hosts.addresses[2], 'restart --no-deps -t 0 node', { signal });
   },
 
-  // The files of the first two hosts still name the old host, which tries to join while its successor restarts.
+  // The files of the first two hosts still name the old host, which tries to join while its successor
+  // restarts.
   async 'update the image'(hosts, signal) {
     const [, , old, successor] = hosts.addresses;
     await hosts.follow('Update the image or the settings', { signal });

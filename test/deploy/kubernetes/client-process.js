@@ -1,6 +1,7 @@
 // A producer and a group consumer, on this machine or in a pod: node client-process.js OPTIONS-AS-JSON
 //
-// For each line on stdin, it compares the whole topic with all receipts so far, and prints the figures since the previous line as JSON.
+// For each line on stdin, it compares the whole topic with all receipts so far, and prints the figures since
+// the previous line as JSON.
 import { createInterface } from 'node:readline';
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { Load, readAll } from '../compose/load.js';

@@ -90,7 +90,9 @@ export async function startInsideClient(release, options) {
   return startProcess(command.split(' '), { ...options, brokers, topic: 'load-inside' });
 }
 
-/** An idempotent producer of librdkafka. Its topic has the broker's timestamps, from which the pauses follow. */
+/**
+ * An idempotent producer of librdkafka. Its topic has the broker's timestamps, from which the pauses follow.
+ */
 export class KafkaClient {
   name = 'load-kafka';
   #args;

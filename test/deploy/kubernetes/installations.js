@@ -98,7 +98,10 @@ async function checkRacks({ release, nodes }) {
   return `racks ${racks.join(', ')}`;
 }
 
-/** Each request has a new connection, so it fails unless the Service keeps the client on the broker with its session. */
+/**
+ * Each request has a new connection, so it fails unless the Service keeps the client on the broker with its
+ * session.
+ */
 async function checkConsole({ release, password }) {
   const script = `
     const api = 'https://tidemark-console.${release.namespace}.svc.cluster.local:9293/api';

@@ -1,5 +1,6 @@
-// `make test-kubernetes`: installs the Helm chart in the cluster of KUBECONFIG and operates it under load. The cluster needs three nodes
-// that have or can pull the image, and a default storage class. This machine must reach the node ports. The test cordons each node for a moment.
+// `make test-kubernetes`: installs the Helm chart in the cluster of KUBECONFIG and operates it under load.
+// The cluster needs three nodes that have or can pull the image, and a default storage class. This machine
+// must reach the node ports. The test cordons each node for a moment.
 import { randomUUID } from 'node:crypto';
 import { defineScenario, option, print, requirePrograms, Skipped } from '@tidemark/harness';
 import { Authority } from '../../integration/certificates.ts';

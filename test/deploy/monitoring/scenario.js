@@ -1,7 +1,7 @@
-// `make suite NAME=monitoring`: a real Prometheus scrapes three real servers under load and evaluates the alerts. Every query of every dashboard panel
-// must return data, and a rolling restart must fire no alert. Then a node is killed:
-// the corresponding alerts must fire, and must resolve when it is back. Requires `prometheus` and
-// `promtool` (Debian package: prometheus), otherwise the test is skipped.
+// `make suite NAME=monitoring`: a real Prometheus scrapes three real servers under load and evaluates the
+// alerts. Every query of every dashboard panel must return data, and a rolling restart must fire no alert.
+// Then a node is killed: the corresponding alerts must fire, and must resolve when it is back. Requires
+// `prometheus` and `promtool` (Debian package: prometheus), otherwise the test is skipped.
 import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -79,7 +79,8 @@ async function testMonitoring(_values, { folder, signal: stop, defer }) {
   await step('promtool: check the metrics of each node', 30_000, stop, async (signal) => {
     for (const { listeners } of nodes) {
       const page = await (await fetch(`http://${listeners.HTTP}/metrics`, { signal })).text();
-      // kafka_exporter exposes two sums over a topic as gauges, but promtool reserves their names for histograms.
+      // kafka_exporter exposes two sums over a topic as gauges, but promtool reserves their names for
+      // histograms.
       const lines = page.split('\n').filter((line) => !/kafka_consumergroup_\w+_sum\b/.test(line));
       await run(['promtool', 'check', 'metrics'], { signal, input: lines.join('\n') });
     }
@@ -176,7 +177,8 @@ scrape_configs:
         );
         await pause(2_000 * SCRAPE_SECONDS, signal);
       }
-      // A pending alert would fire later. The forecast for the disk depends on other programs on this machine.
+      // A pending alert would fire later. The forecast for the disk depends on other programs on this
+      // machine.
       await until('no alert is pending', signal, async () =>
         (await send('alerts')).alerts.every(({ labels }) => labels.alertname === 'TidemarkDiskFills'),
       );

@@ -1,6 +1,7 @@
-// `make suite NAME=rolling-restart`: restarts three real servers one after another with SIGTERM, while a producer with default settings and a consumer
-// are running. Prints client errors (there should be none), the longest time without an acknowledgement, and the duration of each restart.
-// At the end every acknowledged record must exist exactly once.
+// `make suite NAME=rolling-restart`: restarts three real servers one after another with SIGTERM, while a
+// producer with default settings and a consumer are running. Prints client errors (there should be none), the
+// longest time without an acknowledgement, and the duration of each restart. At the end every acknowledged
+// record must exist exactly once.
 import { performance } from 'node:perf_hooks';
 import { Consumer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';

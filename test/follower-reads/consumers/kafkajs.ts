@@ -12,7 +12,8 @@ const consumer = kafka.consumer({
   metadataMaxAge: 10_000,
   maxWaitTimeInMs: 100,
 });
-// Like the other consumers, it keeps its own positions. Otherwise it would repeat records whenever a commit fails because the coordinator moves.
+// Like the other consumers, it keeps its own positions. Otherwise it would repeat records whenever a commit
+// fails because the coordinator moves.
 const positions = new Map<number, string>();
 consumer.on(consumer.events.GROUP_JOIN, () => {
   for (const [partition, offset] of positions) consumer.seek({ topic, partition, offset });

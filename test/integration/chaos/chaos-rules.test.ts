@@ -1,4 +1,5 @@
-// Tests the chaos runner: it must detect planted violations of its liveness rules, its links must work, and it must clean up.
+// Tests the chaos runner: it must detect planted violations of its liveness rules, its links must work, and
+// it must clean up.
 import assert from 'node:assert/strict';
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -31,7 +32,10 @@ describe('chaos test tools', () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  /** Runs a fault with `acks` acknowledged writes to one of two partitions. After the fault, only the partitions in `goesOn` continue. */
+  /**
+   * Runs a fault with `acks` acknowledged writes to one of two partitions. After the fault, only the
+   * partitions in `goesOn` continue.
+   */
   async function struck(
     acks: number,
     over: { promise?: Fault['promise']; isWhole?: boolean; goesOn?: readonly string[] } = {},

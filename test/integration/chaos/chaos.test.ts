@@ -1,5 +1,5 @@
-// A short chaos run: a leader is killed while clients are running, and nothing is lost. The run and its recorded history must both report a
-// planted false acknowledgement.
+// A short chaos run: a leader is killed while clients are running, and nothing is lost. The run and its
+// recorded history must both report a planted false acknowledgement.
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
-// The growth check of the soak test must accept the figures of a healthy run, and find leaks that are added to them.
+// The growth check of the soak test must accept the figures of a healthy run, and find leaks that are added
+// to them.
 import { expect } from 'chai';
 import { FIGURES } from '../../../tools/chaos/soak/figures.ts';
 import { findGrowth } from '../../../tools/chaos/soak/growth.ts';
@@ -16,7 +17,9 @@ const WITHOUT_TREND = {
   bucket: [6.7, 6.8, 6.7, 6.3, 6.0, 5.7, 5.7, 6.1, 6.9].map((mebibytes) => mebibytes * 1_024),
 };
 
-/** The first hour of the same run, read from its plots, and the leak per hour that the check must find in it. */
+/**
+ * The first hour of the same run, read from its plots, and the leak per hour that the check must find in it.
+ */
 const FIRST_HOUR: Readonly<Record<string, readonly [healthy: Curve, leak: number]>> = {
   heap: [steps(5, [51.3, 55.2, 56.3, 57, 58, 58.8, 59.5, 60.4, 59, 59.6, 59.9, 60.5]), 6],
   external: [steps(5, [5.4, 7.5, 8.7, 9.7, 10, 9.3, 9.3, 8.8, 8.5, 8.8, 9.6, 9.6]), 12],

@@ -1,4 +1,5 @@
-// A development cluster and the tools to inspect it: `tidemark dev --brokers 3`, `cluster health -w`, `debug bundle`.
+// A development cluster and the tools to inspect it: `tidemark dev --brokers 3`, `cluster health -w`,
+// `debug bundle`.
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

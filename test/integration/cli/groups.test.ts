@@ -1,4 +1,5 @@
-// Consumer groups on the command line with a real server: read as a member, describe, reset and copy offsets, delete.
+// Consumer groups on the command line with a real server: read as a member, describe, reset and copy offsets,
+// delete.
 import { expect } from 'chai';
 import { connect, Consumer, Producer, ShareConsumer, UnrecoverableError } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';

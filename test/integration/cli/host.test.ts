@@ -1,4 +1,5 @@
-// `tidemark server` with `host.brokers`, as real processes: a single node grows into a host, which supervises its brokers.
+// `tidemark server` with `host.brokers`, as real processes: a single node grows into a host, which supervises
+// its brokers.
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

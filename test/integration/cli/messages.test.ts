@@ -1,4 +1,5 @@
-// Finding and tracing single records on the command line, with a real server. The commands run in this process, which is faster.
+// Finding and tracing single records on the command line, with a real server. The commands run in this
+// process, which is faster.
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect } from 'chai';

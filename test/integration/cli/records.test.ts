@@ -357,7 +357,10 @@ describe('tidemark produce and consume', () => {
   describe('while a broker is frozen @extended', () => {
     afterEach(() => server.resume());
 
-    /** Writes records until the command shows progress, which it does at most once a second after reading input. */
+    /**
+     * Writes records until the command shows progress, which it does at most once a second after reading
+     * input.
+     */
     const feed = async ({ process: { stdin, stderr } }: RunningCommand): Promise<void> => {
       const feeding = setInterval(() => stdin!.write('more\n'), 200);
       await once(stderr!, 'data');

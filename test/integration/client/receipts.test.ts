@@ -1,5 +1,5 @@
-// Receipts across a failover, on the command line. One of three nodes is killed while records are written, and all receipts are verified
-// afterwards. Then planted errors must be detected.
+// Receipts across a failover, on the command line. One of three nodes is killed while records are written,
+// and all receipts are verified afterwards. Then planted errors must be detected.
 import { readFile, writeFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -161,7 +161,8 @@ describe('tidemark produce --receipts and tidemark verify @extended', function (
     const { ok, records } = document.summary;
     expect(ok).to.equal(false);
     expect(records).to.include({ lost: lost.count, changed: 1, expired: 0 });
-    // The moved receipt overlaps the next one, so both refer to the same offsets. The command looks for the content around them.
+    // The moved receipt overlaps the next one, so both refer to the same offsets. The command looks for the
+    // content around them.
     expect(records['moved']).to.equal(moved.count);
     const of = (verdict: string) => document.findings.filter((finding) => finding.verdict === verdict);
     expect(of('lost')).to.have.length(1);

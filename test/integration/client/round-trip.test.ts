@@ -1,4 +1,5 @@
-// The client library with a real node in the same process: produce, consume and administer, also after a restart.
+// The client library with a real node in the same process: produce, consume and administer, also after a
+// restart.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

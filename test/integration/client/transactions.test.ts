@@ -1,4 +1,5 @@
-// A copy job with the client library: it reads, transforms, and writes the results together with its offsets, in transactions.
+// A copy job with the client library: it reads, transforms, and writes the results together with its offsets,
+// in transactions.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -87,7 +88,8 @@ describe('transactions of the client library', () => {
     expect(String(failure)).to.include('no paper');
     first.seekToCommitted();
     await copy(first, producer);
-    // The next worker uses the same transactional ID. The first one has read a record, but can no longer copy it.
+    // The next worker uses the same transactional ID. The first one has read a record, but can no longer copy
+    // it.
     const rest = await first.poll({ maxRecords: 1, timeoutMs: 20_000 });
     expect(rest.map(({ value }) => value)).to.deep.equal(['c']);
     const successor = writer('billing-1');

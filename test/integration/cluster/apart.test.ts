@@ -1,5 +1,5 @@
-// Separate controllers and brokers. Brokers follow the metadata without a vote, records are written and read while there is no active
-// controller, and a broker returns after a crash with all acknowledged records.
+// Separate controllers and brokers. Brokers follow the metadata without a vote, records are written and read
+// while there is no active controller, and a broker returns after a crash with all acknowledged records.
 import { expect } from 'chai';
 import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
@@ -121,7 +121,8 @@ describe('three controllers and two separate brokers @extended', () => {
     for (let round = 0; round < 3; round++) {
       const leader = await cluster.leader();
       await eventually('records that flow', () => sent.length > 10 || undefined);
-      // An election can be shorter than one append, so it is held back until records were acknowledged without a controller.
+      // An election can be shorter than one append, so it is held back until records were acknowledged
+      // without a controller.
       const others = controllers.filter((each) => each !== leader);
       for (const { server } of others) server.freeze();
       await leader.server.kill();

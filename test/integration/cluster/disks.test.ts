@@ -118,7 +118,8 @@ describe('a node that missed many metadata changes @extended', () => {
       const altered = await admin.configs.alterMany(
         names.map((name) => ({ resource: { type: 'topic', name }, changes })),
       );
-      // A controller that is busy with these changes can lose an election. The next turn overwrites all values.
+      // A controller that is busy with these changes can lose an election. The next turn overwrites all
+      // values.
       const errors = altered.flatMap(({ error }) => error ?? []);
       for (const error of errors) expect(error.error).to.equal('REQUEST_TIMED_OUT');
       isApplied = errors.length === 0;

@@ -1,5 +1,6 @@
-// Three nodes, each both broker and controller, with default timeouts. The active controller is killed repeatedly, and frozen once, while
-// topics are created through all nodes. Every acknowledged topic must exist exactly once on all nodes.
+// Three nodes, each both broker and controller, with default timeouts. The active controller is killed
+// repeatedly, and frozen once, while topics are created through all nodes. Every acknowledged topic must
+// exist exactly once on all nodes.
 import { expect } from 'chai';
 import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import { eventually } from '../../eventually.ts';
@@ -142,7 +143,8 @@ describe('failover of the active controller @extended', function () {
       const { brokers } = await next.cluster();
       return brokers.find(({ id }) => id === frozen.id)?.fenced === true ? true : undefined;
     });
-    // Send the requests while the node is frozen, so that it reads them before it receives messages from other nodes.
+    // Send the requests while the node is frozen, so that it reads them before it receives messages from
+    // other nodes.
     const known = new Set(creator.acknowledged.map(({ name }) => name)).size;
     const [quorum, described, created] = [
       frozen.call(quorumService.DescribeQuorum, {}),

@@ -1,5 +1,5 @@
-// Consumer groups in a cluster of three processes, with raw requests. The coordinator is killed, and the members continue with another
-// broker and their committed offsets.
+// Consumer groups in a cluster of three processes, with raw requests. The coordinator is killed, and the
+// members continue with another broker and their committed offsets.
 import { expect } from 'chai';
 import { Consumer } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';

@@ -1,5 +1,6 @@
-// Three nodes, each both broker and controller, with continuous writes. Sessions outlast the tests: a killed broker is fenced because its host
-// refuses connections, and a frozen one because it does not respond to other nodes. `packages/engine/quorum/test` checks the times on a simulated clock.
+// Three nodes, each both broker and controller, with continuous writes. Sessions outlast the tests: a killed
+// broker is fenced because its host refuses connections, and a frozen one because it does not respond to
+// other nodes. `packages/engine/quorum/test` checks the times on a simulated clock.
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
@@ -113,7 +114,10 @@ describe('failover of a killed broker @extended', () => {
     return brokers.find(({ id }) => id === node.id)?.fenced === true;
   };
 
-  /** Kills the node. Returns how long the partitions that it led rejected writes, and how long its restart took. */
+  /**
+   * Kills the node. Returns how long the partitions that it led rejected writes, and how long its restart
+   * took.
+   */
   async function kill(victim: ClusterNode): Promise<{ readonly gapMs: number; readonly backMs: number }> {
     const led = [...(await leaders()).entries()].filter(([, leader]) => leader === victim.id);
     expect(led, 'leads at least one partition').to.have.length.above(0);

@@ -29,7 +29,10 @@ describe('tidemark top and disk @extended', function () {
     await cluster.dispose();
   });
 
-  /** Runs a command in this process. Rates cover the last minute, and starting many processes would take up a good part of it. */
+  /**
+   * Runs a command in this process. Rates cover the last minute, and starting many processes would take up a
+   * good part of it.
+   */
   async function tidemark(
     args: readonly string[],
     input = '',

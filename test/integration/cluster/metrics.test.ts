@@ -1,4 +1,5 @@
-// Checks that a running node exposes every metric that dashboards, alerts and probes use, with help text and type.
+// Checks that a running node exposes every metric that dashboards, alerts and probes use, with help text and
+// type.
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';

@@ -1,4 +1,5 @@
-// Typical tasks of a cluster operator: inspect it, send requests to any node, transfer the leadership, restart it node by node.
+// Typical tasks of a cluster operator: inspect it, send requests to any node, transfer the leadership,
+// restart it node by node.
 import { expect } from 'chai';
 import { adminService, quorumService } from '@tidemark/grpc';
 import { eventually } from '../../eventually.ts';

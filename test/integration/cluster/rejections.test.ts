@@ -1,5 +1,5 @@
-// Invalid configurations of cluster nodes. Each one must be rejected with a message that contains the solution. Also tests a node that
-// waits for the cluster.
+// Invalid configurations of cluster nodes. Each one must be rejected with a message that contains the
+// solution. Also tests a node that waits for the cluster.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -95,8 +95,9 @@ describe('partitions with three replicas', () => {
         await writer.send({ topic: 'calls', value: 'one at a time' });
     };
     await send(20);
-    // Each record is appended by three brokers. The leader reads the request and two acknowledgements, and writes the record, two messages to
-    // followers and the response: 7 calls. A follower needs 3. The best of several rounds excludes what a busy machine adds.
+    // Each record is appended by three brokers. The leader reads the request and two acknowledgements, and
+    // writes the record, two messages to followers and the response: 7 calls. A follower needs 3. The best of
+    // several rounds excludes what a busy machine adds.
     const maxCalls = 7.5;
     const perAppend: number[] = [];
     while (perAppend.length < 200 && Math.min(...perAppend) >= maxCalls) {

@@ -1,4 +1,5 @@
-// This version reads the data and the bucket of every release, and keeps its API. test/compatibility/README.md says what to do after a failure.
+// This version reads the data and the bucket of every release, and keeps its API.
+// test/compatibility/README.md says what to do after a failure.
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -38,7 +38,10 @@ export class ConsoleBrowser {
   readonly page: Page;
   /** Ends with a slash. */
   readonly url: string;
-  /** Uncaught errors, violations of the content security policy, server errors, and requests outside of the prefix. */
+  /**
+   * Uncaught errors, violations of the content security policy, server errors, and requests outside of the
+   * prefix.
+   */
   readonly problems: string[] = [];
   readonly #browser: Browser;
   readonly #proxy: Server;

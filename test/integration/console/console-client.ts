@@ -1,4 +1,5 @@
-// An HTTP client for a console that keeps its cookie. Unlike `fetch`, it can set Host and use a client certificate.
+// An HTTP client for a console that keeps its cookie. Unlike `fetch`, it can set Host and use a client
+// certificate.
 import { once } from 'node:events';
 import {
   request as httpRequest,

@@ -1,4 +1,5 @@
-// The pages of the console in a browser. One file runs them all, because a cluster and a browser take seconds to start.
+// The pages of the console in a browser. One file runs them all, because a cluster and a browser take seconds
+// to start.
 import { useConsole } from './console-fixture.ts';
 import { testAccess } from './pages/access.ts';
 import { testBindings } from './pages/bindings.ts';

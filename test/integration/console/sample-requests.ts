@@ -1,4 +1,5 @@
-// Derives requests for every endpoint from the OpenAPI document, so that the security tests also cover new endpoints.
+// Derives requests for every endpoint from the OpenAPI document, so that the security tests also cover new
+// endpoints.
 import type { ConsoleClient } from './console-client.ts';
 
 /** The name of every topic, group or other resource in the requests. */
@@ -42,7 +43,10 @@ export interface SampleRequest {
   readonly body?: object;
 }
 
-/** Returns at least one value. For an object: one with the required fields, and one for each value of each field. */
+/**
+ * Returns at least one value. For an object: one with the required fields, and one for each value of each
+ * field.
+ */
 function samplesOf(schema: Schema, path: string, field = ''): readonly unknown[] {
   const given = VALUES[`${path} ${field}`] ?? VALUES[field] ?? schema.const;
   if (given !== undefined) return [given];

@@ -1,4 +1,5 @@
-// Limits of the console that take too long in real time. The server runs on a simulated clock, without a cluster.
+// Limits of the console that take too long in real time. The server runs on a simulated clock, without a
+// cluster.
 import { EventEmitter, once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { ConsoleServer } from '@tidemark/console';

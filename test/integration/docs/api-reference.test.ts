@@ -1,4 +1,5 @@
-// Generates the client's API reference as `make docs` does. TypeDoc fails on any warning, such as a broken link in a docstring.
+// Generates the client's API reference as `make docs` does. TypeDoc fails on any warning, such as a broken
+// link in a docstring.
 import { execFile } from 'node:child_process';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
-// Bundles an application with the published client as its README says, and runs it with and without the native codecs.
+// Bundles an application with the published client as its README says, and runs it with and without the
+// native codecs.
 import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

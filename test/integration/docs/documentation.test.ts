@@ -83,7 +83,8 @@ describe('documentation', () => {
   });
 
   it('names files and folders that exist', () => {
-    // A page may leave out the beginning of a path. `*` is any name, and recipes use AREA and NAME for what is still to be written.
+    // A page may leave out the beginning of a path. `*` is any name, and recipes use AREA and NAME for what
+    // is still to be written.
     const listing = paths.map((path) => `/${path}\n`).join('');
     const exists = (path: string): boolean => {
       const end = path.replace(/^(\.\.?\/)+|\/(AREA|NAME)\b.*|\/$/g, '').replaceAll('.', '\\.');

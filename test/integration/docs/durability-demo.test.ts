@@ -1,4 +1,5 @@
-// Runs the short variant of `make demo NAME=durability`, and checks which settings lose and refuse records. Speeds are not checked.
+// Runs the short variant of `make demo NAME=durability`, and checks which settings lose and refuse records.
+// Speeds are not checked.
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,7 +7,10 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { ROOT } from './installed-project.ts';
 
-/** For each fault, the settings (`ACKS MIN-ISR FLUSH`) that have lost records, and those that have refused some. */
+/**
+ * For each fault, the settings (`ACKS MIN-ISR FLUSH`) that have lost records, and those that have refused
+ * some.
+ */
 function outcomesIn(output: string): readonly { lost: string[]; refused: string[] }[] {
   const tables = output.split(/^ACKS .* LOST$/m).slice(1);
   return tables.map((table) => {

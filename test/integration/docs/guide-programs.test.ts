@@ -1,5 +1,6 @@
-// Follows the guides as a reader does: runs each `$ node FILE` with the program that the page shows under that
-// name, and compares the output with the page. Where the page shows ^C, the program must shut down cleanly.
+// Follows the guides as a reader does: runs each `$ node FILE` with the program that the page shows under
+// that name, and compares the output with the page. Where the page shows ^C, the program must shut down
+// cleanly.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';

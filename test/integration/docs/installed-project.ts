@@ -1,5 +1,5 @@
-// An npm project in a temporary directory, with the published packages installed from their tarballs. Other packages are copied from this
-// repository, so that npm downloads nothing.
+// An npm project in a temporary directory, with the published packages installed from their tarballs. Other
+// packages are copied from this repository, so that npm downloads nothing.
 import { execFile } from 'node:child_process';
 import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -57,7 +57,9 @@ export class InstalledProject {
     ]);
   }
 
-  /** Resolves with stdout. Rejects if the command fails. The path contains the commands of installed packages. */
+  /**
+   * Resolves with stdout. Rejects if the command fails. The path contains the commands of installed packages.
+   */
   async run(command: string, args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<string> {
     const path = `${join(this.folder, 'node_modules/.bin')}:${process.env['PATH'] ?? ''}`;
     try {
@@ -122,7 +124,10 @@ async function copyPackages(
   await writeFile(join(folder, 'package-lock.json'), JSON.stringify(locked));
 }
 
-/** Finds a package like Node.js, in the nearest `node_modules`. Returns undefined for an optional package that is not in the lock file. */
+/**
+ * Finds a package like Node.js, in the nearest `node_modules`. Returns undefined for an optional package that
+ * is not in the lock file.
+ */
 function locate(packages: Lock, from: string, name: string): string | undefined {
   for (let at = from; ; at = at.slice(0, Math.max(0, at.lastIndexOf('/node_modules/')))) {
     const path = `${at === '' ? '' : `${at}/`}node_modules/${name}`;

@@ -1,4 +1,5 @@
-// Checks the table from which the import rules are generated. Lint would silently skip a package that the table lacks or misplaces.
+// Checks the table from which the import rules are generated. Lint would silently skip a package that the
+// table lacks or misplaces.
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 

@@ -1,4 +1,5 @@
-// Extracts the TypeScript, JavaScript and shell examples of a Markdown file. A comment before a block defines how to test it:
+// Extracts the TypeScript, JavaScript and shell examples of a Markdown file. A comment before a block defines
+// how to test it:
 //
 //   <!-- not run: needs Docker -->     the reason is required
 //   <!-- run with: mocha -->           uses a test runner instead of running the file directly

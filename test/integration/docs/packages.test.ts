@@ -1,4 +1,5 @@
-// Tests the published packages as installed by users, all examples of their READMEs, and the project of Getting started.
+// Tests the published packages as installed by users, all examples of their READMEs, and the project of
+// Getting started.
 import { mkdir, readdir, realpath, readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join, relative } from 'node:path';

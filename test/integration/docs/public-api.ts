@@ -30,7 +30,10 @@ function docstringOf(node: ts.Declaration): Pick<PublicDeclaration, 'description
   };
 }
 
-/** The exports of `entryPoint`, their public members, and the types of the same package that their signatures mention. */
+/**
+ * The exports of `entryPoint`, their public members, and the types of the same package that their signatures
+ * mention.
+ */
 export function publicDeclarations(entryPoint: string): PublicDeclaration[] {
   const program = ts.createProgram([entryPoint], {
     module: ts.ModuleKind.NodeNext,

@@ -1,4 +1,5 @@
-// The README's walk-through without Docker and grpcurl: three local processes stand in for the containers, and `buf` sends the gRPC requests.
+// The README's walk-through without Docker and grpcurl: three local processes stand in for the containers,
+// and `buf` sends the gRPC requests.
 import { expect } from 'chai';
 import { eventually } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';

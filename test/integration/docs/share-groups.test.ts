@@ -1,4 +1,5 @@
-// Runs all examples of docs/guides/share-groups.md in order, and compares their standard output with the page.
+// Runs all examples of docs/guides/share-groups.md in order, and compares their standard output with the
+// page.
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

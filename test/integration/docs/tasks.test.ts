@@ -89,7 +89,10 @@ describe('docs/operations/tasks.md @extended', function () {
   }
 });
 
-/** The first line without numbers, units of time and column widths, because leaders, durations and sizes vary between runs. */
+/**
+ * The first line without numbers, units of time and column widths, because leaders, durations and sizes vary
+ * between runs.
+ */
 const shapeOf = (output: string): string =>
   output
     .split('\n', 1)[0]!

@@ -23,7 +23,10 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const EXAMPLE = join(ROOT, 'examples/uploads');
 /** The jobs of killed workers are released sooner than by default. */
 const SETTINGS = { ...ONLY_KILLS_FAIL_OVER, 'group.share.record.lock.duration.ms': '5000' };
-/** The final job prints a line after its writes. This preamble kills the worker there, before the handler returns. */
+/**
+ * The final job prints a line after its writes. This preamble kills the worker there, before the handler
+ * returns.
+ */
 const CRASH_IN_HANDLER = "console.log = () => process.kill(process.pid, 'SIGKILL');";
 /** The webhook answers this upload with `Retry-After`. */
 const THROTTLED = 'throttled';

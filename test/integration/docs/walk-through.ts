@@ -1,5 +1,6 @@
-// Follows the README as a reader does: saves its programs, types the commands of its `console` blocks, and compares their output. `make suite
-// NAME=compose` does that with Docker, and `readme.test.ts` with local processes.
+// Follows the README as a reader does: saves its programs, types the commands of its `console` blocks, and
+// compares their output. `make suite NAME=compose` does that with Docker, and `readme.test.ts` with local
+// processes.
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,7 +25,9 @@ export interface WalkThroughOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Resolves with the number of commands. The output of a command is compared only if the README shows some. */
+/**
+ * Resolves with the number of commands. The output of a command is compared only if the README shows some.
+ */
 export async function followReadme(options: WalkThroughOptions): Promise<number> {
   const { address, environment: env, prelude = '', standIn, signal } = options;
   const readme = (await readFile(join(ROOT, 'README.md'), 'utf8')).replaceAll(README_ADDRESS, address);

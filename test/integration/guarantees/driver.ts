@@ -11,7 +11,10 @@ export interface Driver {
   openWriter(topic: string): Promise<(value: string) => Promise<unknown>>;
   /** Rejects with the cause if the record is not accepted soon. */
   tryWrite(topic: string, value: string, acks: Acks): Promise<unknown>;
-  /** Appends the committed values of the topic to `seen`, from the start and through failures, until the test ends. */
+  /**
+   * Appends the committed values of the topic to `seen`, from the start and through failures, until the test
+   * ends.
+   */
   follow(topic: string, seen: string[]): Promise<void> | void;
   /**
    * Joins the group with the name of `input`, and takes its next record. One transaction copies that to all

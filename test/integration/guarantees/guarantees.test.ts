@@ -1,6 +1,6 @@
-// The guarantees of the README, for every kind of client. The clients of a row run at the same time, each with
-// its own topics, so they share the row's faults. A kill stands in for a power failure; the simulator also drops
-// what was not synced.
+// The guarantees of the README, for every kind of client. The clients of a row run at the same time, each
+// with its own topics, so they share the row's faults. A kill stands in for a power failure; the simulator
+// also drops what was not synced.
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import type { Admin } from '@tidemark/client/admin';
@@ -165,7 +165,10 @@ const table: readonly Row[] = [
   },
 ];
 
-/** Appends a last record, and returns the values before it. `followed` is the list of a reader that already runs. */
+/**
+ * Appends a last record, and returns the values before it. `followed` is the list of a reader that already
+ * runs.
+ */
 async function readAll({ client, topic }: Scene, name = topic, followed?: string[]): Promise<string[]> {
   const seen = followed ?? [];
   await (

@@ -1,4 +1,5 @@
-// Lints and renders the Helm chart, and checks that it agrees with the server. Skipped without Helm. `make test-kubernetes` installs it.
+// Lints and renders the Helm chart, and checks that it agrees with the server. Skipped without Helm.
+// `make test-kubernetes` installs it.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';

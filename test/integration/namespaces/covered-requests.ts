@@ -1,5 +1,6 @@
-// How each request keeps the users of a namespace out of other namespaces. Add a new request here. If `isolation.test.ts` then finds that it is never
-// denied, teach `generated-requests.ts` its fields. If it changes a new kind of state, add that to `victim.ts`.
+// How each request keeps the users of a namespace out of other namespaces. Add a new request here. If
+// `isolation.test.ts` then finds that it is never denied, teach `generated-requests.ts` its fields. If it
+// changes a new kind of state, add that to `victim.ts`.
 
 export interface Coverage {
   /** It names a resource or needs a permission on the cluster, and fails with an authorization error. */

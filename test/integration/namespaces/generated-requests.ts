@@ -1,5 +1,5 @@
-// Builds requests of both protocols from their schemas. Each field gets a plausible value by its name, so that the request passes validation and
-// refers to the given topic, group and transactional ID.
+// Builds requests of both protocols from their schemas. Each field gets a plausible value by its name, so
+// that the request passes validation and refers to the given topic, group and transactional ID.
 import type { FieldDescription } from '@tidemark/codec';
 import type { PartitionIndex } from '@tidemark/core';
 import { encodeAssignment, encodeSubscription } from '@tidemark/group';
@@ -101,7 +101,10 @@ export function grpcRequest({ fields }: MessageShape, target: Target, parent = '
 const records = [{ value: Buffer.from('intruder') }];
 const configResource = ({ subject, topic, group }: Target) => (subject === 'group' ? { group } : { topic });
 
-/** These calls refuse a request with all fields, because of its alternatives or tokens, before they check any name. */
+/**
+ * These calls refuse a request with all fields, because of its alternatives or tokens, before they check any
+ * name.
+ */
 export const writtenRequests: Readonly<Record<string, (target: Target) => object>> = {
   AlterConfig: (target) => ({
     ...configResource(target),

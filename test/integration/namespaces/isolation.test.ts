@@ -1,8 +1,10 @@
-// The user of the namespace `shop` sends every request of both protocols, in every version, with names and IDs of the namespace `bank`.
+// The user of the namespace `shop` sends every request of both protocols, in every version, with names and
+// IDs of the namespace `bank`.
 //
-// It learns nothing: no response contains a name, an ID or content of `bank` that was not in the request, and each is the same as for `void`, which
-// does not exist. It changes nothing: the operator sees the same state afterwards. Many generated requests would fail for other reasons, so
-// each name of `bank` must also cause an authorization error by itself.
+// It learns nothing: no response contains a name, an ID or content of `bank` that was not in the request, and
+// each is the same as for `void`, which does not exist. It changes nothing: the operator sees the same state
+// afterwards. Many generated requests would fail for other reasons, so each name of `bank` must also cause an
+// authorization error by itself.
 import { errorTable } from '@tidemark/core';
 import { type MethodSchema, methodSchemas } from '@tidemark/grpc';
 import { expect } from 'chai';

@@ -1,4 +1,5 @@
-// A broker in this process for tests of namespaces. Users log in on both protocols. The operator uses a listener without authentication.
+// A broker in this process for tests of namespaces. Users log in on both protocols. The operator uses a
+// listener without authentication.
 import type { ClientOptions } from '@tidemark/client';
 import { Admin, type NewNamespace } from '@tidemark/client/admin';
 import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';

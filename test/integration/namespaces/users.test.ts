@@ -1,4 +1,5 @@
-// The users of namespaces on a broker without ACLs: their limits, the command line, and what is left after a deletion.
+// The users of namespaces on a broker without ACLs: their limits, the command line, and what is left after a
+// deletion.
 import { connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { clusterService, groupService, logService, scheduleService } from '@tidemark/grpc';

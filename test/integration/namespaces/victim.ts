@@ -1,4 +1,5 @@
-// Fills a namespace with every kind of state, and reads that state as the operator. All content, and some names, contain `SECRET`.
+// Fills a namespace with every kind of state, and reads that state as the operator. All content, and some
+// names, contain `SECRET`.
 import type { ClientOptions } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { groupService, logService, scheduleService, transactionService } from '@tidemark/grpc';
@@ -8,7 +9,10 @@ import type { NamespaceBroker } from './namespace-broker.ts';
 
 export const SECRET = 'classified';
 
-/** Creates the topic `orders`, the consumer group `billing`, the share group `orders` and the transactional ID `tx`, all in use. */
+/**
+ * Creates the topic `orders`, the consumer group `billing`, the share group `orders` and the transactional ID
+ * `tx`, all in use.
+ */
 export async function populate(
   broker: NamespaceBroker,
   options: ClientOptions & { namespace: string },

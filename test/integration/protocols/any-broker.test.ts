@@ -1,5 +1,5 @@
-// Every public call works on every broker. Each call goes to the next broker, without retries, so it must also
-// see what the previous one has done through another broker.
+// Every public call works on every broker. Each call goes to the next broker, without retries, so it must
+// also see what the previous one has done through another broker.
 import { expect } from 'chai';
 import { until } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';

@@ -1,4 +1,5 @@
-// Real Kafka clients against a server: kafkajs, and where they are installed kcat (C) and kafka-python, as Debian packages them.
+// Real Kafka clients against a server: kafkajs, and where they are installed kcat (C) and kafka-python, as
+// Debian packages them.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -80,7 +81,8 @@ describe('Kafka clients', () => {
       topic: 'from-kafkajs',
       compression: CompressionTypes.GZIP,
       messages: [
-        // kafkajs writes this timestamp into the header of the batch, although the next record has a later one.
+        // kafkajs writes this timestamp into the header of the batch, although the next record has a later
+        // one.
         { key: 'a', value: '1', headers: { one: 'eins' }, timestamp: '1700000000000' },
         { key: 'b', value: null },
       ],

@@ -1,5 +1,5 @@
-// ProduceRecords and ProduceRecordStream over real gRPC: statuses, permissions and memory. Faults are covered on
-// simulated time, in plain-produce.test.ts.
+// ProduceRecords and ProduceRecordStream over real gRPC: statuses, permissions and memory. Faults are covered
+// on simulated time, in plain-produce.test.ts.
 import { status, type Client, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { logService, recordService, type CallDefinition } from '@tidemark/grpc';

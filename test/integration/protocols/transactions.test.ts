@@ -1,4 +1,5 @@
-// Transactions of a real Kafka client in a cluster of three brokers. The coordinators and the partitions are on different brokers.
+// Transactions of a real Kafka client in a cluster of three brokers. The coordinators and the partitions are
+// on different brokers.
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
@@ -49,7 +50,8 @@ describe('transactions in a cluster @extended', () => {
   ): Promise<void> => {
     const transaction = await producer.transaction();
     for (const topic of TOPICS) {
-      // If one of several brokers fails, kafkajs can send the records of the others again, with new sequence numbers.
+      // If one of several brokers fails, kafkajs can send the records of the others again, with new sequence
+      // numbers.
       for (const partition of [0, 1, 2]) await transaction.send({ topic, messages: [{ partition, value }] });
     }
     await transaction.sendOffsets({

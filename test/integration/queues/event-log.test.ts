@@ -1,4 +1,5 @@
-// The event log of a queue with retention and namespaces. `tools/simulation/test/clients/job-event-log.test.ts` tests the rest.
+// The event log of a queue with retention and namespaces.
+// `tools/simulation/test/clients/job-event-log.test.ts` tests the rest.
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
 import { until } from '../../eventually.ts';

@@ -31,7 +31,9 @@ export class GrpcQueue {
     this.name = name;
   }
 
-  /** Returns `added`, `duplicate` or the name of the error for each job, or only the error of the whole call. */
+  /**
+   * Returns `added`, `duplicate` or the name of the error for each job, or only the error of the whole call.
+   */
   tryAdd(jobs: readonly (string | TextJob)[], { timeoutMs = 600_000 } = {}): Promise<string[]> {
     const request = {
       queue: this.name,

@@ -1,5 +1,6 @@
-// The table of job queues in docs/reference/guarantees.md, for each kind of client and in every order of first use. Each row gets a new queue
-// for each order. Its worker has the job `first` when the row's check begins.
+// The table of job queues in docs/reference/guarantees.md, for each kind of client and in every order of
+// first use. Each row gets a new queue for each order. Its worker has the job `first` when the row's check
+// begins.
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'chai';
@@ -28,7 +29,10 @@ type Kind = (typeof KINDS)[number];
 interface Order {
   readonly adder: Kind;
   readonly worker: Kind;
-  /** The adder also reads. Kafka's protocol cannot declare a queue, so an operator does that after its first use, unless `first` says so. */
+  /**
+   * The adder also reads. Kafka's protocol cannot declare a queue, so an operator does that after its first
+   * use, unless `first` says so.
+   */
   readonly first: 'add' | 'declare' | 'read' | 'work';
 }
 
@@ -311,7 +315,10 @@ describe('the guarantees of job queues', () => {
     };
   }
 
-  /** Reports all orders that fail. All queues are set up before the first check, which can change the broker's retention. */
+  /**
+   * Reports all orders that fail. All queues are set up before the first check, which can change the broker's
+   * retention.
+   */
   async function verify(guarantee: Guarantee, orders: readonly Order[]): Promise<void> {
     const scenes = orders.map((order) => setUp(guarantee, order));
     await Promise.allSettled(scenes);

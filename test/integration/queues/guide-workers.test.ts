@@ -79,7 +79,10 @@ describe('the workers in the guide to QueueService', () => {
       rmSync(folder, { recursive: true, force: true });
     });
 
-    /** The library's worker keeps the first job, so the program gets the others. One of them fails, and the program must resume to report that. */
+    /**
+     * The library's worker keeps the first job, so the program gets the others. One of them fails, and the
+     * program must resume to report that.
+     */
     async function verify(command: string, ...args: readonly string[]): Promise<void> {
       const mails = tidemark.queue<{ to: string }>('mails', { attempts: 2, backoff: 0 });
       const [started, finished] = [deferred(), deferred()];

@@ -1,4 +1,5 @@
-// A producer and a share consumer that use a queue over Kafka's protocol. Like Kafka's clients, they let the broker create missing topics.
+// A producer and a share consumer that use a queue over Kafka's protocol. Like Kafka's clients, they let the
+// broker create missing topics.
 import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import { errorName } from '@tidemark/core';

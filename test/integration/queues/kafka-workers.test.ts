@@ -1,4 +1,5 @@
-// Share consumers of Kafka's protocol know nothing of flows, `maxActive` and cancellations, which brokers enforce for them.
+// Share consumers of Kafka's protocol know nothing of flows, `maxActive` and cancellations, which brokers
+// enforce for them.
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { connect, type Tidemark } from '@tidemark/client';

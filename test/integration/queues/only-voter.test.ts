@@ -1,4 +1,5 @@
-// A configuration that lists a broker as the only voter, as Kafka's for a single node do, needs no settings for the internal topics.
+// A configuration that lists a broker as the only voter, as Kafka's for a single node do, needs no settings
+// for the internal topics.
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
 import { TestBroker } from '../../../packages/server/broker/test/harness.ts';

@@ -1,4 +1,5 @@
-// A client of QueueService is connected to one of three brokers, while the leader of its queue or its own broker fails.
+// A client of QueueService is connected to one of three brokers, while the leader of its queue or its own
+// broker fails.
 import { expect } from 'chai';
 import { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
 import { eventually } from '../../eventually.ts';

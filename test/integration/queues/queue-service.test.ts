@@ -1,4 +1,5 @@
-// QueueService as a client in any language sees it. guarantees.test.ts has what it shares with the other kinds of client.
+// QueueService as a client in any language sees it. guarantees.test.ts has what it shares with the other
+// kinds of client.
 import { rmSync } from 'node:fs';
 import { expect } from 'chai';
 import fc from 'fast-check';

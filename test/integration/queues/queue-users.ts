@@ -1,4 +1,5 @@
-// The three kinds of client of a queue behind one interface, for guarantees.test.ts. Each uses only what its own API or protocol has.
+// The three kinds of client of a queue behind one interface, for guarantees.test.ts. Each uses only what its
+// own API or protocol has.
 import { deferred } from '@tidemark/async';
 import type { Tidemark } from '@tidemark/client';
 import { publicAdminService, queueService } from '@tidemark/grpc';

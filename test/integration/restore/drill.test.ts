@@ -1,4 +1,5 @@
-// Three real nodes lose all their disks under load. One command restores them, and the same applications continue.
+// Three real nodes lose all their disks under load. One command restores them, and the same applications
+// continue.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -87,7 +88,10 @@ function drill(isTiered: boolean): void {
 
   const startShop = (): Shop => (shops[shops.length] = new Shop(addresses));
 
-  /** Starts a Kafka consumer that runs through the loss and the restore. Returns the orders that it has read so far. */
+  /**
+   * Starts a Kafka consumer that runs through the loss and the restore. Returns the orders that it has read
+   * so far.
+   */
   async function startSurvivor(): Promise<readonly string[]> {
     const read: string[] = [];
     survivor = new Kafka({
@@ -173,7 +177,9 @@ function drill(isTiered: boolean): void {
       (await stockRecords()).every(([key, value]) => key !== `reserved-${order}` || value === ''),
     );
 
-  /** The compacted topic must have exactly the state after one transaction, which is not before `finished`. */
+  /**
+   * The compacted topic must have exactly the state after one transaction, which is not before `finished`.
+   */
   async function expectStock(finished: readonly string[]): Promise<void> {
     const stock = Object.fromEntries([...new Map(await stockRecords())].filter(([, value]) => value !== ''));
     const { latest = '' } = stock;

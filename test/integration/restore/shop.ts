@@ -1,12 +1,13 @@
-// The applications of the restore drill, in one process. They know nothing of backups, and report what they do to their parent.
-// Arguments: the addresses for gRPC and for Kafka's protocol, each separated by commas. Any message from the parent stops new orders.
+// The applications of the restore drill, in one process. They know nothing of backups, and report what they
+// do to their parent. Arguments: the addresses for gRPC and for Kafka's protocol, each separated by commas.
+// Any message from the parent stops new orders.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Kafka, logLevel } from 'kafkajs';
 import { connect, UnrecoverableError } from '@tidemark/client';
 
 /**
- * What has happened to the order with an ID. For `tick`, the ID is that of a cron job, and for `error`, it is the
- * message. For `faxed`, a space and the generated ID of the job follow.
+ * What has happened to the order with an ID. For `tick`, the ID is that of a cron job, and for `error`, it is
+ * the message. For `faxed`, a space and the generated ID of the job follow.
  */
 export type Step =
   | 'audited'

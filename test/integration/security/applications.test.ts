@@ -1,5 +1,5 @@
-// `tidemark app create` on a new, secured cluster: each kind of client works with what the command prints, and an
-// application can do nothing else.
+// `tidemark app create` on a new, secured cluster: each kind of client works with what the command prints,
+// and an application can do nothing else.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

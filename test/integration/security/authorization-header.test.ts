@@ -1,5 +1,5 @@
-// Passwords and JWTs in the header `authorization`: from plain gRPC clients, through proxies, and from the client
-// library and the command line.
+// Passwords and JWTs in the header `authorization`: from plain gRPC clients, through proxies, and from the
+// client library and the command line.
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
-// Runs every attack briefly against the same broker. `make chaos NAME=hostile` runs them for longer and measures the latency.
-// The broker must stay up and keep serving requests.
+// Runs every attack briefly against the same broker. `make chaos NAME=hostile` runs them for longer and
+// measures the latency. The broker must stay up and keep serving requests.
 import { expect } from 'chai';
 import { attacks } from '../../../tools/chaos/hostile/attacks.ts';
 import { HEADER, HostileRun, line } from '../../../tools/chaos/hostile/run-hostile.ts';
@@ -21,8 +21,8 @@ const HEAP_MB = 96;
 /** Three semi-spaces of 16 MiB, which `--max-old-space-size` does not include. */
 const YOUNG_HEAP_MB = 48;
 /**
- * The heap, the process, and the buffers that clients can fill (docs/reference/memory.md): the log tail, three times the requests,
- * twice the responses, twice an uncompressed batch, and pages of metrics.
+ * The heap, the process, and the buffers that clients can fill (docs/reference/memory.md): the log tail,
+ * three times the requests, twice the responses, twice an uncompressed batch, and pages of metrics.
  */
 const MAX_RSS_MB = HEAP_MB + YOUNG_HEAP_MB + 96 + 32 + 3 * 32 + 2 * 32 + 2 * 32 + 16;
 

@@ -93,7 +93,8 @@ describe('the network between nodes with TLS', () => {
     });
     b.network.sendBulk(a.network.self, [new Uint8Array(1_000_000)]);
     expect(await large).to.equal(1_000_000);
-    // Other tests run at the same time. Their nodes may look for a stopped node at a port that was given to this one.
+    // Other tests run at the same time. Their nodes may look for a stopped node at a port that was given to
+    // this one.
     const log = [...a.log, ...b.log].filter((line) => !line.includes('wrong version number'));
     expect(log).to.deep.equal([]);
   });

@@ -1,5 +1,5 @@
-// A cluster with SASL users and TLS. An operator with a certificate creates users and their ACLs. Clients with a properties file produce
-// and consume, and continue when their session expires.
+// A cluster with SASL users and TLS. An operator with a certificate creates users and their ACLs. Clients
+// with a properties file produce and consume, and continue when their session expires.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -104,7 +104,8 @@ describe('a cluster with SASL users @extended', () => {
     const rejected = await asAnn(['produce', 'orders'], 'a\n');
     expect(rejected.code).to.equal(1);
     expect(rejected.stderr).to.contain('TOPIC_AUTHORIZATION_FAILED: User:ann may not describe topic orders');
-    // Without permission to write, the brokers reject the request for a producer ID. The records must not wait for it.
+    // Without permission to write, the brokers reject the request for a producer ID. The records must not
+    // wait for it.
     await must(['acl', 'add', '--allow', 'User:ann', '--topic', 'orders', '--operation', 'read']);
     const reader = await asAnn(['produce', 'orders', '--timeout', '1h'], 'a\n');
     expect(reader.code).to.equal(1);

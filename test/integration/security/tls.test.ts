@@ -1,5 +1,5 @@
-// TLS for clients and nodes, with running brokers and test certificates: accepted and rejected connections, error messages, and replaced
-// certificates.
+// TLS for clients and nodes, with running brokers and test certificates: accepted and rejected connections,
+// error messages, and replaced certificates.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -49,7 +49,9 @@ async function failureOf(address: string, credentials?: ChannelCredentials): Pro
   }
 }
 
-/** Connects like a node, and begins the handshake of nodes as node 1. Returns the first bytes of the response. */
+/**
+ * Connects like a node, and begins the handshake of nodes as node 1. Returns the first bytes of the response.
+ */
 function poseAsNode(address: string, to: number, files?: TlsFiles): Promise<string> {
   const [host, port] = address.split(':') as [string, string];
   return new Promise((resolve) => {
@@ -200,7 +202,8 @@ describe('a cluster with TLS @extended', () => {
 
   it('does not accept client certificates for nodes', async () => {
     const { address, peerAddress } = cluster.node(2);
-    // With a client certificate the TLS handshake succeeds, but the connection is closed because the caller is not a node.
+    // With a client certificate the TLS handshake succeeds, but the connection is closed because the caller
+    // is not a node.
     expect(await poseAsNode(peerAddress, 2, filesOf(authority, client))).to.equal('closed');
     // The name resembles that of a node.
     const nearly = authority.issue({ commonName: 'alice', organization: 'CN=node-1' });

@@ -5,7 +5,8 @@ export interface Cell {
   readonly sizeBytes: number;
   readonly acks: '1' | 'all';
   /**
-   * `ack`: acks=all waits until the data is on disk. `os`: the data may be in the page cache. For `ack`, Kafka runs with flush.messages=1.
+   * `ack`: acks=all waits until the data is on disk. `os`: the data may be in the page cache. For `ack`,
+   * Kafka runs with flush.messages=1.
    */
   readonly flush: 'ack' | 'os';
   /** Replication factor. min.insync.replicas is one less, but at least 1. */
@@ -50,7 +51,10 @@ export interface CellResult {
 /** Duration of a cell with a fixed rate. */
 const RATE_SECONDS = 15;
 
-/** For each combination: one cell at full speed, with enough records to measure but at most ten million, and one for each rate. */
+/**
+ * For each combination: one cell at full speed, with enough records to measure but at most ten million, and
+ * one for each rate.
+ */
 export function cells(options: {
   readonly partitions: readonly number[];
   readonly sizes: readonly number[];

@@ -44,7 +44,9 @@ export async function run(
   }
 }
 
-/** Returns stdout. Throws with the first lines of the error output if the process fails or exceeds `maxMs`. */
+/**
+ * Returns stdout. Throws with the first lines of the error output if the process fails or exceeds `maxMs`.
+ */
 export async function outputOf(command: string, args: readonly string[], maxMs: number): Promise<string> {
   const { code, stdout, stderr, timedOut } = await run(command, args, { maxMs });
   if (code === 0 && !timedOut) return stdout;

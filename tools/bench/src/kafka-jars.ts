@@ -1,5 +1,5 @@
-// The jars of Apache Kafka, for the benchmarks and the differential test. Maven downloads them once, unless `KAFKA_LIBS` names a folder that
-// has them.
+// The jars of Apache Kafka, for the benchmarks and the differential test. Maven downloads them once, unless
+// `KAFKA_LIBS` names a folder that has them.
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { join } from 'node:path';
@@ -31,7 +31,10 @@ export function requireKafka(): void {
   if (!isInstalled()) requirePrograms('mvn');
 }
 
-/** Downloads the jars if necessary. Returns the options of `java` for the class path and for logging to stderr. */
+/**
+ * Downloads the jars if necessary. Returns the options of `java` for the class path and for logging to
+ * stderr.
+ */
 export async function installKafka(): Promise<readonly string[]> {
   if (!isInstalled()) {
     const project = ['-f', pathOf('../kafka/pom.xml'), `-Dkafka.version=${KAFKA_VERSION}`];
@@ -41,7 +44,10 @@ export async function installKafka(): Promise<readonly string[]> {
   return [`-Dlog4j2.configurationFile=${pathOf('../kafka/log4j2.properties')}`, '-cp', join(LIBS, '*')];
 }
 
-/** Runs a class of Kafka, or a Java source file that uses its client. Returns the output, and throws if it fails. */
+/**
+ * Runs a class of Kafka, or a Java source file that uses its client. Returns the output, and throws if it
+ * fails.
+ */
 export async function runKafkaTool(tool: string, args: readonly string[], maxMs: number): Promise<string> {
   const options = ['-Xms256m', '-Xmx512m', ...KAFKA_JVM_OPTIONS, ...(await installKafka())];
   return outputOf('java', [...options, tool, ...args], maxMs);

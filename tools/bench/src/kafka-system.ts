@@ -1,4 +1,5 @@
-// A cluster of Apache Kafka on free loopback ports, with the heap and the JVM options that Kafka ships. Each broker is also a controller.
+// A cluster of Apache Kafka on free loopback ports, with the heap and the JVM options that Kafka ships. Each
+// broker is also a controller.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-// Formats the results as a table with one row per cell and system, so that the numbers of both systems are below each other.
+// Formats the results as a table with one row per cell and system, so that the numbers of both systems are
+// below each other.
 import type { CellResult } from './cell.ts';
 
 const HEADERS = [

@@ -1,5 +1,5 @@
-// Formats several rounds of the same matrix: the median of each figure, with its range in brackets. Rounds alternate between the systems, so
-// that changes in the machine's speed affect all of them.
+// Formats several rounds of the same matrix: the median of each figure, with its range in brackets. Rounds
+// alternate between the systems, so that changes in the machine's speed affect all of them.
 import type { CellResult } from './cell.ts';
 import { alignedTable, count, fixed } from './report.ts';
 
@@ -18,7 +18,9 @@ const HEADERS = [
   'FAILED',
 ] as const;
 
-/** Measures the systems one after the other, in reverse order in every other round. Progress goes to stderr. */
+/**
+ * Measures the systems one after the other, in reverse order in every other round. Progress goes to stderr.
+ */
 export async function measureInTurn<T>(
   rounds: number,
   systems: readonly string[],
@@ -52,7 +54,9 @@ export function range(values: readonly (number | undefined)[], format: (value: n
     : `${middle} (${format(Math.min(...known))}-${format(Math.max(...known))})`;
 }
 
-/** Processor time of all brokers per record written, in µs. At full speed this includes reading the record. */
+/**
+ * Processor time of all brokers per record written, in µs. At full speed this includes reading the record.
+ */
 const cpuPerRecordUs = ({ cpuSecondsPerGb, cell }: CellResult): number | undefined =>
   cpuSecondsPerGb === undefined ? undefined : (cpuSecondsPerGb * cell.sizeBytes) / 1_000;
 

@@ -1,5 +1,5 @@
-// Measures Tidemark as users run it: `tidemark server` processes with their own directories, on ports chosen by the system, measured with
-// `tidemark bench`.
+// Measures Tidemark as users run it: `tidemark server` processes with their own directories, on ports chosen
+// by the system, measured with `tidemark bench`.
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cliOf, LocalCluster, type ServerSettings } from '@tidemark/launcher';
@@ -9,7 +9,10 @@ import type { MeasuredSystem } from './system.ts';
 
 const IN_SYNC_MS = 120_000;
 export const CLI = cliOf(fileURLToPath(new URL('../../..', import.meta.url)));
-/** The servers share the session and the environment of this process, like the systems that they are compared with. */
+/**
+ * The servers share the session and the environment of this process, like the systems that they are compared
+ * with.
+ */
 export const PROCESS_OPTIONS = { isDetached: false, environment: process.env, timeoutMs: 30_000 };
 
 interface BenchOutput {
@@ -51,7 +54,8 @@ export interface TidemarkOptions {
 export async function startTidemark(options: TidemarkOptions): Promise<TidemarkSystem> {
   const { brokers, maxSeconds, kafkaListener = false, before, node, settings = [] } = options;
   const command = before === undefined ? CLI : cliOf(before);
-  // With PEER, a node expects others to join, and waits for three brokers before it creates the topics of groups and queues.
+  // With PEER, a node expects others to join, and waits for three brokers before it creates the topics of
+  // groups and queues.
   const peer =
     brokers > 1 || settings.some((text) => text.startsWith('host.brokers=')) ? (['PEER'] as const) : [];
   const cluster = await LocalCluster.start({

@@ -9,8 +9,9 @@ import { until } from '../../../test/eventually.ts';
 import { needs } from '../../../test/requirements.ts';
 
 /**
- * The runner, with a watchdog that the hanging file triggers by a signal. Short real limits would also end healthy processes on a slow machine.
- * The signal is handled after the status reports that were sent before it.
+ * The runner, with a watchdog that the hanging file triggers by a signal. Short real limits would also end
+ * healthy processes on a slow machine. The signal is handled after the status reports that were sent before
+ * it.
  */
 const RUNNER = `
   import { syncBuiltinESMExports } from 'node:module';

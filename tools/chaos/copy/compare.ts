@@ -1,4 +1,5 @@
-// Compares the topics of a copy job: the copies must have the same records in the same order, and every transaction must be complete.
+// Compares the topics of a copy job: the copies must have the same records in the same order, and every
+// transaction must be complete.
 import { createHash } from 'node:crypto';
 import { Consumer } from '@tidemark/client';
 
@@ -15,7 +16,10 @@ const TIMEOUT_MS = 60_000;
 /** Time in which surplus records would arrive. */
 const QUIET_MS = 5_000;
 
-/** Reads the committed records from the start, until there are at least `expected` and no more follow, or none arrives for a minute. */
+/**
+ * Reads the committed records from the start, until there are at least `expected` and no more follow, or none
+ * arrives for a minute.
+ */
 export async function contentOf(
   brokers: readonly string[],
   topic: string,

@@ -1,5 +1,5 @@
-// Copies records across three topics in transactions, while brokers, coordinators and workers are killed, frozen and cut off.
-// All topics must end with the same records in the same order.
+// Copies records across three topics in transactions, while brokers, coordinators and workers are killed,
+// frozen and cut off. All topics must end with the same records in the same order.
 import { openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';

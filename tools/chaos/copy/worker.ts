@@ -1,6 +1,6 @@
-// Copies records from one topic to another, in transactions. Arguments: addresses of the brokers, the two topics, and the transactional ID.
-// Prints `committed N` or `aborted REASON` for each transaction, and to stderr which records it reads. It runs until it is killed or fenced
-// (exit code 3).
+// Copies records from one topic to another, in transactions. Arguments: addresses of the brokers, the two
+// topics, and the transactional ID. Prints `committed N` or `aborted REASON` for each transaction, and to
+// stderr which records it reads. It runs until it is killed or fenced (exit code 3).
 import { randomUUID } from 'node:crypto';
 import { Consumer, Producer, ProducerFenced } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';

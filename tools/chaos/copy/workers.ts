@@ -1,4 +1,5 @@
-// The worker processes of a copy job. They are killed and replaced, or frozen while another process takes over their transactional ID.
+// The worker processes of a copy job. They are killed and replaced, or frozen while another process takes
+// over their transactional ID.
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -41,7 +42,10 @@ export class Workers {
     this.#start(place);
   }
 
-  /** Freezes a worker, starts another process with the same transactional ID, and lets the first one continue. It must be fenced. */
+  /**
+   * Freezes a worker, starts another process with the same transactional ID, and lets the first one continue.
+   * It must be fenced.
+   */
   async takeOver(draw: (bound: number) => number): Promise<void> {
     const [place, child] = this.#any(draw);
     child.kill('SIGSTOP');

@@ -1,5 +1,5 @@
-// Runs attacks in a separate process with its own event loop. A message selects the attack, the target and the duration. The process
-// responds when the attack is over.
+// Runs attacks in a separate process with its own event loop. A message selects the attack, the target and
+// the duration. The process responds when the attack is over.
 import { attacks } from './attacks.ts';
 import type { Target } from './target.ts';
 

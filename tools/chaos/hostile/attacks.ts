@@ -1,5 +1,6 @@
-// Attacks of a hostile client. Each one runs for a given time and uses raw sockets and HTTP/2 or gRPC frames that our libraries would never
-// send. All connections come from 127.0.0.2, which distinguishes them from the healthy client.
+// Attacks of a hostile client. Each one runs for a given time and uses raw sockets and HTTP/2 or gRPC frames
+// that our libraries would never send. All connections come from 127.0.0.2, which distinguishes them from the
+// healthy client.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
@@ -226,9 +227,13 @@ const halfMessages: Timed = async (target, untilMs) => {
   for (const session of sessions) session.close();
 };
 
-/** Sends a message in frames of one byte each. This needs ten bytes on the wire per byte of data, plus the memory for each piece. */
+/**
+ * Sends a message in frames of one byte each. This needs ten bytes on the wire per byte of data, plus the
+ * memory for each piece.
+ */
 const crumbs: Timed = async (target, untilMs) => {
-  // HEADERS of POST /tidemark.internal.v1.LogService/ProduceStream: two indexed fields, and three with names from the static table.
+  // HEADERS of POST /tidemark.internal.v1.LogService/ProduceStream: two indexed fields, and three with names
+  // from the static table.
   const literal = (index: number[], value: string): Buffer =>
     Buffer.concat([Buffer.from(index), Buffer.from([value.length]), Buffer.from(value)]);
   const headers = Buffer.concat([
@@ -257,7 +262,10 @@ const crumbs: Timed = async (target, untilMs) => {
   await Promise.all(Array.from({ length: 4 }, worker));
 };
 
-/** Sends many large, complete requests at the same time, more than may be in flight. The waiting ones need memory. */
+/**
+ * Sends many large, complete requests at the same time, more than may be in flight. The waiting ones need
+ * memory.
+ */
 const crowd: Timed = (target, untilMs) => {
   const batches = Buffer.alloc(12 * MIB, 1);
   const message = serialized(logService.Produce, {
@@ -266,7 +274,10 @@ const crowd: Timed = (target, untilMs) => {
   return repeat(target, untilMs, logService.Produce.path, () => message, { parallel: 64 });
 };
 
-/** Fetches with fifty thousand partitions each: one megabyte on the wire, fifty in memory, and a result for each partition. */
+/**
+ * Fetches with fifty thousand partitions each: one megabyte on the wire, fifty in memory, and a result for
+ * each partition.
+ */
 const fatFetches: Timed = async (target, untilMs) => {
   const partitions = Array.from({ length: 50_000 }, () => ({
     topic: 'quiet',
@@ -375,8 +386,8 @@ const unauthenticatedAdmin: Timed = (target, untilMs) => {
 };
 
 /**
- * Connects to the listener for nodes with a client certificate, without a certificate and without TLS, and sends node messages to the
- * listener for clients.
+ * Connects to the listener for nodes with a client certificate, without a certificate and without TLS, and
+ * sends node messages to the listener for clients.
  */
 const posingAsNode: Timed = async (target, untilMs) => {
   const { host, port, peerPort } = target;
@@ -439,8 +450,8 @@ const timed: Readonly<Record<string, Timed>> = {
 };
 
 /**
- * In the order of the threat table: sizes, frames, HTTP/2, counts, batches, names, changes, readers, connections, passwords,
- * administration, nodes, the Kafka listener.
+ * In the order of the threat table: sizes, frames, HTTP/2, counts, batches, names, changes, readers,
+ * connections, passwords, administration, nodes, the Kafka listener.
  */
 export const attacks: Readonly<Record<string, Attack>> = Object.fromEntries(
   Object.entries(timed).map(([name, attack]) => [

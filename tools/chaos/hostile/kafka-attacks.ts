@@ -17,7 +17,10 @@ import { MIB, running, tcp, type Target, type Timed } from './target.ts';
 
 const REQUEST_BYTES = 12 * MIB;
 
-/** Waits until the socket has sent everything, has responded, or is closed. Limited, because the broker may not read. */
+/**
+ * Waits until the socket has sent everything, has responded, or is closed. Limited, because the broker may
+ * not read.
+ */
 const settled = async (socket: Socket, event: 'data' | 'drain', untilMs: number): Promise<void> => {
   if (socket.destroyed) return;
   const over = new AbortController();
@@ -97,7 +100,10 @@ const large = lazily(() => {
 });
 const crowd = requests(64, large);
 
-/** A hundred thousand topics in a request: few bytes on the wire, many objects in memory, and a response for each. */
+/**
+ * A hundred thousand topics in a request: few bytes on the wire, many objects in memory, and a response for
+ * each.
+ */
 const manyTopics = lazily(() =>
   encoded(metadata, 9, {
     topics: Array.from({ length: 100_000 }, (_, at) => ({ name: `x${at}`, topicId: '' })),

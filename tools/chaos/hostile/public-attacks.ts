@@ -1,5 +1,5 @@
-// Attacks on RecordService and QueueService. Each stream or call has another client ID, so that the broker can
-// share nothing between them.
+// Attacks on RecordService and QueueService. Each stream or call has another client ID, so that the broker
+// can share nothing between them.
 import type { ClientHttp2Stream } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CLIENT_ID_HEADER, queueService, recordService, type CallDefinition } from '@tidemark/grpc';
@@ -81,8 +81,8 @@ const flood =
   };
 
 /**
- * Earns a large window on each connection, and then fills it in streams that the broker has stopped reading. They
- * have failed, but their status waits behind a response that this client does not accept.
+ * Earns a large window on each connection, and then fills it in streams that the broker has stopped reading.
+ * They have failed, but their status waits behind a response that this client does not accept.
  */
 const pausedUploads =
   (streamsPerConnection: number): Timed =>

@@ -1,4 +1,5 @@
-// Runs attacks against a real broker while a healthy client writes and reads. Measures the client's latency and the broker's memory.
+// Runs attacks against a real broker while a healthy client writes and reads. Measures the client's latency
+// and the broker's memory.
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -29,7 +30,10 @@ export interface Figures {
   /** Empty without a failure. */
   readonly lastFailure: string;
   readonly peakRssMb: number;
-  /** Memory in use after the attack: the heap and external buffers. The rest of RSS is free but not yet returned to the system. */
+  /**
+   * Memory in use after the attack: the heap and external buffers. The rest of RSS is free but not yet
+   * returned to the system.
+   */
   readonly heldMb: number;
 }
 

@@ -1,4 +1,5 @@
-// Runs attacks against one broker and prints a table. Fails if the healthy client was not served or the broker exceeded its memory limit.
+// Runs attacks against one broker and prints a table. Fails if the healthy client was not served or the
+// broker exceeded its memory limit.
 import { defineScenario, option, type OptionValues, type Verdict } from '@tidemark/harness';
 import { COMPOSE_MEMORY_MB, COMPOSE_NODE } from '../compose-node.ts';
 import { attacks } from './attacks.ts';
@@ -6,8 +7,8 @@ import { HEADER, HostileRun, line } from './run-hostile.ts';
 
 const MAX_P99_MS = 2_000;
 /**
- * The limit with default settings: the buffers that clients can fill (docs/reference/memory.md), the process, and a heap that no attack
- * may fill.
+ * The limit with default settings: the buffers that clients can fill (docs/reference/memory.md), the process,
+ * and a heap that no attack may fill.
  */
 const MAX_RSS_MB = 944 + 256;
 

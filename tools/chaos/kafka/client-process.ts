@@ -1,8 +1,9 @@
 // A Kafka client in its own process, which writes numbers to a topic and reads them in a consumer group.
 //
-// Arguments: addresses of the brokers, topic, and ms between two records. Number n goes to partition n % 3. The client prints `acked n`
-// when the record is acknowledged, `failed n error` when it gives up, and `read n`. When its input ends, it stops writing, waits for the
-// last acknowledgements and prints `sent` with the number of records. It reads until it receives SIGTERM.
+// Arguments: addresses of the brokers, topic, and ms between two records. Number n goes to partition n % 3.
+// The client prints `acked n` when the record is acknowledged, `failed n error` when it gives up, and
+// `read n`. When its input ends, it stops writing, waits for the last acknowledgements and prints `sent` with
+// the number of records. It reads until it receives SIGTERM.
 import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';

@@ -1,5 +1,6 @@
-// Kills the leaders of partitions while Kafka clients write (acks=all, idempotent) and read. Fails if a client
-// loses an acknowledged record, or if a record is in the log twice or out of order. Prints the longest pause of each client. Progress goes to stderr.
+// Kills the leaders of partitions while Kafka clients write (acks=all, idempotent) and read. Fails if a
+// client loses an acknowledged record, or if a record is in the log twice or out of order. Prints the longest
+// pause of each client. Progress goes to stderr.
 import {
   defineScenario,
   option,

@@ -1,4 +1,5 @@
-// The jobs of the test: 10 to 500 ms long. One in a hundred always fails, and one in twenty fails the first time.
+// The jobs of the test: 10 to 500 ms long. One in a hundred always fails, and one in twenty fails the first
+// time.
 
 export interface QueueJob {
   readonly number: number;

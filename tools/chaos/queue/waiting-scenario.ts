@@ -1,5 +1,6 @@
 // Lets every job of a large backlog fail once, so that all of them wait for their next attempt. Prints the
-// memory of the brokers, and the time from the kill of a leader until a worker gets a new job from its partition. No failed job may return.
+// memory of the brokers, and the time from the kill of a leader until a worker gets a new job from its
+// partition. No failed job may return.
 import { Producer, ShareConsumer } from '@tidemark/client';
 import {
   defineScenario,

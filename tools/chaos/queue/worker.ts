@@ -1,5 +1,6 @@
-// Works on the jobs of a share group, several at the same time. Arguments: addresses of the brokers, topic, group and number of parallel jobs.
-// Prints `ready`, and then the number of each finished job. It runs until it is killed.
+// Works on the jobs of a share group, several at the same time. Arguments: addresses of the brokers, topic,
+// group and number of parallel jobs. Prints `ready`, and then the number of each finished job. It runs until
+// it is killed.
 import { jsonDeserializer, ShareConsumer } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -11,7 +12,8 @@ const queue = new ShareConsumer<Uint8Array, QueueJob>({
   brokers: addresses.split(','),
   groupId,
   topics: [topic],
-  // A worker that fetches more keeps jobs from others. Half as many in advance, so that it does not wait for the next ones.
+  // A worker that fetches more keeps jobs from others. Half as many in advance, so that it does not wait for
+  // the next ones.
   config: { 'max.poll.records': Math.ceil(concurrency * 1.5), 'share.acquire.mode': 'record_limit' },
   valueDeserializer: jsonDeserializer<QueueJob>,
   onError: (error) => {

@@ -1,6 +1,6 @@
 // Lets 100 workers process the jobs of a topic with four partitions. Every job must be finished, except those
-// that always fail, which must become dead letters after the last attempt. Prints how much of the workers' time was used, with
-// and without the time in which they were frozen or their process was being replaced.
+// that always fail, which must become dead letters after the last attempt. Prints how much of the workers'
+// time was used, with and without the time in which they were frozen or their process was being replaced.
 import type { ChildProcess } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer, Producer } from '@tidemark/client';

@@ -1,7 +1,8 @@
-// Measures the accuracy of a client quota. A client limited to 5 MB/s ignores throttling and sends as fast as it can for 30 s, from its own
-// process. Another client runs at full speed, both at the same time and alone before and after. Then both run without a quota for
-// comparison. Prints the rates. The exit code is 1 if the limited client deviates from its rate by more than 10 %, or if the other one
-// drops below half of its rate when alone.
+// Measures the accuracy of a client quota. A client limited to 5 MB/s ignores throttling and sends as fast as
+// it can for 30 s, from its own process. Another client runs at full speed, both at the same time and alone
+// before and after. Then both run without a quota for comparison. Prints the rates. The exit code is 1 if the
+// limited client deviates from its rate by more than 10 %, or if the other one drops below half of its rate
+// when alone.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';

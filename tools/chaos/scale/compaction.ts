@@ -1,6 +1,7 @@
-// Measures log compaction on a real server. Records with few keys are written while the cleaner runs, and SIGKILL interrupts some
-// compactions. At the end, the latest value of each key must be at the offset in its receipt. `tidemark log dump` and, if available,
-// Kafka's DumpLogSegments must be able to read the log directory. Run it on an idle machine.
+// Measures log compaction on a real server. Records with few keys are written while the cleaner runs, and
+// SIGKILL interrupts some compactions. At the end, the latest value of each key must be at the offset in its
+// receipt. `tidemark log dump` and, if available, Kafka's DumpLogSegments must be able to read the log
+// directory. Run it on an idle machine.
 //
 // The measurements depend on the machine. The exit code is 1 if a check fails.
 import { execFile } from 'node:child_process';

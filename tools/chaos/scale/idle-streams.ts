@@ -1,5 +1,6 @@
-// Opens thousands of idle gRPC streams on one of three nodes with the settings of the compose file. Prints what
-// each kind costs and what it is charged. The node must hold them all, and still store and deliver records.
+// Opens thousands of idle gRPC streams on one of three nodes with the settings of the compose file. Prints
+// what each kind costs and what it is charged. The node must hold them all, and still store and deliver
+// records.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Admin } from '@tidemark/client/admin';
 import { Channel, queueService, recordService, type CallDefinition } from '@tidemark/grpc';

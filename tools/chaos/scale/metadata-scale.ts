@@ -1,8 +1,8 @@
-// Measures a cluster of three nodes, each both broker and controller, with many partitions: creating them, losing and regaining a node,
-// memory and metadata. Run it on an idle machine.
+// Measures a cluster of three nodes, each both broker and controller, with many partitions: creating them,
+// losing and regaining a node, memory and metadata. Run it on an idle machine.
 //
-// The results depend on the machine, so there is no pass or fail. Every partition has a log directory on each of the three nodes, so the
-// disk matters.
+// The results depend on the machine, so there is no pass or fail. Every partition has a log directory on each
+// of the three nodes, so the disk matters.
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
@@ -86,8 +86,8 @@ async function run(values: Options): Promise<void> {
     await admin.cluster.health();
     row('cluster health', ms(healthMs));
 
-    // Kill the node that is the active controller. The quorum elects another one, and after the broker's session has expired, its partitions
-    // get new leaders.
+    // Kill the node that is the active controller. The quorum elects another one, and after the broker's
+    // session has expired, its partitions get new leaders.
     const lost = await cluster.leader();
     const killedMs = Date.now();
     await lost.server.kill();

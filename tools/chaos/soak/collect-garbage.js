@@ -1,6 +1,6 @@
-// Loaded into the nodes of a test. Collects the garbage before each scrape, so that the metrics show the memory that
-// is still in use. The collection runs in steps, as V8's own do. `gc()` can stop a node with a large heap for so long
-// that it gets fenced.
+// Loaded into the nodes of a test. Collects the garbage before each scrape, so that the metrics show the
+// memory that is still in use. The collection runs in steps, as V8's own do. `gc()` can stop a node with a
+// large heap for so long that it gets fenced.
 import { EventEmitter } from 'node:events';
 import { Server } from 'node:http';
 import { measureMemory } from 'node:vm';

@@ -20,11 +20,14 @@ export interface Sample {
 
 export interface Figure {
   readonly title: string;
-  /** The median of a healthy figure may change by this amount or by this fraction of its value, whichever is more. Without this field, the trend is not judged. */
+  /**
+   * The median of a healthy figure may change by this amount or by this fraction of its value, whichever is
+   * more. Without this field, the trend is not judged.
+   */
   readonly noise?: readonly [amount: number, fraction: number];
   /**
-   * The memory of a healthy node rises ever more slowly for hours, as V8 compiles more code and bounded caches fill.
-   * This is the rise for each doubling of the node's age, as measured in a run of two hours.
+   * The memory of a healthy node rises ever more slowly for hours, as V8 compiles more code and bounded
+   * caches fill. This is the rise for each doubling of the node's age, as measured in a run of two hours.
    */
   readonly settling?: number;
   /** The limit for the median of the last sixth of the run. */
@@ -43,9 +46,9 @@ export const FIGURES: Readonly<Record<string, Figure>> = {
   series: { title: 'series in /metrics', noise: [50, 0.1], isOfProcess: true },
   disk: { title: 'disk without metadata, KiB', noise: [100, 0.1] },
   files: { title: 'files and folders', noise: [10, 0.05] },
-  // The metadata log shrinks by a segment of 1 MiB at a time, and LevelDB compacts after 4 MiB of writes. One such
-  // cycle can take most of the run or longer, so these two figures have limits instead of a trend. The limit of the
-  // log is just above one segment, so that a log that never shrinks exceeds it within an hour.
+  // The metadata log shrinks by a segment of 1 MiB at a time, and LevelDB compacts after 4 MiB of writes. One
+  // such cycle can take most of the run or longer, so these two figures have limits instead of a trend. The
+  // limit of the log is just above one segment, so that a log that never shrinks exceeds it within an hour.
   __cluster_metadata: { title: '__cluster_metadata, KiB', max: 1_152 },
   snapshots: { title: 'metadata store, KiB', max: 10_240 },
   ...Object.fromEntries(

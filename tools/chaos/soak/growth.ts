@@ -2,14 +2,19 @@
 //
 // A healthy figure is not constant. It rises while caches and retention periods fill, follows the sawtooth of
 // compaction, and dips for minutes after a fault has slowed the writers. Only a leak rises by more than that
-// noise again and again. So the rules compare the medians of long periods, and need two significant rises in a row.
+// noise again and again. So the rules compare the medians of long periods, and need two significant rises in
+// a row.
 import { FIGURES, seriesNames, type Figure, type Sample } from './figures.ts';
 
-/** The bucket fills last: it keeps records for 10 minutes, and rolling and deleting them take a minute each. */
+/**
+ * The bucket fills last: it keeps records for 10 minutes, and rolling and deleting them take a minute each.
+ */
 export const WARM_UP_MINUTES = 15;
 /** In a shorter run, the periods would be too short for their medians to smooth out the faults. */
 export const MIN_MINUTES = 40;
-/** The fraction of a figure's noise that counts as a rise between the long periods, whose medians vary less. */
+/**
+ * The fraction of a figure's noise that counts as a rise between the long periods, whose medians vary less.
+ */
 const LONG_PERIOD_NOISE = 0.75;
 
 type Point = readonly [minute: number, value: number];
@@ -50,7 +55,8 @@ function judge(
   if (noise === undefined) return undefined;
   const allowed = Math.max(noise[0], noise[1] * whole[0]);
   if (risesTwice(whole, LONG_PERIOD_NOISE * allowed)) return `rises after the warm-up: ${whole.join(', ')}`;
-  // A fault can start a leak late in the run. Unlike the recovery from a dip, a leak passes the earlier level.
+  // A fault can start a leak late in the run. Unlike the recovery from a dip, a leak passes the earlier
+  // level.
   if (risesTwice(late, allowed) && late[2] > whole[0] + allowed)
     return `rises in the second half: ${late.join(', ')}`;
   return undefined;

@@ -1,5 +1,6 @@
-// Checks during a run that each acknowledged write of one load has its effect exactly once. Writes are numbered, and the ledger keeps only
-// those whose effect is outstanding, so its memory does not grow with the length of the run.
+// Checks during a run that each acknowledged write of one load has its effect exactly once. Writes are
+// numbered, and the ledger keeps only those whose effect is outstanding, so its memory does not grow with the
+// length of the run.
 
 /** How long an effect may take, and how long a load may be without one. */
 export const DEADLINE_MS = 240_000;
@@ -31,7 +32,10 @@ export class Ledger {
     return [...this.#open.values()].filter(({ state }) => state !== 'unknown').length;
   }
 
-  /** Calls `send` with the next number. It resolves with `'aborted'` if the write must have no effect. Rejects with its error. */
+  /**
+   * Calls `send` with the next number. It resolves with `'aborted'` if the write must have no effect. Rejects
+   * with its error.
+   */
   async write(send: (number: number) => Promise<unknown>): Promise<void> {
     const number = this.#next++;
     const sentMs = this.#nowMs();
@@ -54,7 +58,9 @@ export class Ledger {
     }
   }
 
-  /** Reports the effect of a write. Effects with the same `orderKey` must come in the order of their writes. */
+  /**
+   * Reports the effect of a write. Effects with the same `orderKey` must come in the order of their writes.
+   */
   see(number: number, orderKey?: string): void {
     if (orderKey !== undefined) {
       const latest = this.#latest.get(orderKey) ?? -1;

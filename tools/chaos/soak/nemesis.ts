@@ -1,4 +1,5 @@
-// Injects the faults of a soak test, one at a time: those of the nodes and the network, and two of the object store.
+// Injects the faults of a soak test, one at a time: those of the nodes and the network, and two of the object
+// store.
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '@tidemark/harness';
 import { SimPrng } from '@tidemark/simulation';

@@ -1,5 +1,5 @@
-// The time for which a run has been running. It leaves out the time in which the process was suspended, for example with its whole machine,
-// so that a suspension counts neither as latency nor towards a deadline.
+// The time for which a run has been running. It leaves out the time in which the process was suspended, for
+// example with its whole machine, so that a suspension counts neither as latency nor towards a deadline.
 
 const TICK_MS = 1_000;
 /** A longer time without a tick is a suspension. */

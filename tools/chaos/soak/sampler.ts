@@ -1,4 +1,5 @@
-// Measures the figures of a soak test. A node that is down or frozen has no values of its process in that sample.
+// Measures the figures of a soak test. A node that is down or frozen has no values of its process in that
+// sample.
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';

@@ -1,5 +1,5 @@
-// Runs all features at once for a long time, with a fault every minute. The run fails if an acknowledged write is lost, an effect is repeated,
-// or a figure keeps growing.
+// Runs all features at once for a long time, with a fault every minute. The run fails if an acknowledged
+// write is lost, an effect is repeated, or a figure keeps growing.
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -28,8 +28,8 @@ import { startSoakCluster, type SoakCluster } from './soak-cluster.ts';
 import { EFFECTS, PARTITIONS, Workload } from './workload.ts';
 
 /**
- * Segments roll and faults strike once a minute. With an interval that divides a minute, the samples would hit the
- * same few points of that cycle for a long time, and their median would drift with the phase.
+ * Segments roll and faults strike once a minute. With an interval that divides a minute, the samples would
+ * hit the same few points of that cycle for a long time, and their median would drift with the phase.
  */
 const SAMPLE_EVERY_MS = 16_000;
 const MAX_PRINTED_VIOLATIONS = 20;

@@ -1,5 +1,5 @@
-// The cluster of a soak test: three nodes with TLS on all listeners but HTTP, ACLs, a bucket, and retention times that are short enough for a
-// steady state.
+// The cluster of a soak test: three nodes with TLS on all listeners but HTTP, ACLs, a bucket, and retention
+// times that are short enough for a steady state.
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,7 +12,10 @@ import { Cluster, type ClusterNode } from '../../../test/integration/cluster.ts'
 import { hangingDiskEnvironment } from '../hanging-disk.ts';
 import { SPARED_NODE } from './figures.ts';
 
-/** How long the cluster keeps anything: records, tombstones, offsets, producer IDs, transactional IDs, job IDs and results. */
+/**
+ * How long the cluster keeps anything: records, tombstones, offsets, producer IDs, transactional IDs, job IDs
+ * and results.
+ */
 export const RETENTION_MS = 300_000;
 export const USER = { username: 'app', password: 'soak' };
 export const TIERED = { 'remote.storage.enable': 'true', 'retention.ms': `${2 * RETENTION_MS}` };

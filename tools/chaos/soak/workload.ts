@@ -1,4 +1,5 @@
-// What the loads of a soak test share: their ledgers, their loops, and the readers that report effects to the ledgers.
+// What the loads of a soak test share: their ledgers, their loops, and the readers that report effects to the
+// ledgers.
 import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer, type ConsumerRecord } from '@tidemark/client';
 import { messageOf } from '@tidemark/harness';
@@ -43,7 +44,10 @@ export class Workload {
     return this.options.soak.client;
   }
 
-  /** Faults cause errors, so they are only logged. A load that keeps failing makes no progress, which its ledger reports. */
+  /**
+   * Faults cause errors, so they are only logged. A load that keeps failing makes no progress, which its
+   * ledger reports.
+   */
   readonly onError = (error: unknown): void => {
     if (!messageOf(error).includes(ON_PURPOSE)) this.options.say(`client: ${messageOf(error)}`);
   };

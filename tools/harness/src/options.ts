@@ -1,4 +1,5 @@
-// Typed command line options. A table of them defines the parser, the help and the type of the values: `maxSeconds` becomes `--max-seconds`.
+// Typed command line options. A table of them defines the parser, the help and the type of the values:
+// `maxSeconds` becomes `--max-seconds`.
 import { Command, InvalidArgumentError, Option } from 'commander';
 
 export interface OptionSpec<T> {
@@ -64,7 +65,10 @@ export const option = {
   }),
 };
 
-/** Throws a CommanderError for invalid options, and one with exit code 0 after `--help`. `command` has the header of the help. */
+/**
+ * Throws a CommanderError for invalid options, and one with exit code 0 after `--help`. `command` has the
+ * header of the help.
+ */
 export function parseOptions<Table extends OptionTable>(
   table: Table,
   args: readonly string[],

@@ -33,7 +33,9 @@ export function familyUsage(pid: number): ProcessUsage {
   };
 }
 
-/** Signals only descendants of this process, because the pid of a server that has ended may be in use again. */
+/**
+ * Signals only descendants of this process, because the pid of a server that has ended may be in use again.
+ */
 export function signalOwn(pids: readonly number[], signal: NodeJS.Signals): void {
   const own = descendantsOf(process.pid).filter((pid) => pids.includes(pid));
   for (const pid of own) unlessEnded(() => process.kill(pid, signal));

@@ -1,4 +1,5 @@
-// Processor time and memory of a process, from /proc. On other systems than Linux all values are 0, which the report mentions.
+// Processor time and memory of a process, from /proc. On other systems than Linux all values are 0, which the
+// report mentions.
 import { readFileSync } from 'node:fs';
 
 export interface ProcessUsage {

@@ -1,5 +1,5 @@
-// Runs the scenario that the command line names. However the run ends, this kills its processes, removes its files, reports the outcome in
-// the last line and exits with the matching code.
+// Runs the scenario that the command line names. However the run ends, this kills its processes, removes its
+// files, reports the outcome in the last line and exits with the matching code.
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,9 +19,15 @@ import {
 export interface Program {
   /** The make target that runs the program. */
   readonly target: string;
-  /** Tests keep the files of a failed run. Benchmarks remove them, and report failures on stderr, because stdout may be JSON. */
+  /**
+   * Tests keep the files of a failed run. Benchmarks remove them, and report failures on stderr, because
+   * stdout may be JSON.
+   */
   readonly kind: 'tests' | 'benchmarks';
-  /** Modules by scenario name. Only the one that runs is loaded, so that the others do not affect its measurements. */
+  /**
+   * Modules by scenario name. Only the one that runs is loaded, so that the others do not affect its
+   * measurements.
+   */
   readonly scenarios: Readonly<Record<string, () => Promise<{ readonly scenario: Scenario<OptionTable> }>>>;
 }
 
@@ -87,7 +93,10 @@ async function run(
     : { code: EXIT.failed, line: `FAILED${detail}` };
 }
 
-/** Resolves at the first signal, and rejects at the first uncaught error. Later ones are ignored, so that the cleanup can finish. */
+/**
+ * Resolves at the first signal, and rejects at the first uncaught error. Later ones are ignored, so that the
+ * cleanup can finish.
+ */
 function interruption(): Promise<Outcome> {
   return new Promise((resolve, reject) => {
     process.on('uncaughtException', reject).on('unhandledRejection', reject);

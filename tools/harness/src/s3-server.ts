@@ -1,4 +1,5 @@
-// A real S3 store for tests and benchmarks: MinIO on a free loopback port, with one bucket. It keeps its port, keys and data across restarts.
+// A real S3 store for tests and benchmarks: MinIO on a free loopback port, with one bucket. It keeps its
+// port, keys and data across restarts.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
-// A scenario is one benchmark or one long test. It declares its options and returns a verdict; the harness does the rest.
+// A scenario is one benchmark or one long test. It declares its options and returns a verdict; the harness
+// does the rest.
 import { spawnSync } from 'node:child_process';
 import type { OptionTable, OptionValues } from './options.ts';
 

@@ -7,11 +7,14 @@ export interface CheckContext {
   readonly folder: string;
   /** The environment of all commands. The check may change it. */
   readonly environment: NodeJS.ProcessEnv;
-  /** Runs a program in a clean clone of the commit and returns its output. Rejects unless the exit code is 0. */
+  /**
+   * Runs a program in a clean clone of the commit and returns its output. Rejects unless the exit code is 0.
+   */
   readonly run: (...command: readonly string[]) => Promise<string>;
   /**
-   * Runs one part of a long check and persists its result, which must be JSON. If an earlier run on this commit
-   * has completed the part, returns the persisted result instead. A part that rejects is not persisted.
+   * Runs one part of a long check and persists its result, which must be JSON. If an earlier run on this
+   * commit has completed the part, returns the persisted result instead. A part that rejects is not
+   * persisted.
    */
   readonly part: <T>(name: string, work: () => Promise<T>) => Promise<T>;
 }

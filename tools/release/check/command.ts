@@ -8,8 +8,8 @@ const LIMIT_MS = 2 * 3_600_000;
 /** The time between SIGTERM and SIGKILL, in which a suite removes its containers. */
 const GRACE_MS = 150_000;
 /**
- * Starts the command beside a shell that sends SIGTERM to the group as soon as the pipe on descriptor 3 closes.
- * The kernel closes that pipe even if this process is killed with SIGKILL.
+ * Starts the command beside a shell that sends SIGTERM to the group as soon as the pipe on descriptor 3
+ * closes. The kernel closes that pipe even if this process is killed with SIGKILL.
  */
 const GUARD = '(read _ <&3; kill -TERM 0) & exec "$@" 3<&-';
 

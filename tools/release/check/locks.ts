@@ -1,5 +1,5 @@
-// Locks between the invocations of `make release-check`. A lock is a socket in Linux's abstract namespace. The
-// kernel releases it when its process ends, so a crash leaves no stale lock.
+// Locks between the invocations of `make release-check`. A lock is a socket in Linux's abstract namespace.
+// The kernel releases it when its process ends, so a crash leaves no stale lock.
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';

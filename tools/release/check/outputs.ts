@@ -1,5 +1,6 @@
-// Extracts the key figures from the output of a command that has exited with 0. That code alone is not enough,
-// because skipped tests and suites also exit with 0. Each function throws unless the output proves a pass.
+// Extracts the key figures from the output of a command that has exited with 0. That code alone is not
+// enough, because skipped tests and suites also exit with 0. Each function throws unless the output proves a
+// pass.
 
 /** Reads the output of `make test-all`, which ends each of its two tiers with a line of counts. */
 export function testFigures(output: string): string {
@@ -11,7 +12,10 @@ export function testFigures(output: string): string {
   return `${tiers.reduce((sum, [, passed]) => sum + Number(passed), 0)} tests, none skipped`;
 }
 
-/** Reads the output of a harness scenario. Returns the detail of its verdict and the last match of each pattern. */
+/**
+ * Reads the output of a harness scenario. Returns the detail of its verdict and the last match of each
+ * pattern.
+ */
 export function scenarioFigures(output: string, ...patterns: readonly RegExp[]): string {
   const skipped = /^(?:skipped: |\w+: skipped\b).*/m.exec(output);
   if (skipped !== null) throw new Error(skipped[0]);

@@ -1,4 +1,5 @@
-// The release checks that run the simulator. They are divided into parts, so that an interruption loses little.
+// The release checks that run the simulator. They are divided into parts, so that an interruption loses
+// little.
 import { messageOf } from '@tidemark/harness';
 import type { Check } from './check.ts';
 import { requireLine } from './outputs.ts';

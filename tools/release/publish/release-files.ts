@@ -1,5 +1,5 @@
-// Writes the files of a release other than the npm packages. In the repository, the chart and the compose files
-// expect an image that the user builds. Their published copies name the published image instead.
+// Writes the files of a release other than the npm packages. In the repository, the chart and the compose
+// files expect an image that the user builds. Their published copies name the published image instead.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -55,7 +55,10 @@ describe('publishing', () => {
     run(join(ROOT, 'node_modules/.bin/buf'), 'build', protos);
   });
 
-  /** Runs a step with programs whose lookups run the shell command `lookup`, and whose other commands only print. */
+  /**
+   * Runs a step with programs whose lookups run the shell command `lookup`, and whose other commands only
+   * print.
+   */
   function upload(lookup: string, ...args: string[]): { status: number | null; writes: number } {
     const fake = `#!/bin/sh\ncase "$*" in *inspect*|show*|*view*) ${lookup} ;; *) echo WRITE ;; esac\n`;
     for (const name of ['docker', 'helm', 'gh']) writeFileSync(join(folder, name), fake, { mode: 0o755 });

@@ -1,4 +1,5 @@
-// Tests the conformance suites: each mutant violates one part of a port's contract, and at least one case must fail.
+// Tests the conformance suites: each mutant violates one part of a port's contract, and at least one case
+// must fail.
 import { expect } from 'chai';
 import {
   DiskError,

@@ -1,5 +1,6 @@
-// Crashes a log before every write, sync, truncation, rename, removal and directory sync of a story, in every crash mode. It must contain
-// exactly what was promised and continue to work. The mutants below prove that violations are detected.
+// Crashes a log before every write, sync, truncation, rename, removal and directory sync of a story, in every
+// crash mode. It must contain exactly what was promised and continue to work. The mutants below prove that
+// violations are detected.
 import { expect } from 'chai';
 import {
   exploreCrashPoints,

@@ -1,5 +1,6 @@
-// Each disk operation of a story fails once, with an I/O error or a full disk. The log must keep all promises over the following crash,
-// must not promise anything that depends on the failed operation, and must continue after a full disk.
+// Each disk operation of a story fails once, with an I/O error or a full disk. The log must keep all promises
+// over the following crash, must not promise anything that depends on the failed operation, and must continue
+// after a full disk.
 import { expect } from 'chai';
 import { exploreFaultPoints } from '@tidemark/simulation';
 

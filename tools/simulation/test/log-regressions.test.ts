@@ -39,7 +39,9 @@ function append(log: PartitionLog, count: number, sequence = -1, valueBytes = 20
 
 const crashed = (disk: SimDisk): SimDisk => disk.crash('nothing', new SimPrng(1));
 
-/** Crashes at every step of `work` with reordered writes, and returns the log start offsets after recovery. */
+/**
+ * Crashes at every step of `work` with reordered writes, and returns the log start offsets after recovery.
+ */
 async function startsAfterCrashes(
   disk: SimDisk,
   config: Partial<LogConfig>,

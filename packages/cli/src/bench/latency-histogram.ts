@@ -1,5 +1,5 @@
-// Records latencies in constant memory with Node's HDR histogram (perf_hooks.createHistogram), in microseconds. There is one histogram for
-// the current second and one for the whole run.
+// Records latencies in constant memory with Node's HDR histogram (perf_hooks.createHistogram), in
+// microseconds. There is one histogram for the current second and one for the whole run.
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 
 export interface LatencySummary {

@@ -1,5 +1,5 @@
-// Generates the benchmark's records and their schedule. Keys and values are created in advance, so that writing allocates no memory. Values
-// consist of letters, so that they compress like text.
+// Generates the benchmark's records and their schedule. Keys and values are created in advance, so that
+// writing allocates no memory. Values consist of letters, so that they compress like text.
 
 const VALUE_POOL = 64;
 const MAX_KEY_POOL = 65_536;
@@ -54,8 +54,8 @@ export class SendSchedule {
   }
 
   /**
-   * The time from which the latency is measured: when the record should have been sent, even if it was sent late (avoids coordinated
-   * omission).
+   * The time from which the latency is measured: when the record should have been sent, even if it was sent
+   * late (avoids coordinated omission).
    */
   intendedMs(record: number, nowMs: number): number {
     return this.#perMs === Infinity ? nowMs : this.#startMs + record / this.#perMs;

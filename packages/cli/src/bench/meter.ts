@@ -1,4 +1,5 @@
-// Measures a benchmark's throughput and latency. Prints a line to stderr every second and the result at the end.
+// Measures a benchmark's throughput and latency. Prints a line to stderr every second and the result at the
+// end.
 import type { CommandContext } from '../command-context.ts';
 import { writeWithBackpressure } from '../command-context.ts';
 import { formatCount } from '../output/quantity.ts';

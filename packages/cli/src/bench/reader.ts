@@ -1,5 +1,6 @@
-// Reads the benchmark's records with batch cursors, without creating an object for each record. With `stamped`, each record contains its
-// scheduled send time on this process's clock, from which the latency is computed.
+// Reads the benchmark's records with batch cursors, without creating an object for each record. With
+// `stamped`, each record contains its scheduled send time on this process's clock, from which the latency is
+// computed.
 import type { Consumer } from '@tidemark/client';
 import type { BenchMeter } from './meter.ts';
 

@@ -1,4 +1,5 @@
-// Implements `tidemark bench produce | consume | e2e`. Without `--topic`, each run creates its own topic and deletes it afterwards.
+// Implements `tidemark bench produce | consume | e2e`. Without `--topic`, each run creates its own topic and
+// deletes it afterwards.
 import { Consumer, Producer } from '@tidemark/client';
 import { randomBytes } from 'node:crypto';
 import { clientOptions, requireTopic, withAdmin } from '../cluster-access.ts';
@@ -37,7 +38,10 @@ const STAMP_BYTES = 8;
 
 type LoadProducer = Producer<Uint8Array, Uint8Array>;
 
-/** Runs `body` with the topic's name and partitions. If the topic was created for this run, deletes it afterwards. */
+/**
+ * Runs `body` with the topic's name and partitions. If the topic was created for this run, deletes it
+ * afterwards.
+ */
 async function withTopic<T>(
   context: CommandContext,
   options: LoadOptions,
@@ -218,7 +222,8 @@ export async function benchEndToEnd(
         stamped: true,
       });
       await writeStamped(context, { producer, topic, options, records, limit });
-      // If the run was interrupted, fewer records were sent than requested, and all of them may already have arrived.
+      // If the run was interrupted, fewer records were sent than requested, and all of them may already have
+      // arrived.
       target = producer.metrics.recordsAcknowledged;
       if (meter.records >= target) reading.abort();
       await read;

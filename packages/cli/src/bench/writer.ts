@@ -1,5 +1,5 @@
-// Writes the benchmark's records, at full speed or at a fixed rate. Most records use the client's allocation-free path. Like Kafka's tool,
-// every nth record is sent with a callback to sample the latency.
+// Writes the benchmark's records, at full speed or at a fixed rate. Most records use the client's
+// allocation-free path. Like Kafka's tool, every nth record is sent with a callback to sample the latency.
 import type { Producer } from '@tidemark/client';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { SendSchedule, type BenchPayload } from './load.ts';

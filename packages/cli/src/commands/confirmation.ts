@@ -1,4 +1,5 @@
-// Prompts for confirmation before destructive changes. Without a terminal, the command fails and names the flag that skips the question.
+// Prompts for confirmation before destructive changes. Without a terminal, the command fails and names the
+// flag that skips the question.
 import { createInterface } from 'node:readline/promises';
 import type { CommandContext } from '../command-context.ts';
 import { CommandFailure, usageFailure } from '../exit.ts';

@@ -1,4 +1,5 @@
-// Repeats a command until Ctrl-C, for `--watch`. On a terminal, each result replaces the previous one. Files and pipes receive all results.
+// Repeats a command until Ctrl-C, for `--watch`. On a terminal, each result replaces the previous one. Files
+// and pipes receive all results.
 import { setTimeout } from 'node:timers/promises';
 import { writeWithBackpressure, type CommandContext } from '../command-context.ts';
 
@@ -10,8 +11,8 @@ export function isTerminalTable({ io, output }: Pick<CommandContext, 'io' | 'out
 }
 
 /**
- * Writes the result of `check` every `intervalMs`, counted from the end of the previous write. Ends when the command is interrupted or
- * stdout is closed.
+ * Writes the result of `check` every `intervalMs`, counted from the end of the previous write. Ends when the
+ * command is interrupted or stdout is closed.
  */
 export async function watch(
   context: CommandContext,

@@ -1,5 +1,5 @@
-// A growing buffer for formatted records, so that many small records result in few large writes. Keys and values are copied as bytes, which
-// preserves data that is not UTF-8.
+// A growing buffer for formatted records, so that many small records result in few large writes. Keys and
+// values are copied as bytes, which preserves data that is not UTF-8.
 
 const INITIAL_BYTES = 64 * 1024;
 
@@ -23,7 +23,10 @@ export class ByteSink {
     this.#length += bytes.length;
   }
 
-  /** Returns the bytes written since the last call. The sink continues with a new buffer, so the result stays valid. */
+  /**
+   * Returns the bytes written since the last call. The sink continues with a new buffer, so the result stays
+   * valid.
+   */
   take(): Buffer {
     const taken = this.#buffer.subarray(0, this.#length);
     this.#buffer = Buffer.allocUnsafe(INITIAL_BYTES);

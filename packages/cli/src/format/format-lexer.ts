@@ -1,5 +1,5 @@
-// The lexer for both format languages. It splits patterns such as `%k\t%v\n` into fields and literal bytes. `output-format.ts` (consume)
-// and `input-format.ts` (produce) define the fields.
+// The lexer for both format languages. It splits patterns such as `%k\t%v\n` into fields and literal bytes.
+// `output-format.ts` (consume) and `input-format.ts` (produce) define the fields.
 import { usageFailure } from '../exit.ts';
 
 export type FormatToken =

@@ -1,5 +1,6 @@
-// The format language of `produce -f`, which splits the input into records and each record into key, value, partition, timestamp and
-// headers. A record that does not match the format is an error that contains the record's number.
+// The format language of `produce -f`, which splits the input into records and each record into key, value,
+// partition, timestamp and headers. A record that does not match the format is an error that contains the
+// record's number.
 import { decodeUtf8Strict } from '@tidemark/core';
 import { CommandFailure, usageFailure } from '../exit.ts';
 import { describeField, parsePattern, type FormatToken } from './format-lexer.ts';
@@ -43,7 +44,10 @@ export interface InputFormat {
   /** Number of terminators in a record, including the last one. More than one for formats like `%k\n%v\n`. */
   readonly terminatorsPerRecord: number;
   readonly hasKey: boolean;
-  /** `bytes` is one record without its last terminator. `number` is its position in the input, starting at 1, for error messages. */
+  /**
+   * `bytes` is one record without its last terminator. `number` is its position in the input, starting at 1,
+   * for error messages.
+   */
   readonly parse: (bytes: Buffer, number: number) => ParsedRecord;
 }
 

@@ -1,5 +1,6 @@
-// Converts record contents to JSON and back without loss: keys, values and headers with arbitrary bytes, null and empty values, and the
-// order and repeated names of headers. `consume` writes this format and `produce` reads it.
+// Converts record contents to JSON and back without loss: keys, values and headers with arbitrary bytes, null
+// and empty values, and the order and repeated names of headers. `consume` writes this format and `produce`
+// reads it.
 import { decodeUtf8Strict } from '@tidemark/core';
 import type { HeaderView } from '@tidemark/operations';
 import { objectMembers } from './json-members.ts';
@@ -22,8 +23,9 @@ export function bytesToJsonMember(name: string, bytes: Uint8Array | null): strin
 }
 
 /**
- * Returns an object of strings if that preserves all headers. JSON parsers drop repeated names, and JavaScript moves numeric names to the
- * front. If there are such names, or values that are not UTF-8, returns a list of `{"key":"...","value":"..."}`.
+ * Returns an object of strings if that preserves all headers. JSON parsers drop repeated names, and
+ * JavaScript moves numeric names to the front. If there are such names, or values that are not UTF-8, returns
+ * a list of `{"key":"...","value":"..."}`.
  */
 export function headersToJson(headers: readonly HeaderView[]): string {
   const names = new Set(headers.map(({ key }) => key));
@@ -50,7 +52,10 @@ export function bytesFromJson(value: unknown, what: string): Uint8Array | null {
   throw new SyntaxError(`${what} is not a string, null or {"base64":"..."}`);
 }
 
-/** Parses the output of `bytesToJsonMember`. Throws a SyntaxError, also if the object has neither or both of the fields. */
+/**
+ * Parses the output of `bytesToJsonMember`. Throws a SyntaxError, also if the object has neither or both of
+ * the fields.
+ */
 export function bytesFromJsonMember(
   object: Readonly<Record<string, unknown>>,
   name: string,
@@ -66,7 +71,10 @@ export function bytesFromJsonMember(
   return base64Bytes(encoded, what);
 }
 
-/** Parses the output of `headersToJson`, or any object of strings. Preserves the order of the text and repeated names. */
+/**
+ * Parses the output of `headersToJson`, or any object of strings. Preserves the order of the text and
+ * repeated names.
+ */
 export function headersFromJson(text: string): readonly HeaderView[] {
   const parsed: unknown = JSON.parse(text);
   if (Array.isArray(parsed)) return parsed.map(listedHeader);
@@ -90,7 +98,9 @@ function listedHeader(header: unknown): HeaderView {
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Validates the text first, because Node silently skips invalid characters, which would change the record. */
+/**
+ * Validates the text first, because Node silently skips invalid characters, which would change the record.
+ */
 export function base64Bytes(text: string, what: string): Buffer {
   if (!/^[A-Za-z0-9+/_-]*={0,2}$/.test(text)) throw new SyntaxError(`${what} is not base64`);
   return Buffer.from(text, 'base64');

@@ -1,5 +1,5 @@
-// Implements `produce -i json`: reads the output of `consume`, as lines or as one list, so that copies keep all fields of the records.
-// Anything unknown is an error that contains the record's number.
+// Implements `produce -i json`: reads the output of `consume`, as lines or as one list, so that copies keep
+// all fields of the records. Anything unknown is an error that contains the record's number.
 import { CommandFailure } from '../exit.ts';
 import { bytesFromJsonMember, headersFromJson, isObject } from './json-bytes.ts';
 import { objectMembers } from './json-members.ts';
@@ -26,8 +26,8 @@ const failure = (number: number, why: string, cause?: unknown): CommandFailure =
   });
 
 /**
- * `bytes` is one JSON object. `number` is its position in the input, starting at 1, for error messages. Topic and offset refer to the
- * source topic and are ignored.
+ * `bytes` is one JSON object. `number` is its position in the input, starting at 1, for error messages. Topic
+ * and offset refer to the source topic and are ignored.
  */
 export function parseJsonRecord(bytes: Buffer, number: number): ParsedRecord {
   try {
@@ -75,8 +75,8 @@ const [OPEN, CLOSE, OPEN_LIST, CLOSE_LIST] = Buffer.from('{}[]');
 const BLANKS: ReadonlySet<number> = new Set(Buffer.from(' \t\r\n'));
 
 /**
- * Splits a stream into JSON objects: consecutive objects, with or without line breaks, or the items of a list. A record longer than the
- * limit is an error, which limits the buffered data.
+ * Splits a stream into JSON objects: consecutive objects, with or without line breaks, or the items of a
+ * list. A record longer than the limit is an error, which limits the buffered data.
  */
 export class JsonSplitter {
   readonly #maxRecordBytes: number;

@@ -1,5 +1,5 @@
-// Returns the members of a JSON object in their original order. `JSON.parse` cannot be used where order and repeated names matter: it keeps
-// only the last of several equal names and moves numeric names to the front.
+// Returns the members of a JSON object in their original order. `JSON.parse` cannot be used where order and
+// repeated names matter: it keeps only the last of several equal names and moves numeric names to the front.
 
 /** `text` must be a valid JSON object. Returns the names with the text of their values. */
 export function objectMembers(text: string): readonly (readonly [name: string, value: string])[] {
@@ -29,7 +29,9 @@ function stringEnd(text: string, from: number): number {
   return at + 1;
 }
 
-/** Returns the position after the value that starts at `from`: the next comma or bracket on the same level. */
+/**
+ * Returns the position after the value that starts at `from`: the next comma or bracket on the same level.
+ */
 function valueEnd(text: string, from: number): number {
   let depth = 0;
   let at = from;

@@ -1,5 +1,5 @@
-// The format language of `consume -f`. A format is compiled once and then writes each record to a ByteSink. Without `-f`, each record is a
-// line of JSON, which `produce -i json` can read (see `json-bytes.ts`).
+// The format language of `consume -f`. A format is compiled once and then writes each record to a ByteSink.
+// Without `-f`, each record is a line of JSON, which `produce -i json` can read (see `json-bytes.ts`).
 import type { RecordView } from '@tidemark/operations';
 import { usageFailure } from '../exit.ts';
 import type { ByteSink } from './byte-sink.ts';
@@ -108,7 +108,10 @@ function fieldWriter(letter: string, modifier: string | undefined): FieldWriter 
   }
 }
 
-/** Formats a time as ISO 8601 in UTC. Returns the number itself for -1 (no timestamp) and for values outside the range of dates. */
+/**
+ * Formats a time as ISO 8601 in UTC. Returns the number itself for -1 (no timestamp) and for values outside
+ * the range of dates.
+ */
 export function isoTime(timestampMs: number): string {
   return timestampMs >= 0 && timestampMs <= 8.64e15
     ? new Date(timestampMs).toISOString()

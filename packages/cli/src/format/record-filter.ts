@@ -1,5 +1,5 @@
-// The conditions of `consume --filter`: FIELD OPERATOR TEXT, compiled once. Values are compared as text. A missing field or a value that is
-// not JSON never matches `=` or `~`.
+// The conditions of `consume --filter`: FIELD OPERATOR TEXT, compiled once. Values are compared as text. A
+// missing field or a value that is not JSON never matches `=` or `~`.
 import type { RecordView } from '@tidemark/operations';
 import { usageFailure } from '../exit.ts';
 

@@ -1,5 +1,5 @@
-// Splits a stream into records at a terminator. Records are views of the chunks. Only a record that spans two chunks is copied. A record
-// longer than the limit is an error, which limits the buffered data.
+// Splits a stream into records at a terminator. Records are views of the chunks. Only a record that spans two
+// chunks is copied. A record longer than the limit is an error, which limits the buffered data.
 import { CommandFailure } from '../exit.ts';
 
 export class RecordSplitter {
@@ -19,11 +19,14 @@ export class RecordSplitter {
     this.#maxRecordBytes = maxRecordBytes;
   }
 
-  /** Yields the records that end in `chunk`, without their last terminator. The caller must consume all of them before the next call. */
+  /**
+   * Yields the records that end in `chunk`, without their last terminator. The caller must consume all of
+   * them before the next call.
+   */
   *push(chunk: Buffer): Generator<Buffer, void, undefined> {
     const length = this.#terminator.length;
-    // A terminator of several bytes can span two chunks. The data is therefore joined and searched from the first position where it could
-    // start.
+    // A terminator of several bytes can span two chunks. The data is therefore joined and searched from the
+    // first position where it could start.
     const bytes = length === 1 ? chunk : Buffer.concat([...this.#held, chunk]);
     let from = length === 1 ? 0 : Math.max(this.#searched, this.#heldBytes - length + 1, 0);
     if (length > 1) this.#hold([]);

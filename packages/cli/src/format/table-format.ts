@@ -1,5 +1,5 @@
-// The table format of `consume -o table`. Rows are printed as records arrive, so the column widths are fixed, and a long key shifts its
-// row.
+// The table format of `consume -o table`. Rows are printed as records arrive, so the column widths are fixed,
+// and a long key shifts its row.
 import { CONTROL_CHARACTERS } from '../output/table.ts';
 import { isoTime, type RecordWriter } from './output-format.ts';
 

@@ -1,5 +1,5 @@
-// Derives the settings of each broker of a host from the one configuration. Pure. The first broker keeps the configured node ID, ports and
-// directory, so that a single node can grow into a host.
+// Derives the settings of each broker of a host from the one configuration. Pure. The first broker keeps the
+// configured node ID, ports and directory, so that a single node can grow into a host.
 import { join } from 'node:path';
 import {
   advertisedListeners,
@@ -49,7 +49,10 @@ export function brokerCount(config: BrokerConfig, { cores, memoryBytes, entries 
   return Math.max(1, withData, Math.min(cores, Math.floor(memoryBytes / MIN_BROKER_BYTES), MAX_HOST_BROKERS));
 }
 
-/** `httpPort` is the port to which the host's HTTP listener is bound, if it has one. Throws if IDs or ports would collide. */
+/**
+ * `httpPort` is the port to which the host's HTTP listener is bound, if it has one. Throws if IDs or ports
+ * would collide.
+ */
 export function hostBrokers(config: BrokerConfig, machine: MachineInfo, httpPort = 0): readonly HostBroker[] {
   const count = brokerCount(config, machine);
   checkNodeId(config);

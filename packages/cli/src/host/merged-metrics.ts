@@ -1,4 +1,5 @@
-// Merges the Prometheus pages of a host's brokers. The text format requires that the samples of a family follow one header.
+// Merges the Prometheus pages of a host's brokers. The text format requires that the samples of a family
+// follow one header.
 
 /** Adds the label `node_id` to each sample that does not have it. */
 export function mergeMetrics(pages: ReadonlyMap<number, string>): string {

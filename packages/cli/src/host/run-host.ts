@@ -1,5 +1,6 @@
-// Implements `tidemark server` with `host.brokers`: runs one process for each broker, restarts it if it exits, and serves the host's HTTP
-// listener. Contract: the command fails if the first broker cannot start, as a single node would. No broker outlives it.
+// Implements `tidemark server` with `host.brokers`: runs one process for each broker, restarts it if it
+// exits, and serves the host's HTTP listener. Contract: the command fails if the first broker cannot start,
+// as a single node would. No broker outlives it.
 import { existsSync, readdirSync } from 'node:fs';
 import { availableParallelism, hostname } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
@@ -28,7 +29,10 @@ export function detectMachine(config: BrokerConfig): MachineInfo {
   };
 }
 
-/** `args` are the options of `tidemark server` that name the configuration. Returns 1 if a broker did not shut down cleanly. */
+/**
+ * `args` are the options of `tidemark server` that name the configuration. Returns 1 if a broker did not shut
+ * down cleanly.
+ */
 export async function runHost(
   context: CommandContext,
   config: BrokerConfig,
@@ -51,7 +55,8 @@ export async function runHost(
     const started = first.start().catch((cause: unknown) => {
       throw new CommandFailure(`node ${first.nodeId}: ${(cause as Error).message}`, { cause });
     });
-    // A new broker waits until the first one has registered its host.id. Until then, both could get a replica of the same partition.
+    // A new broker waits until the first one has registered its host.id. Until then, both could get a replica
+    // of the same partition.
     const running = brokers.map(async (broker) => {
       if ((broker === first || broker.isNew) && (await Promise.race([stopped, started])) === 'aborted')
         return;

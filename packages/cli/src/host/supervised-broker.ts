@@ -24,7 +24,9 @@ interface HostOptions {
   readonly log: HostLogger;
 }
 
-/** The heap of each of `count` brokers in MiB, or undefined if this process has a limit, which they inherit. */
+/**
+ * The heap of each of `count` brokers in MiB, or undefined if this process has a limit, which they inherit.
+ */
 export function heapMib(count: number): number | undefined {
   return isHeapLimitGiven() ? undefined : serverHeapMib(memoryLimitBytes() / count);
 }

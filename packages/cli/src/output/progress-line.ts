@@ -1,5 +1,5 @@
-// Shows progress on stderr: on a terminal as one line that is rewritten in place, otherwise as a line per second if `--progress` is set.
-// The caller passes the time, so that tests do not have to wait.
+// Shows progress on stderr: on a terminal as one line that is rewritten in place, otherwise as a line per
+// second if `--progress` is set. The caller passes the time, so that tests do not have to wait.
 import type { CommandContext } from '../command-context.ts';
 import { formatBytes, formatCount } from './quantity.ts';
 

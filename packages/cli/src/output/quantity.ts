@@ -52,7 +52,10 @@ function requireKnownUnit(text: string, what: string, unit: 'ms' | 'bytes'): voi
   if (similar !== undefined) throw usageFailure(`${what}: unknown unit in "${text}"; use e.g. ${similar}`);
 }
 
-/** Parses `500ms`, `10s`, `2m`, `1h` or `7d`. A number without a unit is in seconds. Returns whole milliseconds. Throws a usage failure. */
+/**
+ * Parses `500ms`, `10s`, `2m`, `1h` or `7d`. A number without a unit is in seconds. Returns whole
+ * milliseconds. Throws a usage failure.
+ */
 export function parseDurationMs(text: string, what: string): number {
   const value = parseQuantity(/^\d+(?:\.\d+)?$/.test(text) ? `${text}s` : text, 'ms');
   if (value !== undefined) return value;
@@ -62,7 +65,10 @@ export function parseDurationMs(text: string, what: string): number {
 
 const COUNT_UNITS: Readonly<Record<string, number>> = { k: 1e3, m: 1e6, g: 1e9 };
 
-/** Parses `1000`, `1k` or `2.5m`. The result must be a whole number of at least `minimum`. Throws a usage failure. */
+/**
+ * Parses `1000`, `1k` or `2.5m`. The result must be a whole number of at least `minimum`. Throws a usage
+ * failure.
+ */
 export function parseCount(text: string, what: string, minimum = 0): number {
   const match = /^(\d+(?:\.\d+)?)([kmg])?$/i.exec(text.replaceAll('_', ''));
   const value =
@@ -76,8 +82,8 @@ export function parseCount(text: string, what: string, minimum = 0): number {
 }
 
 /**
- * Parses `100`, `1KiB`, `1KB` or `4MiB`. The result must be at least 1. KB and KiB both mean 1024 bytes, as in Kafka's tools. Throws a
- * usage failure.
+ * Parses `100`, `1KiB`, `1KB` or `4MiB`. The result must be at least 1. KB and KiB both mean 1024 bytes, as
+ * in Kafka's tools. Throws a usage failure.
  */
 export function parseBytes(text: string, what: string): number {
   const value = parseQuantity(/^\d+$/.test(text) ? `${text}b` : text, 'bytes');

@@ -1,5 +1,6 @@
-// Prints receipts to stdout while records are being sent: one JSON object per line, one array, or a YAML list. They are buffered into
-// larger writes. `drained` slows the command down if the reader is slower than the producer.
+// Prints receipts to stdout while records are being sent: one JSON object per line, one array, or a YAML
+// list. They are buffered into larger writes. `drained` slows the command down if the reader is slower than
+// the producer.
 import type { Receipt } from '@tidemark/client';
 import type { Writable } from 'node:stream';
 import { writeWithBackpressure } from '../command-context.ts';

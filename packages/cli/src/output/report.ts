@@ -1,5 +1,5 @@
-// Formats the output of all commands. A command passes its data and a description of the table, and `-o` selects the format. JSON contains
-// the data itself, so that columns can change without breaking scripts.
+// Formats the output of all commands. A command passes its data and a description of the table, and `-o`
+// selects the format. JSON contains the data itself, so that columns can change without breaking scripts.
 import { renderFields, renderTable, type Column, type TableOptions } from './table.ts';
 import { toYaml } from './yaml.ts';
 
@@ -26,7 +26,9 @@ export function renderList<Row extends object>(
   }
 }
 
-/** Formats one document, for people as fields followed by tables. `human` is called only for these formats. */
+/**
+ * Formats one document, for people as fields followed by tables. `human` is called only for these formats.
+ */
 export function renderDocument(
   format: OutputFormat,
   document: object,

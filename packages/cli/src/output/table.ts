@@ -1,5 +1,5 @@
-// Tables in the style of kubectl and rpk: uppercase headers, two spaces between columns, no borders and no trailing spaces. An empty table
-// still has a header, so that scripts can use `| tail -n +2`.
+// Tables in the style of kubectl and rpk: uppercase headers, two spaces between columns, no borders and no
+// trailing spaces. An empty table still has a header, so that scripts can use `| tail -n +2`.
 
 export interface Column<Row> {
   /** Printed in uppercase. */
@@ -20,7 +20,8 @@ export interface TableOptions {
 
 const GAP = '  ';
 
-// Replaces C0 and C1 control characters, because data from a topic could otherwise move the cursor or break the rows.
+// Replaces C0 and C1 control characters, because data from a topic could otherwise move the cursor or break
+// the rows.
 // oxlint-disable-next-line no-control-regex
 export const CONTROL_CHARACTERS = /[\u0000-\u001f\u007f-\u009f]/g;
 

@@ -1,4 +1,5 @@
-// Writes a tar archive (ustar) with a few small files, for `tidemark debug bundle`. Supports only what is needed for that.
+// Writes a tar archive (ustar) with a few small files, for `tidemark debug bundle`. Supports only what is
+// needed for that.
 import { Buffer } from 'node:buffer';
 
 export interface ArchivedFile {

@@ -1,5 +1,6 @@
-// A profile is a properties file, as for Kafka's clients, with the addresses of a cluster and the settings to log
-// in. Its paths are relative to the file, so that a folder with a profile can be moved or mounted anywhere.
+// A profile is a properties file, as for Kafka's clients, with the addresses of a cluster and the settings to
+// log in. Its paths are relative to the file, so that a folder with a profile can be moved or mounted
+// anywhere.
 import { readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseProperties } from '@tidemark/config';

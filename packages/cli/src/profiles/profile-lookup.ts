@@ -1,5 +1,5 @@
-// Decides which profile a command uses: the one that is named, or else the one in the working directory, or else
-// the one that `tidemark profile use` has selected.
+// Decides which profile a command uses: the one that is named, or else the one in the working directory, or
+// else the one that `tidemark profile use` has selected.
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { CommandIo } from '../command-context.ts';
@@ -49,8 +49,8 @@ export function findProfile(
 }
 
 /**
- * A profile in a cloned repository or a shared folder could send the user's token to any address. Such a file is
- * readable by others, so it is used only if it is named.
+ * A profile in a cloned repository or a shared folder could send the user's token to any address. Such a file
+ * is readable by others, so it is used only if it is named.
  */
 function requirePrivate(path: string): void {
   if (process.platform === 'win32' || (statSync(path).mode & 0o077) === 0) return;

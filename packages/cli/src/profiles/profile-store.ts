@@ -1,5 +1,5 @@
-// The named profiles of a user: the files NAME.profile in ~/.config/tidemark/profiles. The file `current` next to
-// them has the name that `tidemark profile use` has selected.
+// The named profiles of a user: the files NAME.profile in ~/.config/tidemark/profiles. The file `current`
+// next to them has the name that `tidemark profile use` has selected.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { CommandIo } from '../command-context.ts';

@@ -1,5 +1,5 @@
-// Declares commands with their shared options. The code of a command is loaded only when it runs, so that `tidemark --help` and `tidemark
-// server` start quickly.
+// Declares commands with their shared options. The code of a command is loaded only when it runs, so that
+// `tidemark --help` and `tidemark server` start quickly.
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { clusterSettings, DEFAULT_CLUSTER, type ConnectionOptions } from '../cluster-settings.ts';
 import {
@@ -55,8 +55,8 @@ interface SharedOptions extends ConnectionOptions {
 const CONNECTION = 'Connection options:';
 
 /**
- * Lists a command's own options first and the connection options last in the help, regardless of the order of declaration. `declared` and
- * `shown` are Commander's items in that order.
+ * Lists a command's own options first and the connection options last in the help, regardless of the order of
+ * declaration. `declared` and `shown` are Commander's items in that order.
  */
 export function orderOptionGroups<T extends Command | Option>(
   declared: readonly T[],

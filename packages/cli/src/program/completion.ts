@@ -1,4 +1,5 @@
-// Declares `tidemark completion SHELL` and the hidden command `tidemark __complete`, which the completion scripts call.
+// Declares `tidemark completion SHELL` and the hidden command `tidemark __complete`, which the completion
+// scripts call.
 import { Argument, type Command } from 'commander';
 import { setLazyAction, withOutputOption, type ProgramHost } from './command.ts';
 

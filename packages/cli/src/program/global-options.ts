@@ -1,5 +1,6 @@
-// Accepts the connection options, `-o` and `-y` before the name of a command. They are moved behind the name instead of being declared on the
-// program, so that each command still decides which of them it has, and what they mean: `tidemark dev --brokers 3` takes a count.
+// Accepts the connection options, `-o` and `-y` before the name of a command. They are moved behind the name
+// instead of being declared on the program, so that each command still decides which of them it has, and what
+// they mean: `tidemark dev --brokers 3` takes a count.
 import type { Command } from 'commander';
 import { globalOptions } from './command.ts';
 

@@ -1,4 +1,5 @@
-// Declares `tidemark kubernetes ...`. Only the Helm chart runs these commands, so the help does not list them.
+// Declares `tidemark kubernetes ...`. Only the Helm chart runs these commands, so the help does not list
+// them.
 import type { Command } from 'commander';
 import { setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 

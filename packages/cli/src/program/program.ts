@@ -1,4 +1,5 @@
-// The tree of commands. This folder contains only declarations. The implementations are in `../commands` and `../bench`.
+// The tree of commands. This folder contains only declarations. The implementations are in `../commands` and
+// `../bench`.
 import { Command } from 'commander';
 import { NAMESPACED_COMMANDS, VERSION } from '@tidemark/core';
 import { declareAppCommands } from './app.ts';

@@ -107,7 +107,10 @@ Example:
   );
 }
 
-/** Adds the options for the resource and the principals of an ACL. `add` sets them, and `list` and `remove` use them as a filter. */
+/**
+ * Adds the options for the resource and the principals of an ACL. `add` sets them, and `list` and `remove`
+ * use them as a filter.
+ */
 function withBinding(command: Command): Command {
   return command
     .option('--topic <name>', 'a topic, or * for all')

@@ -1,4 +1,5 @@
-// What the parts of `Admin` share: its settings, and the ways to reach any broker, the leaders of partitions and all brokers.
+// What the parts of `Admin` share: its settings, and the ways to reach any broker, the leaders of partitions
+// and all brokers.
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';

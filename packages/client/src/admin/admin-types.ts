@@ -23,7 +23,9 @@ export interface ClusterDescription {
   /** All brokers and controllers. */
   readonly nodes: readonly NodeInfo[];
   readonly features: readonly FeatureInfo[];
-  /** Why the quorum could not confirm the response. The other fields then show the metadata of a single node. */
+  /**
+   * Why the quorum could not confirm the response. The other fields then show the metadata of a single node.
+   */
   readonly stale?: TidemarkError | undefined;
 }
 
@@ -54,7 +56,10 @@ export interface NewTopicSpec {
   readonly partitions?: number | undefined;
   /** Default: default.replication.factor of the cluster. */
   readonly replicationFactor?: number | undefined;
-  /** Broker ids of each partition, preferred leader first. Cannot be combined with `partitions` and `replicationFactor`. */
+  /**
+   * Broker ids of each partition, preferred leader first. Cannot be combined with `partitions` and
+   * `replicationFactor`.
+   */
   readonly assignments?: readonly (readonly number[])[] | undefined;
   readonly configs?: Readonly<Record<string, string>> | undefined;
 }
@@ -133,7 +138,9 @@ export interface ConfigAlteration {
   readonly resource: ConfigResourceRef;
   /** Null removes the override. */
   readonly changes: Readonly<Record<string, string | null>>;
-  /** Adds items to settings that are lists, without losing the items that other clients add at the same time. */
+  /**
+   * Adds items to settings that are lists, without losing the items that other clients add at the same time.
+   */
   readonly append?: Readonly<Record<string, string>>;
 }
 
@@ -160,7 +167,10 @@ export type ReplicaRoleState =
       readonly role: 'leader';
       /** Start offset of the current leader epoch. */
       readonly epochStartOffset: number;
-      /** The leader has not heard from the controller for a session timeout. It neither accepts nor acknowledges records. */
+      /**
+       * The leader has not heard from the controller for a session timeout. It neither accepts nor
+       * acknowledges records.
+       */
       readonly isolated: boolean;
       readonly followers: readonly FollowerInfo[];
       /** Why the leader would reject acks=all now. */
@@ -226,7 +236,9 @@ export interface RetentionGroupInfo {
   readonly heldBytes: number;
   /** The first unfinished record; -1 if `heldBytes` is 0. */
   readonly offset: number;
-  /** Set if the group keeps all records because it has not started, or because its state could not be read. */
+  /**
+   * Set if the group keeps all records because it has not started, or because its state could not be read.
+   */
   readonly reason: string;
 }
 
@@ -268,8 +280,8 @@ export interface RecordsToDelete extends TopicPartition {
 
 export interface RecordsToRedeliver extends TopicPartition {
   /**
-   * The topic that the offsets refer to, as in the header `__dlq.errors.topic.id` of a dead letter. Without it, they refer to the topic that has
-   * the name now, which may have been deleted and created again.
+   * The topic that the offsets refer to, as in the header `__dlq.errors.topic.id` of a dead letter. Without
+   * it, they refer to the topic that has the name now, which may have been deleted and created again.
    */
   readonly topicId?: string | undefined;
   /** Offsets of the records to deliver again, at most 5,000. */

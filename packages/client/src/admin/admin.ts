@@ -1,6 +1,6 @@
-// Admin client: inspects and changes the cluster. Reads are retried on other brokers after retriable errors. Changes are sent once, to a
-// broker that has just responded, because their outcome is unknown after a broken connection. Both follow the controller address in
-// NOT_CONTROLLER.
+// Admin client: inspects and changes the cluster. Reads are retried on other brokers after retriable errors.
+// Changes are sent once, to a broker that has just responded, because their outcome is unknown after a broken
+// connection. Both follow the controller address in NOT_CONTROLLER.
 import type { AdminConfigOptions } from '../generated/client-config.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
 import { adminSettings } from '../settings/admin-settings.ts';
@@ -24,11 +24,13 @@ export interface AdminOptions extends ClientOptions {
 }
 
 /**
- * Inspects and changes a cluster. A call for one item, such as `topics.create`, rejects with its error. A call whose name ends in `Many` takes a
- * list, and returns a result with an `error` for each item. So do the calls that return a `PartitionOutcome` for each partition.
+ * Inspects and changes a cluster. A call for one item, such as `topics.create`, rejects with its error. A
+ * call whose name ends in `Many` takes a list, and returns a result with an `error` for each item. So do the
+ * calls that return a `PartitionOutcome` for each partition.
  *
- * Every call can reject with `BrokersUnreachable`, with an `*_AUTHORIZATION_FAILED` error, or with the last retriable error after
- * `default.api.timeout.ms`. After REQUEST_TIMED_OUT or NETWORK_EXCEPTION, a change may still have taken effect.
+ * Every call can reject with `BrokersUnreachable`, with an `*_AUTHORIZATION_FAILED` error, or with the last
+ * retriable error after `default.api.timeout.ms`. After REQUEST_TIMED_OUT or NETWORK_EXCEPTION, a change may
+ * still have taken effect.
  *
  * @example
  * await using admin = new Admin({ brokers: ['localhost:9290'] });

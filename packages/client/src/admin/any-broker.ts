@@ -1,7 +1,8 @@
-// Requests that any broker can serve or redirect: NOT_CONTROLLER names the active controller and means that nothing was changed. Reads
-// are retried on other brokers after retriable errors. A slow broker does not block a read, because further brokers are queried in
-// parallel. A change is sent to a broker that has just responded to a read. It is retried only after NOT_CONTROLLER, because its outcome is
-// unknown after a broken connection.
+// Requests that any broker can serve or redirect: NOT_CONTROLLER names the active controller and means that
+// nothing was changed. Reads are retried on other brokers after retriable errors. A slow broker does not
+// block a read, because further brokers are queried in parallel. A change is sent to a broker that has just
+// responded to a read. It is retried only after NOT_CONTROLLER, because its outcome is unknown after a broken
+// connection.
 import { Backoff, Sleeper } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
 import { errorTable, TidemarkError } from '@tidemark/core';
@@ -27,9 +28,10 @@ export class AnyBroker {
   readonly #wiring: Wiring;
   readonly #settings: AdminSettings;
   /**
-   * The addresses of the active brokers, from the latest response that listed them. Most admin calls never load the client's metadata, so
-   * without this list they would depend on the bootstrap hosts forever. The list is only a fallback, because the advertised addresses may be
-   * unreachable from here, for example through a tunnel.
+   * The addresses of the active brokers, from the latest response that listed them. Most admin calls never
+   * load the client's metadata, so without this list they would depend on the bootstrap hosts forever. The
+   * list is only a fallback, because the advertised addresses may be unreachable from here, for example
+   * through a tunnel.
    */
   #fallbacks: readonly string[] = [];
 
@@ -91,7 +93,10 @@ export class AnyBroker {
     const deadlineMs = startedMs + totalMs;
     /** The controller's address according to the last response. */
     let hinted: string | undefined;
-    /** The last response, even if it was an error: it is more useful to the caller than a timeout or a connection error. */
+    /**
+     * The last response, even if it was an error: it is more useful to the caller than a timeout or a
+     * connection error.
+     */
     let lastResponse: BrokerResponse<Response> | undefined;
     const failed = new Set<string>();
     const sleeper = new Sleeper(clock);
@@ -112,13 +117,14 @@ export class AnyBroker {
           : this.#send(mode, address, method, request, deadlineMs));
         const error = errorIn(mode, lastResponse.response);
         if (error === undefined || late()) return lastResponse;
-        // If another attempt timed out, the outcome of the change would be unknown. Return this rejection if an equally slow attempt
-        // would miss the deadline.
+        // If another attempt timed out, the outcome of the change would be unknown. Return this rejection if
+        // an equally slow attempt would miss the deadline.
         const respondedMs = clock.monotonicMs();
         if (mode === 'change' && respondedMs + pauseMs + (respondedMs - sentMs) >= deadlineMs)
           return lastResponse;
         const next = controllerAddress(error);
-        // Follow the first redirect at once. Back off before further ones, since nodes may disagree about the controller.
+        // Follow the first redirect at once. Back off before further ones, since nodes may disagree about the
+        // controller.
         const isNew = next !== undefined && next !== lastResponse.address && hinted === undefined;
         hinted = next === lastResponse.address ? undefined : next;
         if (isNew) continue;
@@ -136,7 +142,10 @@ export class AnyBroker {
     }
   }
 
-  /** Returns a fallback if the usual address has already failed in this call. Once all fallbacks have failed too, it starts over. */
+  /**
+   * Returns a fallback if the usual address has already failed in this call. Once all fallbacks have failed
+   * too, it starts over.
+   */
   #nextAddress(failed: Set<string>): string {
     const usual = this.#wiring.metadata.anyAddress();
     const untried = [usual, ...this.#fallbacks].find((address) => !failed.has(address));

@@ -1,4 +1,5 @@
-// Takes, describes and verifies the backups in the bucket of a cluster. A broker does the work, so the client needs no credentials for the bucket.
+// Takes, describes and verifies the backups in the bucket of a cluster. A broker does the work, so the client
+// needs no credentials for the bucket.
 import { randomUUID } from 'node:crypto';
 import { retryOnThrow } from '@tidemark/async';
 import { TidemarkError, type ErrorName } from '@tidemark/core';
@@ -7,7 +8,10 @@ import type { AdminContext } from './admin-context.ts';
 
 /** A topic, a queue with all its topics, or one kind of state of the cluster. */
 export interface BackupPart {
-  /** The parts of the type `cluster` are definitions, passwords, offsets, job states, schedules and transactions. */
+  /**
+   * The parts of the type `cluster` are definitions, passwords, offsets, job states, schedules and
+   * transactions.
+   */
   readonly type: 'cluster' | 'queue' | 'topic';
   /** The full name of the part, including its namespace. */
   readonly name: string;
@@ -68,8 +72,8 @@ const BROKER_IS_GONE: readonly ErrorName[] = [
 ];
 
 /**
- * The backups in the bucket of the cluster. All calls reject with INVALID_CONFIG if there is no bucket. `create` and `verify` take as
- * long as their work, and begin again on another broker if theirs fails.
+ * The backups in the bucket of the cluster. All calls reject with INVALID_CONFIG if there is no bucket.
+ * `create` and `verify` take as long as their work, and begin again on another broker if theirs fails.
  *
  * @example
  * const { parts } = await admin.backups.create();
@@ -84,8 +88,9 @@ export class BackupCalls {
   }
 
   /**
-   * Takes a backup, and resolves when it is in the bucket. Its `current` parts have everything that was acknowledged before the call.
-   * `onWaiting` is told from time to time what the backup waits for. Rejects with KAFKA_STORAGE_ERROR if several attempts fail.
+   * Takes a backup, and resolves when it is in the bucket. Its `current` parts have everything that was
+   * acknowledged before the call. `onWaiting` is told from time to time what the backup waits for. Rejects
+   * with KAFKA_STORAGE_ERROR if several attempts fail.
    */
   async create(options: { readonly onWaiting?: (cause: string) => void } = {}): Promise<BackupStatus> {
     const request = this.#repeatedRequest();
@@ -107,8 +112,9 @@ export class BackupCalls {
   }
 
   /**
-   * Downloads and checks everything that the restore of a backup needs. The default is the latest backup of this cluster. Damage is part of the
-   * result. Rejects with RESOURCE_NOT_FOUND if there is no such backup, and with KAFKA_STORAGE_ERROR if the store is down.
+   * Downloads and checks everything that the restore of a backup needs. The default is the latest backup of
+   * this cluster. Damage is part of the result. Rejects with RESOURCE_NOT_FOUND if there is no such backup,
+   * and with KAFKA_STORAGE_ERROR if the store is down.
    */
   async verify(
     options: { readonly backup?: string | undefined; readonly sourceCluster?: string | undefined } = {},

@@ -1,5 +1,5 @@
-// Sends the same request to all brokers, a few at a time. An unresponsive broker only delays the result by its own deadline. It is
-// reported with its error instead of being omitted.
+// Sends the same request to all brokers, a few at a time. An unresponsive broker only delays the result by
+// its own deadline. It is reported with its error instead of being omitted.
 import { hostAndPort } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import type { Connections } from '../connection/connections.ts';
@@ -13,7 +13,10 @@ export type AllBrokersCall = (
 
 const CONCURRENCY = 8;
 
-/** Returns the brokers that failed to respond. `send` must set a deadline. A TidemarkError from `send` counts as no response. */
+/**
+ * Returns the brokers that failed to respond. `send` must set a deadline. A TidemarkError from `send` counts
+ * as no response.
+ */
 export async function callAllBrokers(
   connections: Connections,
   brokers: readonly BrokerInfo[],

@@ -1,4 +1,5 @@
-// Implements `admin.cluster`. Converts wire messages to plain objects, and throws the errors of a whole request.
+// Implements `admin.cluster`. Converts wire messages to plain objects, and throws the errors of a whole
+// request.
 import { partitionName, TidemarkError } from '@tidemark/core';
 import {
   adminService,
@@ -67,7 +68,8 @@ function replicaInfo({ state, ...replica }: QuorumReplicaOutput): QuorumReplicaI
 }
 
 /**
- * The nodes of the cluster, its controller quorum, the placement of partitions and the connections of clients.
+ * The nodes of the cluster, its controller quorum, the placement of partitions and the connections of
+ * clients.
  *
  * @example
  * const { healthy, reasons } = await admin.cluster.health();
@@ -82,9 +84,10 @@ export class ClusterCalls {
   }
 
   /**
-   * Restores a backup from the object store into this cluster, and waits until it is complete. It can be repeated after any error.
-   * Throws POLICY_VIOLATION if the cluster has topics, INVALID_REQUEST if there are several possible backups, INVALID_CONFIG without the
-   * `remote.backup.secret` of the source, and KAFKA_STORAGE_ERROR if the backup cannot be read.
+   * Restores a backup from the object store into this cluster, and waits until it is complete. It can be
+   * repeated after any error. Throws POLICY_VIOLATION if the cluster has topics, INVALID_REQUEST if there are
+   * several possible backups, INVALID_CONFIG without the `remote.backup.secret` of the source, and
+   * KAFKA_STORAGE_ERROR if the backup cannot be read.
    */
   restore(options: ClusterRestoreOptions): Promise<RestoredCluster> {
     const { any, settings } = this.#context;
@@ -92,8 +95,8 @@ export class ClusterCalls {
   }
 
   /**
-   * Describes brokers, controllers and partition counts. If the quorum does not respond in time, returns one node's metadata with the
-   * reason in `stale`.
+   * Describes brokers, controllers and partition counts. If the quorum does not respond in time, returns one
+   * node's metadata with the reason in `stale`.
    */
   async describe({ allowStale = false, timeoutMs }: AdminReadOptions = {}): Promise<ClusterDescription> {
     const request = { allowStale, timeoutMs: quorumWaitMs(this.#context.settings, timeoutMs) };
@@ -113,8 +116,8 @@ export class ClusterCalls {
   }
 
   /**
-   * Describes the controller quorum as its leader sees it, or as any node does with `allowStale`. Throws NOT_CONTROLLER if there is no
-   * leader.
+   * Describes the controller quorum as its leader sees it, or as any node does with `allowStale`. Throws
+   * NOT_CONTROLLER if there is no leader.
    */
   async describeQuorum({ allowStale = false, timeoutMs }: AdminReadOptions = {}): Promise<QuorumDescription> {
     const request = { allowStale, timeoutMs: quorumWaitMs(this.#context.settings, timeoutMs) };
@@ -130,9 +133,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Makes an observer a voter. Resolves once the change is committed. After REQUEST_TIMED_OUT, it may still take effect. Rejects with
-   * REPLICA_NOT_AVAILABLE if the observer has not caught up, and with INVALID_REQUEST if it is already a voter, its host has one, or another
-   * change is in progress.
+   * Makes an observer a voter. Resolves once the change is committed. After REQUEST_TIMED_OUT, it may still
+   * take effect. Rejects with REPLICA_NOT_AVAILABLE if the observer has not caught up, and with
+   * INVALID_REQUEST if it is already a voter, its host has one, or another change is in progress.
    */
   async addVoter(voter: NewVoter): Promise<void> {
     const { nodeId, directoryId, host, port } = voter;
@@ -141,8 +144,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Removes a voter from the quorum. Resolves once the change is committed. After REQUEST_TIMED_OUT, it may still take effect. Rejects with
-   * INVALID_REQUEST if the node is not a voter or is the last one, or if another change is in progress.
+   * Removes a voter from the quorum. Resolves once the change is committed. After REQUEST_TIMED_OUT, it may
+   * still take effect. Rejects with INVALID_REQUEST if the node is not a voter or is the last one, or if
+   * another change is in progress.
    */
   async removeVoter({ nodeId, directoryId = '' }: VoterReference): Promise<void> {
     const request = { nodeId, directoryId, timeoutMs: quorumWaitMs(this.#context.settings) };
@@ -150,8 +154,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Transfers the quorum's leadership to voter `to`, or to any other voter. Returns the new leader's node id, or -1 if it is not known yet.
-   * Rejects with INVALID_REQUEST if `to` is not a voter or does not respond, and with REQUEST_TIMED_OUT if it does not catch up in time.
+   * Transfers the quorum's leadership to voter `to`, or to any other voter. Returns the new leader's node id,
+   * or -1 if it is not known yet. Rejects with INVALID_REQUEST if `to` is not a voter or does not respond,
+   * and with REQUEST_TIMED_OUT if it does not catch up in time.
    */
   async transferLeadership(to?: number): Promise<number> {
     const timeoutMs = quorumWaitMs(this.#context.settings);
@@ -216,8 +221,8 @@ export class ClusterCalls {
   }
 
   /**
-   * Removes a decommissioned broker from the metadata. Rejects with INVALID_REQUEST if it is alive or has replicas, and with
-   * BROKER_ID_NOT_REGISTERED if it is unknown.
+   * Removes a decommissioned broker from the metadata. Rejects with INVALID_REQUEST if it is alive or has
+   * replicas, and with BROKER_ID_NOT_REGISTERED if it is unknown.
    */
   async unregisterBroker(brokerId: number): Promise<void> {
     const request = { brokerId, timeoutMs: quorumWaitMs(this.#context.settings) };
@@ -225,8 +230,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Raises the cluster's `metadata.version`, so that the nodes may use the formats of that level. This cannot be undone. Throws
-   * INVALID_UPDATE_VERSION if the level is below the current one or a node does not support it, and FEATURE_UPDATE_FAILED if a node is down.
+   * Raises the cluster's `metadata.version`, so that the nodes may use the formats of that level. This cannot
+   * be undone. Throws INVALID_UPDATE_VERSION if the level is below the current one or a node does not support
+   * it, and FEATURE_UPDATE_FAILED if a node is down.
    */
   async upgradeMetadataVersion(options: MetadataUpgradeOptions = {}): Promise<MetadataUpgrade> {
     const { level = 0, validateOnly = false } = options;
@@ -237,9 +243,11 @@ export class ClusterCalls {
   }
 
   /**
-   * Elects partition leaders. `preferred` elects the first replica if it is in sync. `unclean` elects an out-of-sync replica for partitions
-   * without a leader, which may lose acknowledged records. Without `partitions`, covers all partitions that need an election. The `error` of a
-   * partition can be ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION.
+   * Elects partition leaders. `preferred` elects the first replica if it is in sync. `unclean` elects an
+   * out-of-sync replica for partitions without a leader, which may lose acknowledged records. Without
+   * `partitions`, covers all partitions that need an election. The `error` of a partition can be
+   * ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE or
+   * UNKNOWN_TOPIC_OR_PARTITION.
    */
   async electLeaders(
     type: 'preferred' | 'unclean',
@@ -255,8 +263,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Starts or cancels partition reassignments. Use `listPartitionReassignments` to follow their progress. The `error` of a partition can be
-   * INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR, NO_REASSIGNMENT_IN_PROGRESS or UNKNOWN_TOPIC_OR_PARTITION.
+   * Starts or cancels partition reassignments. Use `listPartitionReassignments` to follow their progress. The
+   * `error` of a partition can be INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
+   * NO_REASSIGNMENT_IN_PROGRESS or UNKNOWN_TOPIC_OR_PARTITION.
    */
   async reassignPartitions(
     moves: readonly PartitionMove[],
@@ -299,8 +308,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Lists the topics, partitions or clients with the most traffic, summed over all brokers. Requires DESCRIBE on the cluster. Rates are in bytes
-   * or records per second. Brokers that fail or deny the request are listed in `unreachable`.
+   * Lists the topics, partitions or clients with the most traffic, summed over all brokers. Requires DESCRIBE
+   * on the cluster. Rates are in bytes or records per second. Brokers that fail or deny the request are
+   * listed in `unreachable`.
    */
   async describeTraffic<Grouping extends keyof TrafficByGrouping>(
     grouping: Grouping,
@@ -312,8 +322,9 @@ export class ClusterCalls {
   }
 
   /**
-   * Returns the throughput, latency and backlog of each broker in the last hour. Brokers record them only if one has a CONSOLE listener. Requires
-   * DESCRIBE on the cluster. Brokers that fail or deny the request are listed in `unreachable`.
+   * Returns the throughput, latency and backlog of each broker in the last hour. Brokers record them only if
+   * one has a CONSOLE listener. Requires DESCRIBE on the cluster. Brokers that fail or deny the request are
+   * listed in `unreachable`.
    */
   async describeActivity(options: ActivityOptions = {}): Promise<ActivityDescription> {
     const brokers = await this.#context.brokers();
@@ -322,8 +333,8 @@ export class ClusterCalls {
   }
 
   /**
-   * Returns the size and free space of the brokers' log directories, in bytes. Requires DESCRIBE on the cluster. Brokers that fail or deny the
-   * request are listed in `unreachable`.
+   * Returns the size and free space of the brokers' log directories, in bytes. Requires DESCRIBE on the
+   * cluster. Brokers that fail or deny the request are listed in `unreachable`.
    */
   async describeLogDirs({
     timeoutMs = this.#context.settings.requestTimeoutMs,
@@ -332,14 +343,18 @@ export class ClusterCalls {
     return describeLogDirsOf(this.#context.wiring.connections, brokers, timeoutMs);
   }
 
-  /** Lists the connections to all brokers. Requires DESCRIBE on the cluster. Brokers that fail or deny the request are listed in `unreachable`. */
+  /**
+   * Lists the connections to all brokers. Requires DESCRIBE on the cluster. Brokers that fail or deny the
+   * request are listed in `unreachable`.
+   */
   listConnections(options: ListConnectionsOptions = {}): Promise<ConnectionList> {
     return listConnections(this.#context, options);
   }
 
   /**
-   * Closes a connection at once. Most clients connect again and retry their requests. Requires ALTER on the cluster. Rejects with
-   * RESOURCE_NOT_FOUND if the connection is not open, and with INVALID_REQUEST if it belongs to this client.
+   * Closes a connection at once. Most clients connect again and retry their requests. Requires ALTER on the
+   * cluster. Rejects with RESOURCE_NOT_FOUND if the connection is not open, and with INVALID_REQUEST if it
+   * belongs to this client.
    */
   closeConnection(id: string): Promise<void> {
     return closeConnection(this.#context, id);

@@ -48,7 +48,10 @@ export class ConfigCalls {
     this.#any = any;
   }
 
-  /** Returns the effective settings. `keys` limits the result to these names. Rejects with UNKNOWN_TOPIC_OR_PARTITION for an unknown topic. */
+  /**
+   * Returns the effective settings. `keys` limits the result to these names. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION for an unknown topic.
+   */
   async describe(
     resource: ConfigResourceRef,
     keys: readonly string[] = [],
@@ -91,8 +94,8 @@ export class ConfigCalls {
   }
 
   /**
-   * Changes the given settings, and keeps the others. `null` removes an override. Rejects with INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION or
-   * BROKER_ID_NOT_REGISTERED.
+   * Changes the given settings, and keeps the others. `null` removes an override. Rejects with
+   * INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED.
    */
   async alter(alteration: ConfigAlteration, options: ChangeOptions = {}): Promise<void> {
     onlyResult(await this.alterMany([alteration], options));

@@ -6,7 +6,10 @@ import { DEAD_LETTER_HEADER_PREFIX, readDeadLetterHeaders } from '@tidemark/reco
 import { EVENT_TYPES } from './job-events.ts';
 import type { StoredJob } from './job-types.ts';
 
-/** Rebuilds the final event of a job from its dead letter. Its offset is before the beginning of the event log. */
+/**
+ * Rebuilds the final event of a job from its dead letter. Its offset is before the beginning of the event
+ * log.
+ */
 export function deadJobEvent(
   { id, name = '', attempts, ageMs, lastError = '', record }: StoredJob,
   nowMs: number,

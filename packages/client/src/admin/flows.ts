@@ -51,7 +51,10 @@ export class FlowCalls {
     this.#ids = ids;
   }
 
-  /** Adds the lists of children to the open transaction of the producer, which may complete a job of `sourceQueue`. */
+  /**
+   * Adds the lists of children to the open transaction of the producer, which may complete a job of
+   * `sourceQueue`.
+   */
   async addParents(
     all: readonly ParentToAdd[],
     { transactionalId, producerId, producerEpoch }: TransactionalProducer,

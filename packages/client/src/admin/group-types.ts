@@ -15,7 +15,9 @@ export type GroupStateName =
   | 'Dead'
   | (string & {});
 
-/** `consumer` is the protocol of KIP-848. Members of a `share` group can read the same partitions (KIP-932). */
+/**
+ * `consumer` is the protocol of KIP-848. Members of a `share` group can read the same partitions (KIP-932).
+ */
 export type GroupType = 'classic' | 'consumer' | 'share' | (string & {});
 
 export interface GroupListing {
@@ -71,7 +73,10 @@ export interface GroupMemberInfo {
   readonly partitions: readonly TopicPartition[];
   /** The coordinator is waiting for this member in a rebalance. */
   readonly awaited: boolean;
-  /** Time until the session expires if the member sends no more heartbeats. 0 if unknown, or if the member need not send any. */
+  /**
+   * Time until the session expires if the member sends no more heartbeats. 0 if unknown, or if the member
+   * need not send any.
+   */
   readonly sessionRemainingMs: number;
   readonly isLeader: boolean;
   /** Only in groups of type `consumer`. */
@@ -127,7 +132,10 @@ export interface GroupInfo {
   readonly generation: number;
   /** The epoch of the last assignment in groups of type `consumer` and `share`; otherwise 0. */
   readonly assignmentEpoch: number;
-  /** Only present if the group has bindings or a filter. A lag that is computed from its offsets is then an upper bound. */
+  /**
+   * Only present if the group has bindings or a filter. A lag that is computed from its offsets is then an
+   * upper bound.
+   */
   readonly isFiltered?: true;
   readonly coordinatorId: number;
   /** `host:port`. */

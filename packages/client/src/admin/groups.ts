@@ -1,5 +1,6 @@
-// Implements `admin.groups`. Most requests go to the group's coordinator. Lists are collected from all brokers, and the leaders of the
-// partitions know the records of a share group. Reads and idempotent changes are retried on retriable errors.
+// Implements `admin.groups`. Most requests go to the group's coordinator. Lists are collected from all
+// brokers, and the leaders of the partitions know the records of a share group. Reads and idempotent changes
+// are retried on retriable errors.
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, groupService, logService, throwFromDetail } from '@tidemark/grpc';
 import type {
@@ -72,8 +73,8 @@ export class GroupCalls {
   }
 
   /**
-   * Lists the groups of all brokers, optionally only those in the given states. `timeoutMs` applies to each broker. Brokers that fail are listed
-   * in `incomplete`. While coordinators move, a group can be missing.
+   * Lists the groups of all brokers, optionally only those in the given states. `timeoutMs` applies to each
+   * broker. Brokers that fail are listed in `incomplete`. While coordinators move, a group can be missing.
    */
   async list(
     states: readonly GroupStateName[] = [],
@@ -95,7 +96,10 @@ export class GroupCalls {
     return { groups: sorted, incomplete };
   }
 
-  /** Lists the groups that read these topics, with one request per broker. Brokers that fail within `timeoutMs` are listed in `incomplete`. */
+  /**
+   * Lists the groups that read these topics, with one request per broker. Brokers that fail within
+   * `timeoutMs` are listed in `incomplete`.
+   */
   async listByTopic(
     topics: readonly string[],
     { timeoutMs = this.#context.settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
@@ -123,7 +127,10 @@ export class GroupCalls {
     });
   }
 
-  /** Deletes a group without members, including its offsets. Rejects with NON_EMPTY_GROUP or GROUP_ID_NOT_FOUND. */
+  /**
+   * Deletes a group without members, including its offsets. Rejects with NON_EMPTY_GROUP or
+   * GROUP_ID_NOT_FOUND.
+   */
   async delete(groupId: string): Promise<void> {
     const response = await callCoordinator(this.#context, groupId, (calls, options) =>
       calls.call(
@@ -155,7 +162,10 @@ export class GroupCalls {
     );
   }
 
-  /** Returns the group's committed offsets, of these partitions or of all partitions. Partitions without a committed offset are left out. */
+  /**
+   * Returns the group's committed offsets, of these partitions or of all partitions. Partitions without a
+   * committed offset are left out.
+   */
   async listOffsets(
     groupId: string,
     partitions?: readonly TopicPartition[],
@@ -175,7 +185,10 @@ export class GroupCalls {
     return response.offsets.map(committedOffset).filter((each) => each !== undefined);
   }
 
-  /** Sets the group's committed offsets. Fails with UNKNOWN_MEMBER_ID while the group has members; use `seek` then. */
+  /**
+   * Sets the group's committed offsets. Fails with UNKNOWN_MEMBER_ID while the group has members; use `seek`
+   * then.
+   */
   async alterOffsets(
     groupId: string,
     offsets: readonly OffsetToCommit[],
@@ -197,7 +210,10 @@ export class GroupCalls {
     return response.results.map(partitionOutcome);
   }
 
-  /** Deletes the group's committed offsets. Fails with GROUP_SUBSCRIBED_TO_TOPIC while a member subscribes to the topic. */
+  /**
+   * Deletes the group's committed offsets. Fails with GROUP_SUBSCRIBED_TO_TOPIC while a member subscribes to
+   * the topic.
+   */
   async deleteOffsets(
     groupId: string,
     partitions: readonly TopicPartition[],
@@ -213,7 +229,10 @@ export class GroupCalls {
     return response.results.map(partitionOutcome);
   }
 
-  /** Returns the start offset and the lag, in records, of a share group in each partition. A partition that cannot be described has `error` set. */
+  /**
+   * Returns the start offset and the lag, in records, of a share group in each partition. A partition that
+   * cannot be described has `error` set.
+   */
   async listShareOffsets(groupId: string): Promise<readonly ShareGroupOffset[]> {
     const response = await callCoordinator(this.#context, groupId, (calls, options) =>
       calls.call(groupService.DescribeShareGroupOffsets, () => ({ groupId }), options),
@@ -229,7 +248,10 @@ export class GroupCalls {
     }));
   }
 
-  /** Sets where a share group continues. Creates the group if it does not exist. Fails with NON_EMPTY_GROUP while it has members. */
+  /**
+   * Sets where a share group continues. Creates the group if it does not exist. Fails with NON_EMPTY_GROUP
+   * while it has members.
+   */
   async alterShareOffsets(
     groupId: string,
     starts: readonly ShareGroupStart[],
@@ -251,9 +273,10 @@ export class GroupCalls {
   }
 
   /**
-   * Sets where a consumer group or share group continues while its members keep running, and returns a result for each partition. Rejects with GROUP_ID_NOT_FOUND, with OFFSET_OUT_OF_RANGE for an
-   * offset after the end, and with NON_EMPTY_GROUP if members could undo the move. The message then names them.
-   * Members may still process records that they have already received. See docs/reference/groups.md for the rules.
+   * Sets where a consumer group or share group continues while its members keep running, and returns a result
+   * for each partition. Rejects with GROUP_ID_NOT_FOUND, with OFFSET_OUT_OF_RANGE for an offset after the
+   * end, and with NON_EMPTY_GROUP if members could undo the move. The message then names them. Members may
+   * still process records that they have already received. See docs/reference/groups.md for the rules.
    */
   seek(
     groupId: string,
@@ -264,30 +287,36 @@ export class GroupCalls {
   }
 
   /**
-   * Skips one record, without a dead letter. Has no effect if the group has finished it. Rejects as `seek` does, with INVALID_REQUEST if a consumer
-   * group has not committed all earlier records, and with POLICY_VIOLATION if a share group is more than 100,000 records before it.
+   * Skips one record, without a dead letter. Has no effect if the group has finished it. Rejects as `seek`
+   * does, with INVALID_REQUEST if a consumer group has not committed all earlier records, and with
+   * POLICY_VIOLATION if a share group is more than 100,000 records before it.
    */
   skip(groupId: string, record: RecordReference): Promise<void> {
     return this.#seeks.skip(groupId, record);
   }
 
   /**
-   * Like `skip`, but for a share group or queue, which keeps the record as a dead letter. Rejects with INVALID_REQUEST if the group has no
-   * dead-letter topic or has not read the record yet, and with RESOURCE_NOT_FOUND if no such share group reads the partition.
+   * Like `skip`, but for a share group or queue, which keeps the record as a dead letter. Rejects with
+   * INVALID_REQUEST if the group has no dead-letter topic or has not read the record yet, and with
+   * RESOURCE_NOT_FOUND if no such share group reads the partition.
    */
   deadLetter(groupId: string, record: RecordReference): Promise<void> {
     return this.#seeks.deadLetter(groupId, record);
   }
 
-  /** Returns the state of a record in a share group. Throws RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  /**
+   * Returns the state of a record in a share group. Throws RESOURCE_NOT_FOUND if the group does not consume
+   * the partition.
+   */
   describeShareRecord(groupId: string, record: RecordReference): Promise<ShareRecordInfo> {
     return describeShareRecordOf(this.#context.leaders, groupId, record, this.#context.settings.apiTimeoutMs);
   }
 
   /**
-   * Delivers records again that the share group has finished or archived, and only to this group. Throws the first error: OFFSET_OUT_OF_RANGE if a
-   * record is not in its topic any more, INVALID_RECORD_STATE if it has expired or does not match the group's filter, POLICY_VIOLATION if the group
-   * has too many separate unfinished records in the partition, RESOURCE_NOT_FOUND if it does not read the partition.
+   * Delivers records again that the share group has finished or archived, and only to this group. Throws the
+   * first error: OFFSET_OUT_OF_RANGE if a record is not in its topic any more, INVALID_RECORD_STATE if it has
+   * expired or does not match the group's filter, POLICY_VIOLATION if the group has too many separate
+   * unfinished records in the partition, RESOURCE_NOT_FOUND if it does not read the partition.
    */
   async redeliverRecords(groupId: string, records: readonly RecordsToRedeliver[]): Promise<void> {
     await this.#context.leaders.call<RecordsToRedeliver, ShareAcknowledgeResultOutput>(
@@ -316,8 +345,8 @@ export class GroupCalls {
   }
 
   /**
-   * Counts the dead letters that were neither resent nor discarded, and lists them in the order of their offsets. Rejects with
-   * UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist.
+   * Counts the dead letters that were neither resent nor discarded, and lists them in the order of their
+   * offsets. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist.
    */
   listDeadLetters(
     letters: DeadLetterPartition,
@@ -356,12 +385,14 @@ export class GroupCalls {
   }
 
   /**
-   * Selects the records that a group gets from a topic, starting with those that are written afterwards. Requires READ on the group and on the
-   * topic, and a leader for each partition. See docs/guides/routing.md for the rules.
+   * Selects the records that a group gets from a topic, starting with those that are written afterwards.
+   * Requires READ on the group and on the topic, and a leader for each partition. See docs/guides/routing.md
+   * for the rules.
    *
-   * Resolves with false if the group already had these bindings. The group need not exist. Rejects with UNKNOWN_TOPIC_OR_PARTITION, with
-   * INVALID_REQUEST for an invalid binding or an empty list, and with POLICY_VIOLATION above a limit, such as 10,000 bindings per group and topic.
-   * Like `unbind`, it rejects with NON_EMPTY_GROUP if the change would stop running Kafka consumers.
+   * Resolves with false if the group already had these bindings. The group need not exist. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION, with INVALID_REQUEST for an invalid binding or an empty list, and with
+   * POLICY_VIOLATION above a limit, such as 10,000 bindings per group and topic. Like `unbind`, it rejects
+   * with NON_EMPTY_GROUP if the change would stop running Kafka consumers.
    */
   async bind(groupId: string, topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
     const bindings = [binding].flat().map(toWireBinding);

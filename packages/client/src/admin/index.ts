@@ -1,4 +1,5 @@
-// The entry point `@tidemark/client/admin`. Export only what a caller needs to name. `make generate` lists the names in ../../exports.txt.
+// The entry point `@tidemark/client/admin`. Export only what a caller needs to name. `make generate` lists
+// the names in ../../exports.txt.
 /** @module @tidemark/client/admin */
 export { TidemarkError, type ErrorName } from '@tidemark/core';
 export type {

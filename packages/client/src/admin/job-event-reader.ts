@@ -1,6 +1,8 @@
-// Sends the queries on the event log of one queue over one stream, and repeats them on the next stream after an error or a change of leader.
+// Sends the queries on the event log of one queue over one stream, and repeats them on the next stream after
+// an error or a change of leader.
 //
-// Contract: a query settles when it has a result, is cancelled or cannot succeed. It has no timeout of its own.
+// Contract: a query settles when it has a result, is cancelled or cannot succeed. It has no timeout of its
+// own.
 import { Backoff } from '@tidemark/async';
 import { jobEventsTopicName, TidemarkError, type Timer } from '@tidemark/core';
 import { errorFromDetail, errorFromStatus, logService } from '@tidemark/grpc';
@@ -87,7 +89,9 @@ export class JobEventReader {
   #sendTimer: Timer | undefined;
   #retryTimer: Timer | undefined;
 
-  /** `onClosed` is called when the reader was idle for a while or has failed. It takes no queries after that. */
+  /**
+   * `onClosed` is called when the reader was idle for a while or has failed. It takes no queries after that.
+   */
   constructor(context: AdminContext, queue: string, readerId: string, onClosed: () => void) {
     const { metadata, clock, random } = context.wiring;
     this.#context = context;

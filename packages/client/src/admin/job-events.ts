@@ -34,8 +34,8 @@ export interface JobFailure {
 }
 
 /**
- * `completed`, `dead` and `cancelled` are final. `R` is the type of the handler's result. `gap` means that events may have been missed, because
- * `keepFinished` has deleted them or the queue was created again.
+ * `completed`, `dead` and `cancelled` are final. `R` is the type of the handler's result. `gap` means that
+ * events may have been missed, because `keepFinished` has deleted them or the queue was created again.
  */
 export type JobEvent<R = unknown> =
   /**

@@ -1,4 +1,5 @@
-// Finds and cancels the jobs of a queue by their IDs. A queue is a topic and the share group with the same name.
+// Finds and cancels the jobs of a queue by their IDs. A queue is a topic and the share group with the same
+// name.
 import { inspect } from 'node:util';
 import { fixedBackoff, retry, sleep, Sleeper } from '@tidemark/async';
 import { type Clock, failure, isFailure, TidemarkError, deadLetterTopicName } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// Asks the leaders of a queue where the job with an ID is. The lookups of one turn of the event loop share their requests.
+// Asks the leaders of a queue where the job with an ID is. The lookups of one turn of the event loop share
+// their requests.
 import type { Clock } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import type { FindJobResultOutput } from '@tidemark/messages';

@@ -1,4 +1,5 @@
-// The topic to which a job was sent. It stays the same when the job becomes a dead letter, and when it is resent.
+// The topic to which a job was sent. It stays the same when the job becomes a dead letter, and when it is
+// resent.
 import { decodeUtf8, localName } from '@tidemark/core';
 import { JOB_TOPIC_HEADER, type RecordHeader } from '@tidemark/record';
 

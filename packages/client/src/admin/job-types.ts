@@ -5,8 +5,10 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 export const jobStates = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as const;
 
 /**
- * - `waiting`: no attempt has counted yet, or the job was postponed and is due again. Includes jobs that wait for an earlier one with the same key.
- * - `delayed`: added with a delay or postponed by a worker, and not due yet. A cron schedule is not a job until it is due.
+ * - `waiting`: no attempt has counted yet, or the job was postponed and is due again. Includes jobs that wait
+ *   for an earlier one with the same key.
+ * - `delayed`: added with a delay or postponed by a worker, and not due yet. A cron schedule is not a job
+ *   until it is due.
  * - `active`: locked by a worker.
  * - `retrying`: an attempt has failed. The job waits for its backoff or for a worker.
  * - `dead`: failed permanently, and neither resent nor discarded.
@@ -20,7 +22,10 @@ export const storedJobStates: readonly StoredJobState[] = [...jobStates, 'waitin
 export interface JobCounts extends Readonly<Record<JobState, number>> {
   /** The number of jobs in the state `waiting-children`. Absent if there are none. */
   readonly waitingChildren?: number;
-  /** Only present if `waiting` or `dead` may be too high, for example while a new leader is still counting a large backlog. */
+  /**
+   * Only present if `waiting` or `dead` may be too high, for example while a new leader is still counting a
+   * large backlog.
+   */
   readonly isUpperBound?: true;
 }
 
@@ -58,7 +63,10 @@ export interface StoredJob {
   /** Undefined if the job was added without a name. */
   readonly name: string | undefined;
   readonly state: StoredJobState;
-  /** Only present for a delayed job that a worker has postponed. It keeps its place among the jobs with its key. */
+  /**
+   * Only present for a delayed job that a worker has postponed. It keeps its place among the jobs with its
+   * key.
+   */
   readonly isPostponed?: true;
   /** Only present for a child in a flow. */
   readonly parent?: { readonly queue: string; readonly id: string };

@@ -1,7 +1,7 @@
 // Waits for the end of a job, and follows the events of a job or a queue.
 //
-// A job's final event is committed before its leader reports the job as finished. So a caller that first looks for the job, and then reads the
-// event log, finds it in at least one of them.
+// A job's final event is committed before its leader reports the job as finished. So a caller that first
+// looks for the job, and then reads the event log, finds it in at least one of them.
 import { inspect } from 'node:util';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { JobEventOutput } from '@tidemark/messages';
@@ -35,7 +35,8 @@ import type { JobLocation } from './job-types.ts';
 import type { Jobs } from './jobs.ts';
 
 /**
- * The job of `wait` or `request` has failed for good, and its last attempt has thrown an error with this message.
+ * The job of `wait` or `request` has failed for good, and its last attempt has thrown an error with this
+ * message.
  *
  * @example
  * try {
@@ -91,7 +92,10 @@ interface Start extends EventPosition {
 /** The position of a listener whose queue does not exist yet. It precedes all events. */
 const BEFORE_QUEUE: Start = { topicId: 'none', nextOffset: 0 };
 
-/** How often a wait checks that its job still exists, in ms. Retention and operators can remove a job without an event. */
+/**
+ * How often a wait checks that its job still exists, in ms. Retention and operators can remove a job without
+ * an event.
+ */
 const CHECK = { firstMs: 1_000, maxMs: 30_000 };
 const PAGE_EVENTS = { ofJob: 100, ofQueue: 1_000 };
 

@@ -1,5 +1,5 @@
-// Reads the jobs of a queue, which is a topic and the share group with the same name. The matching records of the
-// topics to which the group is bound are jobs, too.
+// Reads the jobs of a queue, which is a topic and the share group with the same name. The matching records of
+// the topics to which the group is bound are jobs, too.
 import { inspect } from 'node:util';
 import { deadLetterTopicName, TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';

@@ -29,7 +29,10 @@ export interface NamespaceLimits<Value = number> {
    * POLICY_VIOLATION.
    */
   readonly maxGroups?: Value | undefined;
-  /** An ID counts until `transactional.id.expiration.ms` after its last use. Further IDs fail with POLICY_VIOLATION. */
+  /**
+   * An ID counts until `transactional.id.expiration.ms` after its last use. Further IDs fail with
+   * POLICY_VIOLATION.
+   */
   readonly maxTransactionalIds?: Value | undefined;
   /** Bytes per second that all users together may write to each broker. */
   readonly producerByteRate?: Value | undefined;
@@ -108,7 +111,8 @@ const alterOptions = createPropertyCheck<NamespaceChanges>({
 });
 
 /**
- * Manages namespaces. Calls reject with CLUSTER_AUTHORIZATION_FAILED without permission, and with the errors of every `Admin` call.
+ * Manages namespaces. Calls reject with CLUSTER_AUTHORIZATION_FAILED without permission, and with the errors
+ * of every `Admin` call.
  *
  * @example
  * await admin.namespaces.create('shop', { users: ['ann'], limits: { maxPartitions: 100 } });
@@ -166,19 +170,26 @@ export class NamespaceCalls {
   }
 
   /**
-   * Deletes the namespace with its topics, groups, transactional IDs and ACLs. Its users lose their passwords and are locked. Rejects with
-   * RESOURCE_NOT_FOUND for an unknown namespace. After other errors, call it again.
+   * Deletes the namespace with its topics, groups, transactional IDs and ACLs. Its users lose their passwords
+   * and are locked. Rejects with RESOURCE_NOT_FOUND for an unknown namespace. After other errors, call it
+   * again.
    */
   async delete(name: string): Promise<void> {
     throwFromDetail((await this.#any.change(securityService.DeleteNamespace, { namespace: name })).error);
   }
 
-  /** Lists the former users of namespaces. They may do nothing until they are added to a namespace or unlocked. */
+  /**
+   * Lists the former users of namespaces. They may do nothing until they are added to a namespace or
+   * unlocked.
+   */
   async lockedUsers(): Promise<readonly string[]> {
     return (await this.#read('')).lockedUsers;
   }
 
-  /** Makes a locked user an ordinary one, which has access to everything unless ACLs are enabled. Rejects with RESOURCE_NOT_FOUND if it is not locked. */
+  /**
+   * Makes a locked user an ordinary one, which has access to everything unless ACLs are enabled. Rejects with
+   * RESOURCE_NOT_FOUND if it is not locked.
+   */
   async unlockUser(user: string): Promise<void> {
     throwFromDetail((await this.#any.change(securityService.UnlockUser, { user })).error);
   }

@@ -1,4 +1,5 @@
-// A snapshot of a partition: its metadata and the response, or error, of each broker that should have a replica. Pure.
+// A snapshot of a partition: its metadata and the response, or error, of each broker that should have a
+// replica. Pure.
 import { partitionName } from '@tidemark/core';
 import type {
   ConfigDescription,
@@ -28,7 +29,10 @@ export interface PartitionStatus extends PartitionDescription {
   readonly responses: readonly ReplicaResponse[];
 }
 
-/** Combines metadata, replica states and topic configs into one entry per partition. `brokers` contains the brokers that were queried. */
+/**
+ * Combines metadata, replica states and topic configs into one entry per partition. `brokers` contains the
+ * brokers that were queried.
+ */
 export function partitionStatuses(
   topics: readonly TopicDescription[],
   brokers: readonly BrokerInfo[],
@@ -72,8 +76,8 @@ export function partitionStatuses(
 }
 
 /**
- * The same rule as in the brokers: the configured value, limited to the number of replicas. The default is 2 with three or more replicas,
- * otherwise 1.
+ * The same rule as in the brokers: the configured value, limited to the number of replicas. The default is 2
+ * with three or more replicas, otherwise 1.
  */
 export function requiredInSyncReplicas(entries: ConfigDescription['entries'], replicaCount: number): number {
   const entry = entries.find(({ name }) => name === 'min.insync.replicas');

@@ -1,4 +1,5 @@
-// Removes the jobs that wait in a queue, by moving its share group to the end of every partition that it reads.
+// Removes the jobs that wait in a queue, by moving its share group to the end of every partition that it
+// reads.
 import { TidemarkError } from '@tidemark/core';
 import { HELD_DUE_MS } from '@tidemark/record';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
@@ -10,7 +11,10 @@ import type { ScheduleCalls } from './schedules.ts';
 import type { RecordReference } from './share-records.ts';
 
 export interface DrainOptions {
-  /** Also cancels the delayed jobs, including postponed ones. Cron entries and the parents of flows stay. Default: false. */
+  /**
+   * Also cancels the delayed jobs, including postponed ones. Cron entries and the parents of flows stay.
+   * Default: false.
+   */
   readonly delayed?: boolean | undefined;
 }
 

@@ -29,15 +29,18 @@ export interface RateLimit {
 }
 
 /**
- * Limits the waiting and retrying jobs of a queue, over all partitions. Give `jobs`, `bytes` or both. Transactions and delayed jobs can exceed
- * the limit. See docs/reference/queues.md#bounded-queues.
+ * Limits the waiting and retrying jobs of a queue, over all partitions. Give `jobs`, `bytes` or both.
+ * Transactions and delayed jobs can exceed the limit. See docs/reference/queues.md#bounded-queues.
  */
 export interface MaxBacklog {
   /** Maximum number of waiting and retrying jobs, from 1 to 5,000,000. */
   readonly jobs?: number | undefined;
   /** Maximum total size of the jobs' keys and serialized data, in bytes. At least 1. */
   readonly bytes?: number | undefined;
-  /** `'reject'`, the default: `add` waits for space, and fails after the `sendTimeout` of `connect`. `'dead-letter'`: the oldest jobs become dead. */
+  /**
+   * `'reject'`, the default: `add` waits for space, and fails after the `sendTimeout` of `connect`.
+   * `'dead-letter'`: the oldest jobs become dead.
+   */
   readonly overflow?: 'reject' | 'dead-letter' | undefined;
 }
 
@@ -59,7 +62,10 @@ export interface KeepFinished {
 export interface StoredQueueOptions extends JobRetryOptions {
   /** Limits how many attempts start, over all workers. Null removes the limit. */
   readonly rateLimit?: RateLimit | null | undefined;
-  /** Limits how many jobs run at the same time, over all workers and partitions. At least 1. Null removes the limit. */
+  /**
+   * Limits how many jobs run at the same time, over all workers and partitions. At least 1. Null removes the
+   * limit.
+   */
   readonly maxActive?: number | null | undefined;
   /** Limits how many jobs can wait. Null removes the limit. */
   readonly maxBacklog?: MaxBacklog | null | undefined;
@@ -70,7 +76,10 @@ export interface StoredQueueOptions extends JobRetryOptions {
 }
 
 export interface NewQueueOptions extends StoredQueueOptions {
-  /** Applies when the queue is created. Any number of workers can share a partition. Default: `num.partitions` of the cluster. */
+  /**
+   * Applies when the queue is created. Any number of workers can share a partition. Default: `num.partitions`
+   * of the cluster.
+   */
   readonly partitions?: number | undefined;
   /** Applies when the queue is created. Default: `default.replication.factor` of the cluster. */
   readonly replicationFactor?: number | undefined;

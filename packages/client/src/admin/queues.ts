@@ -46,8 +46,8 @@ const newQueueOptions = createPropertyCheck<NewQueueOptions>(newQueueOptionNames
 const queueChanges = createPropertyCheck<QueueChanges>(queueChangeNames);
 
 /**
- * Queues and their jobs. Calls that take the ID of a job reject with INVALID_REQUEST unless it is a string of 1 to 256 bytes, and with
- * UNKNOWN_TOPIC_OR_PARTITION or RESOURCE_NOT_FOUND if the queue does not exist.
+ * Queues and their jobs. Calls that take the ID of a job reject with INVALID_REQUEST unless it is a string of
+ * 1 to 256 bytes, and with UNKNOWN_TOPIC_OR_PARTITION or RESOURCE_NOT_FOUND if the queue does not exist.
  *
  * @example
  * const { counts } = await admin.queues.status('emails');
@@ -92,8 +92,8 @@ export class QueueCalls {
    * Creates a queue with its topics. Rejects with DUPLICATE_RESOURCE if the queue exists,
    * with INVALID_REQUEST or INVALID_CONFIG for an invalid option, and with the errors of `topics.create`.
    *
-   * If a topic or group has one of its names, the call rejects with INVALID_CONFIG. With `adopt`, they become part of the
-   * queue instead: the records of the topic are then jobs, and are deleted with the queue.
+   * If a topic or group has one of its names, the call rejects with INVALID_CONFIG. With `adopt`, they become
+   * part of the queue instead: the records of the topic are then jobs, and are deleted with the queue.
    */
   async create(
     queue: string,
@@ -147,8 +147,9 @@ export class QueueCalls {
   }
 
   /**
-   * Deletes a queue with all its jobs, also the dead ones, and its bindings. With `id`, a newer queue with the same name stays. The next job that an
-   * application adds creates the queue again. Rejects with RESOURCE_NOT_FOUND.
+   * Deletes a queue with all its jobs, also the dead ones, and its bindings. With `id`, a newer queue with
+   * the same name stays. The next job that an application adds creates the queue again. Rejects with
+   * RESOURCE_NOT_FOUND.
    */
   async delete(queue: string, { id = '' } = {}): Promise<void> {
     throwFromDetail((await this.#context.any.change(adminService.RemoveQueue, { queue, queueId: id })).error);
@@ -189,18 +190,25 @@ export class QueueCalls {
     return this.#history.withEventData(queue, await this.#jobs.list(queue, state, options));
   }
 
-  /** Lists the completed jobs that `keepFinished` has kept, by default the oldest first. Rejects with RESOURCE_NOT_FOUND if the queue does not exist. */
+  /**
+   * Lists the completed jobs that `keepFinished` has kept, by default the oldest first. Rejects with
+   * RESOURCE_NOT_FOUND if the queue does not exist.
+   */
   listCompletedJobs(queue: string, options: ListCompletedOptions = {}): Promise<CompletedJob[]> {
     return this.#history.listCompleted(queue, options);
   }
 
-  /** Counts the completed jobs and failed attempts in each of the last 60 minutes, the oldest first. Rejects like `listCompletedJobs`. */
+  /**
+   * Counts the completed jobs and failed attempts in each of the last 60 minutes, the oldest first. Rejects
+   * like `listCompletedJobs`.
+   */
   recentActivity(queue: string): Promise<MinuteOfJobs[]> {
     return this.#history.activity(queue);
   }
 
   /**
-   * Like `listJobs`, for any share group and only in these partitions. Rejects with INVALID_REQUEST if `after` is in another partition.
+   * Like `listJobs`, for any share group and only in these partitions. Rejects with INVALID_REQUEST if
+   * `after` is in another partition.
    */
   async listJobsIn(
     queue: string,
@@ -211,26 +219,36 @@ export class QueueCalls {
     return this.#history.withEventData(queue, await this.#jobs.listIn(queue, state, partitions, options));
   }
 
-  /** Counts the jobs of any share group in one partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */
+  /**
+   * Counts the jobs of any share group in one partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does
+   * not exist.
+   */
   countJobsIn(groupId: string, partition: TopicPartition): Promise<PartitionJobCounts> {
     return this.#jobs.countIn(groupId, partition);
   }
 
   /**
-   * The job at an offset of the queue, of a bound topic or of the dead-letter topic. Undefined if it is finished, resent or discarded, and
-   * for a delayed job. Rejects with INVALID_REQUEST if `job.record` lacks the topic, partition or offset.
+   * The job at an offset of the queue, of a bound topic or of the dead-letter topic. Undefined if it is
+   * finished, resent or discarded, and for a delayed job. Rejects with INVALID_REQUEST if `job.record` lacks
+   * the topic, partition or offset.
    */
   getJob(queue: string, job: JobReference): Promise<StoredJob | undefined> {
     return this.#jobs.get(queue, job);
   }
 
-  /** The unfinished job with this ID, or else the one that has ended last. Needs the permissions of `listJobs`. */
+  /**
+   * The unfinished job with this ID, or else the one that has ended last. Needs the permissions of
+   * `listJobs`.
+   */
   async findJob(queue: string, id: string): Promise<JobDetails | undefined> {
     requireJobId(id);
     return this.#history.find(queue, id);
   }
 
-  /** The children of a job with their outcomes, in the order of the flow. Rejects with RESOURCE_NOT_FOUND if `findJob` does not find the job. */
+  /**
+   * The children of a job with their outcomes, in the order of the flow. Rejects with RESOURCE_NOT_FOUND if
+   * `findJob` does not find the job.
+   */
   async listChildren(queue: string, id: string): Promise<ChildJob[]> {
     requireJobId(id);
     return this.#history.children(queue, id);
@@ -259,14 +277,17 @@ export class QueueCalls {
     return this.#jobIds.locate(queue, id);
   }
 
-  /** Cancels a delayed, waiting or retrying job. The caller must have added the job, or have permission to delete the records of the topic. */
+  /**
+   * Cancels a delayed, waiting or retrying job. The caller must have added the job, or have permission to
+   * delete the records of the topic.
+   */
   cancelJob(queue: string, id: string): Promise<CancelJobOutcome> {
     return this.#jobIds.cancel(queue, id);
   }
 
   /**
-   * Ends the delay or the backoff of a job. Resolves with false if no delayed or retrying job has this ID. Needs the permissions of `findJob`, and for
-   * a delayed job also those of `cancelJob`.
+   * Ends the delay or the backoff of a job. Resolves with false if no delayed or retrying job has this ID.
+   * Needs the permissions of `findJob`, and for a delayed job also those of `cancelJob`.
    */
   async runJobNow(queue: string, id: string): Promise<boolean> {
     const job = await this.#jobIds.findUnfinished(queue, id);
@@ -284,7 +305,10 @@ export class QueueCalls {
     return (await this.#jobs.close(queue, action, [job])) > 0;
   }
 
-  /** Like `closeDeadJobs`, but only for these jobs. Closes none if one of them is not in the dead-letter topic. @internal */
+  /**
+   * Like `closeDeadJobs`, but only for these jobs. Closes none if one of them is not in the dead-letter
+   * topic. @internal
+   */
   closeListedJobs(
     queue: string,
     action: 'discard' | 'resend',
@@ -294,16 +318,16 @@ export class QueueCalls {
   }
 
   /**
-   * Resends or discards the jobs that are dead when it is called, and resolves with the number that this call has closed. If the queue does not accept
-   * some of them, it resends the others and then rejects.
+   * Resends or discards the jobs that are dead when it is called, and resolves with the number that this call
+   * has closed. If the queue does not accept some of them, it resends the others and then rejects.
    */
   closeDeadJobs(queue: string, action: 'discard' | 'resend'): Promise<number> {
     return this.#jobs.closeAll(queue, action);
   }
 
   /**
-   * Removes the waiting and retrying jobs of a queue, also if it never had a worker. Active and dead jobs stay. Rejects with the first
-   * error of a partition; others may have been drained.
+   * Removes the waiting and retrying jobs of a queue, also if it never had a worker. Active and dead jobs
+   * stay. Rejects with the first error of a partition; others may have been drained.
    */
   async drain(queue: string, options: DrainOptions = {}): Promise<void> {
     // Check that the queue exists first, because draining a plain topic would create a share group for it.

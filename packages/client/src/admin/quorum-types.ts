@@ -1,4 +1,5 @@
-// Types of the admin client's methods for nodes, the controller quorum, cluster health and partition reassignments.
+// Types of the admin client's methods for nodes, the controller quorum, cluster health and partition
+// reassignments.
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 
 export interface AdminReadOptions {
@@ -140,7 +141,9 @@ export interface OngoingMove extends TopicPartition {
 }
 
 export interface MetadataUpgradeOptions {
-  /** The new level of `metadata.version`. Default: the highest level of the broker that receives the request. */
+  /**
+   * The new level of `metadata.version`. Default: the highest level of the broker that receives the request.
+   */
   readonly level?: number | undefined;
   /** Check that all nodes support the level, without changing it. */
   readonly validateOnly?: boolean;

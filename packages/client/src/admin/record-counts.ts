@@ -1,4 +1,5 @@
-// Lets the leaders of partitions count records. The difference of two offsets would include transaction markers, and aborted and compacted records.
+// Lets the leaders of partitions count records. The difference of two offsets would include transaction
+// markers, and aborted and compacted records.
 import { logService } from '@tidemark/grpc';
 import type { CountRecordsResultOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';

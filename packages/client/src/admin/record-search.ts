@@ -12,8 +12,8 @@ export interface RecordSearchOptions extends TopicPartition {
   /** The offset after the last one to search. */
   readonly endOffset: number;
   /**
-   * Conditions as in `share.filter.selector`, such as `region = 'EU'`, or `JMSXGroupID = 'alice'` for the key. A record must match all of
-   * them.
+   * Conditions as in `share.filter.selector`, such as `region = 'EU'`, or `JMSXGroupID = 'alice'` for the
+   * key. A record must match all of them.
    */
   readonly selectors: readonly string[];
   /** Default: 500. */
@@ -40,7 +40,10 @@ export interface FoundRecords {
   readonly searchedRecords: number;
   /** The stored size of the batches that were searched. */
   readonly searchedBytes: number;
-  /** Approximate size of the batches that were not read, because a search index shows that none of their records match. */
+  /**
+   * Approximate size of the batches that were not read, because a search index shows that none of their
+   * records match.
+   */
   readonly skippedBytes: number;
 }
 

@@ -6,7 +6,9 @@ export interface StoredTopics {
   readonly sourceCluster: string;
   /** The tiered topics, sorted. Some stores still list a topic whose objects are all deleted. */
   readonly topics: readonly string[];
-  /** The other topics whose records are in the latest backup, sorted. The cluster's own backups do not count. */
+  /**
+   * The other topics whose records are in the latest backup, sorted. The cluster's own backups do not count.
+   */
   readonly backedUpTopics: readonly string[];
 }
 
@@ -82,7 +84,10 @@ export interface RestoredPartition {
 
 /** The outcome of a restore. */
 export interface RestoredTopic {
-  /** Nothing was changed for `already-restored`, `exists` (another topic has the name) and `incomplete` (see `allowIncomplete`). */
+  /**
+   * Nothing was changed for `already-restored`, `exists` (another topic has the name) and `incomplete` (see
+   * `allowIncomplete`).
+   */
   readonly result: 'already-restored' | 'detached' | 'exists' | 'incomplete' | 'restored' | 'taken-over';
   /** The prefix of the source topic in the bucket. */
   readonly prefix: string;
@@ -90,7 +95,10 @@ export interface RestoredTopic {
   readonly ownsObjects: boolean;
   /** Messages for the operator, each with its next step. */
   readonly warnings: readonly string[];
-  /** Stored topics that share transactions with this one, and are not restored yet. Without them, these transactions are incomplete. */
+  /**
+   * Stored topics that share transactions with this one, and are not restored yet. Without them, these
+   * transactions are incomplete.
+   */
   readonly awaitedTopics: readonly string[];
   /** The restored range of each partition. Filled only if `result` is `restored` or `incomplete`. */
   readonly partitions: readonly RestoredPartition[];
@@ -106,7 +114,10 @@ export interface DoubtfulFolder {
   readonly prefix: string;
   /** The index of the partition. */
   readonly partition: number;
-  /** `conflict`: the bucket shows another history of the partition. `no-topic`: no topic of this cluster uses the prefix. */
+  /**
+   * `conflict`: the bucket shows another history of the partition. `no-topic`: no topic of this cluster uses
+   * the prefix.
+   */
   readonly reason: 'conflict' | 'no-topic';
   /** The number of doubtful objects, including markers. */
   readonly objectCount: number;
@@ -148,7 +159,9 @@ export interface ClusterRestoreOptions extends Pick<
    * and are not part of a queue.
    */
   readonly configs?: Readonly<Record<string, string>> | undefined;
-  /** Restores the cluster although objects of its topics are missing, or its passwords cannot be decrypted. */
+  /**
+   * Restores the cluster although objects of its topics are missing, or its passwords cannot be decrypted.
+   */
   readonly allowIncomplete?: boolean | undefined;
 }
 
@@ -200,7 +213,10 @@ export interface RestoredCluster {
   readonly result: 'already-restored' | 'incomplete' | 'no-backup' | 'restored';
   /** The ID of the backup. */
   readonly backup: string;
-  /** The moment of the backup in ms since the Unix epoch, or -1. Definitions, offsets, schedules, the states of jobs and transactions are from then. */
+  /**
+   * The moment of the backup in ms since the Unix epoch, or -1. Definitions, offsets, schedules, the states
+   * of jobs and transactions are from then.
+   */
   readonly takenMs: number;
   /**
    * What the backup restores. If an earlier call began the restore, this field is undefined and `topics` is

@@ -1,4 +1,5 @@
-// Restores a cluster or its tiered topics from the object store. A broker reads the bucket, so the client needs no credentials for it.
+// Restores a cluster or its tiered topics from the object store. A broker reads the bucket, so the client
+// needs no credentials for it.
 import { randomUUID } from 'node:crypto';
 import { adminService, errorFromDetail } from '@tidemark/grpc';
 import type { AnyBroker } from './any-broker.ts';

@@ -84,7 +84,10 @@ export type RescheduleOutcome = 'RESCHEDULED' | CancelOutcome;
 export interface NewRecurringRecord extends TopicPartition {
   /** Unique in the partition, 1 to 249 characters. */
   readonly name: string;
-  /** Unix cron with five fields, such as `30 7 * * MON-FRI` or `@daily`, or Quartz cron with six or seven, such as `0 30 7 ? * MON-FRI`. */
+  /**
+   * Unix cron with five fields, such as `30 7 * * MON-FRI` or `@daily`, or Quartz cron with six or seven,
+   * such as `0 30 7 ? * MON-FRI`.
+   */
   readonly cron: string;
   /** An IANA name, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string;
@@ -99,7 +102,9 @@ export interface RecurringRecord extends TopicPartition {
   readonly timeZone: string;
   /** In milliseconds since the Unix epoch. */
   readonly nextAtMs: number;
-  /** When it was last delivered, in milliseconds since the Unix epoch. Undefined before its first delivery. */
+  /**
+   * When it was last delivered, in milliseconds since the Unix epoch. Undefined before its first delivery.
+   */
   readonly lastAtMs: number | undefined;
   /** The principal that has put the record. */
   readonly owner: string | undefined;
@@ -149,8 +154,8 @@ const PARTITIONS_PER_CALL = 32;
 const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
 
 /**
- * Manages scheduled and recurring records. Calls reject with UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist, and with the errors of
- * every `Admin` call.
+ * Manages scheduled and recurring records. Calls reject with UNKNOWN_TOPIC_OR_PARTITION if the partition does
+ * not exist, and with the errors of every `Admin` call.
  *
  * @example
  * const receipt = await producer.send({ topic: 'reminders', value: 'call Ann', delayMs: 60_000 });
@@ -170,7 +175,10 @@ export class ScheduleCalls {
     this.#namespace = namespace;
   }
 
-  /** Lists the records of all topics that the client may read, with one request to each broker. A record that was just produced can be missing. */
+  /**
+   * Lists the records of all topics that the client may read, with one request to each broker. A record that
+   * was just produced can be missing.
+   */
   async listAll({
     filter = '',
     maxRecurring = MAX_LISTED,
@@ -210,7 +218,10 @@ export class ScheduleCalls {
     };
   }
 
-  /** Lists the waiting records of a partition in the order of their offsets. There are none if `topicId` is that of a deleted topic. */
+  /**
+   * Lists the waiting records of a partition in the order of their offsets. There are none if `topicId` is
+   * that of a deleted topic.
+   */
   async list(
     place: Omit<ScheduledRecordId, 'leaderEpoch' | 'offset'>,
     { fromOffset = 0, maxCount = 0, includeContent = false }: ListScheduledOptions = {},
@@ -231,8 +242,9 @@ export class ScheduleCalls {
   }
 
   /**
-   * Prevents the delivery of a record. `id` can be the receipt of the producer. A repeated call has the same result, or NOT_WAITING much later.
-   * Rejects with TOPIC_AUTHORIZATION_FAILED unless the caller owns the record or may delete the records of the topic.
+   * Prevents the delivery of a record. `id` can be the receipt of the producer. A repeated call has the same
+   * result, or NOT_WAITING much later. Rejects with TOPIC_AUTHORIZATION_FAILED unless the caller owns the
+   * record or may delete the records of the topic.
    */
   async cancel(id: ScheduledRecordId): Promise<CancelOutcome> {
     const { topic, topicId = '', partition, offset, leaderEpoch = -1 } = withFields(id, ID_FIELDS);
@@ -243,8 +255,8 @@ export class ScheduleCalls {
   }
 
   /**
-   * Changes when a record is delivered. `deliverAtMs`: in milliseconds since the Unix epoch. A time in the past means now. Rejects with
-   * INVALID_REQUEST for an invalid time. Needs the same permission as `cancel`.
+   * Changes when a record is delivered. `deliverAtMs`: in milliseconds since the Unix epoch. A time in the
+   * past means now. Rejects with INVALID_REQUEST for an invalid time. Needs the same permission as `cancel`.
    */
   async reschedule(id: ScheduledRecordId, deliverAtMs: number): Promise<RescheduleOutcome> {
     const { topic, topicId = '', partition, offset, leaderEpoch = -1 } = withFields(id, ID_FIELDS);
@@ -254,7 +266,10 @@ export class ScheduleCalls {
     );
   }
 
-  /** Lists the recurring records of one or more partitions, each with its next delivery time in milliseconds since the Unix epoch. */
+  /**
+   * Lists the recurring records of one or more partitions, each with its next delivery time in milliseconds
+   * since the Unix epoch.
+   */
   async listRecurring(
     partitions: TopicPartition | readonly TopicPartition[],
   ): Promise<readonly RecurringRecord[]> {
@@ -275,9 +290,10 @@ export class ScheduleCalls {
   }
 
   /**
-   * Adds a record that is delivered each time the cron expression matches, or replaces the one with the same name. An unchanged record keeps its
-   * next time, and a time that is due is never dropped. Resolves with the next time, in milliseconds since the Unix epoch.
-   * Rejects with INVALID_REQUEST if the expression is invalid or never matches.
+   * Adds a record that is delivered each time the cron expression matches, or replaces the one with the same
+   * name. An unchanged record keeps its next time, and a time that is due is never dropped. Resolves with the
+   * next time, in milliseconds since the Unix epoch. Rejects with INVALID_REQUEST if the expression is
+   * invalid or never matches.
    */
   async putRecurring(
     record: NewRecurringRecord,
@@ -301,7 +317,10 @@ export class ScheduleCalls {
     return response!.nextAtMs;
   }
 
-  /** Removes the recurring record with this name. Resolves with NOT_FOUND if the partition has none. Needs the same permission as `cancel`. */
+  /**
+   * Removes the recurring record with this name. Resolves with NOT_FOUND if the partition has none. Needs the
+   * same permission as `cancel`.
+   */
   async cancelRecurring(
     { topic, partition }: TopicPartition,
     name: string,

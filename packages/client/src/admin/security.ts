@@ -1,5 +1,5 @@
-// Implements `admin.security`: SCRAM credentials, ACLs and quotas. The cluster receives only keys derived from a password, never the
-// password.
+// Implements `admin.security`: SCRAM credentials, ACLs and quotas. The cluster receives only keys derived
+// from a password, never the password.
 import { randomBytes } from 'node:crypto';
 import { TidemarkError, type ScramMechanism } from '@tidemark/core';
 import { securityService, throwFromDetail } from '@tidemark/grpc';
@@ -10,7 +10,10 @@ export interface UserCredential {
   readonly user: string;
   readonly mechanism: ScramMechanism;
   readonly iterations: number;
-  /** When the previous password expires, in milliseconds since the Unix epoch. Absent if only the current password is valid. */
+  /**
+   * When the previous password expires, in milliseconds since the Unix epoch. Absent if only the current
+   * password is valid.
+   */
   readonly previousExpiresAtMs?: number | undefined;
 }
 
@@ -60,11 +63,17 @@ export interface AccessQuery {
 
 export interface AccessExplanation {
   readonly allowed: boolean;
-  /** no-authorizer, super-user, allowed-by-acl, denied-by-acl, no-acl-allows, no-acl-found, internal-topic, own-namespace, outside-namespace or locked-user. */
+  /**
+   * no-authorizer, super-user, allowed-by-acl, denied-by-acl, no-acl-allows, no-acl-found, internal-topic,
+   * own-namespace, outside-namespace or locked-user.
+   */
   readonly reason: string;
   /** The ACL that decides, if any. */
   readonly acl?: AclEntry | undefined;
-  /** With `no-authorizer`: whether the ACLs would allow the operation if an authorizer were configured, and why. */
+  /**
+   * With `no-authorizer`: whether the ACLs would allow the operation if an authorizer were configured, and
+   * why.
+   */
   readonly aclsWouldAllow?: boolean | undefined;
   readonly aclsReason?: string | undefined;
 }
@@ -86,7 +95,8 @@ export interface QuotaDescription extends QuotaTarget {
 const SALT_BYTES = 24;
 
 /**
- * Manages users, ACLs and quotas. Calls reject with CLUSTER_AUTHORIZATION_FAILED without permission, and with the errors of every `Admin` call.
+ * Manages users, ACLs and quotas. Calls reject with CLUSTER_AUTHORIZATION_FAILED without permission, and with
+ * the errors of every `Admin` call.
  *
  * @example
  * await admin.security.upsertCredential({ user: 'ann', password: 'correct horse' });
@@ -100,7 +110,10 @@ export class SecurityCalls {
     this.#any = any;
   }
 
-  /** Creates or replaces a user's password for one mechanism. Throws UNACCEPTABLE_CREDENTIAL if `iterations` is out of range. */
+  /**
+   * Creates or replaces a user's password for one mechanism. Throws UNACCEPTABLE_CREDENTIAL if `iterations`
+   * is out of range.
+   */
   async upsertCredential(credential: NewCredential): Promise<void> {
     const { user, password, mechanism = 'SCRAM-SHA-256', iterations = 4096 } = credential;
     if (iterations > 16_384 || iterations < 4096) {
@@ -114,9 +127,10 @@ export class SecurityCalls {
   }
 
   /**
-   * Replaces a user's password. The current password stays valid for `overlapMs`, so that clients can be reconfigured one by one. A
-   * password from an earlier rotation expires at once. If the new password equals the current one, only the expiry of the previous
-   * password changes. Rejects with RESOURCE_NOT_FOUND for an unknown user.
+   * Replaces a user's password. The current password stays valid for `overlapMs`, so that clients can be
+   * reconfigured one by one. A password from an earlier rotation expires at once. If the new password equals
+   * the current one, only the expiry of the previous password changes. Rejects with RESOURCE_NOT_FOUND for an
+   * unknown user.
    */
   async rotatePassword({ user, password, overlapMs, mechanism }: PasswordRotation): Promise<void> {
     const request = { users: [user], includeSalts: true };
@@ -138,7 +152,10 @@ export class SecurityCalls {
     await this.#alter({ rotations });
   }
 
-  /** Revokes the previous password before its overlap ends. Rejects with RESOURCE_NOT_FOUND for an unknown credential. */
+  /**
+   * Revokes the previous password before its overlap ends. Rejects with RESOURCE_NOT_FOUND for an unknown
+   * credential.
+   */
   async discardPreviousPassword(user: string, mechanism: ScramMechanism): Promise<void> {
     await this.#alter({ discardPrevious: [{ user, mechanism }] });
   }
@@ -161,8 +178,8 @@ export class SecurityCalls {
   }
 
   /**
-   * Creates ACLs. `unenforced` is true if no authorizer is configured: the ACLs have no effect yet. Rejects with INVALID_REQUEST if an entry is
-   * invalid; the other entries may have been created.
+   * Creates ACLs. `unenforced` is true if no authorizer is configured: the ACLs have no effect yet. Rejects
+   * with INVALID_REQUEST if an entry is invalid; the other entries may have been created.
    */
   async createAcls(acls: readonly AclEntry[]): Promise<{ readonly unenforced: boolean }> {
     const response = await this.#any.change(securityService.CreateAcls, { acls: [...acls] });
@@ -171,8 +188,8 @@ export class SecurityCalls {
   }
 
   /**
-   * Returns whether the cluster would allow the operation, and the ACL that decides. Rejects with INVALID_REQUEST for an unknown operation or
-   * resource type.
+   * Returns whether the cluster would allow the operation, and the ACL that decides. Rejects with
+   * INVALID_REQUEST for an unknown operation or resource type.
    */
   async explainAccess(query: AccessQuery): Promise<AccessExplanation> {
     const response = await this.#any.read(securityService.ExplainAccess, {
@@ -191,8 +208,8 @@ export class SecurityCalls {
   }
 
   /**
-   * Deletes all ACLs that match the filter and returns them. An absent field matches any value. Rejects with INVALID_REQUEST for an invalid
-   * filter.
+   * Deletes all ACLs that match the filter and returns them. An absent field matches any value. Rejects with
+   * INVALID_REQUEST for an invalid filter.
    */
   async deleteAcls(filter: Partial<AclEntry>): Promise<readonly AclEntry[]> {
     const response = await this.#any.change(securityService.DeleteAcls, { filters: [filter] });
@@ -202,7 +219,10 @@ export class SecurityCalls {
     });
   }
 
-  /** Lists the ACLs that match the filter. An absent field matches any value. Rejects with INVALID_REQUEST for an invalid filter. */
+  /**
+   * Lists the ACLs that match the filter. An absent field matches any value. Rejects with INVALID_REQUEST for
+   * an invalid filter.
+   */
   async describeAcls(filter: Partial<AclEntry> = {}): Promise<readonly AclEntry[]> {
     const response = await this.#any.read(securityService.DescribeAcls, { filter });
     throwFromDetail(response.error);
@@ -210,8 +230,8 @@ export class SecurityCalls {
   }
 
   /**
-   * Sets quotas by their Kafka names, such as `producer_byte_rate` in bytes per second. An undefined value removes the quota. Rejects with
-   * INVALID_REQUEST for an unknown name or an invalid value.
+   * Sets quotas by their Kafka names, such as `producer_byte_rate` in bytes per second. An undefined value
+   * removes the quota. Rejects with INVALID_REQUEST for an unknown name or an invalid value.
    */
   async alterQuotas(
     target: QuotaTarget,

@@ -11,7 +11,8 @@ import type { LeaderCalls } from '../metadata/leader-calls.ts';
  * - `blocked`: waits for an earlier record with the same key.
  * - `acknowledged`: accepted by a member, or passed over by the group's filter.
  * - `archived`: the group has stopped delivering it. The record can have a dead letter.
- * - `passed`: before the start offset of the group: acknowledged, archived, or written before the group began.
+ * - `passed`: before the start offset of the group: acknowledged, archived, or written before the group
+ *   began.
  */
 export type ShareRecordState =
   | 'available'
@@ -29,9 +30,15 @@ export interface ShareRecordInfo {
   readonly deliveryCount: number;
   /** The member that has locked the record. Empty for other states than `acquired`. */
   readonly memberId: string;
-  /** Time until the lock expires or until the next delivery, in ms. 0 for other states than `acquired` and `waiting`. */
+  /**
+   * Time until the lock expires or until the next delivery, in ms. 0 for other states than `acquired` and
+   * `waiting`.
+   */
   readonly remainingMs: number;
-  /** Set if dead letters of the record's partition cannot be written: how many wait, and the name and message of the error. */
+  /**
+   * Set if dead letters of the record's partition cannot be written: how many wait, and the name and message
+   * of the error.
+   */
   readonly pausedDeadLetters?: { readonly count: number; readonly error: string; readonly message: string };
 }
 

@@ -39,7 +39,8 @@ import { Restores } from './restores.ts';
 const LAGGING_PAUSE_MS = 20;
 
 /**
- * Topics with their partitions and records. The calls that restore topics or review their objects need permission to alter the cluster.
+ * Topics with their partitions and records. The calls that restore topics or review their objects need
+ * permission to alter the cluster.
  *
  * @example
  * await admin.topics.create({ name: 'orders', partitions: 6 });
@@ -57,17 +58,26 @@ export class TopicCalls {
     this.#restores = new Restores(context.any, context.settings.requestTimeoutMs);
   }
 
-  /** Lists all topics, including internal topics. Rejects with REQUEST_TIMED_OUT if no broker reaches `minMetadataOffset` in time. */
+  /**
+   * Lists all topics, including internal topics. Rejects with REQUEST_TIMED_OUT if no broker reaches
+   * `minMetadataOffset` in time.
+   */
   list(options: TopicReadOptions = {}): Promise<readonly TopicDescription[]> {
     return this.#topics({ allTopics: true }, options);
   }
 
-  /** The sorted names of all topics that the user may describe, including internal topics. Much cheaper than `list`. */
+  /**
+   * The sorted names of all topics that the user may describe, including internal topics. Much cheaper than
+   * `list`.
+   */
   async listNames(): Promise<readonly string[]> {
     return (await this.#context.any.read(adminService.ListTopicNames, {})).topics;
   }
 
-  /** Describes the partitions of a topic, with their leaders and replicas. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */
+  /**
+   * Describes the partitions of a topic, with their leaders and replicas. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION if it does not exist.
+   */
   async describe(name: string, options: TopicReadOptions = {}): Promise<TopicDescription> {
     return onlyResult(await this.describeMany([name], options));
   }
@@ -97,14 +107,18 @@ export class TopicCalls {
   }
 
   /**
-   * Creates a topic. Resolves once the metadata is committed. Rejects with TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION for an invalid name,
-   * INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT or INVALID_CONFIG.
+   * Creates a topic. Resolves once the metadata is committed. Rejects with TOPIC_ALREADY_EXISTS,
+   * INVALID_TOPIC_EXCEPTION for an invalid name, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR,
+   * INVALID_REPLICA_ASSIGNMENT or INVALID_CONFIG.
    */
   async create(topic: NewTopicSpec, options: ChangeOptions = {}): Promise<CreatedTopic> {
     return onlyResult(await this.createMany([topic], options));
   }
 
-  /** Creates topics. Resolves once the metadata is committed, with a separate result for each topic. See `create` for the errors. */
+  /**
+   * Creates topics. Resolves once the metadata is committed, with a separate result for each topic. See
+   * `create` for the errors.
+   */
   async createMany(
     topics: readonly NewTopicSpec[],
     options: ChangeOptions = {},
@@ -124,8 +138,8 @@ export class TopicCalls {
   }
 
   /**
-   * Deletes a topic and its records. Rejects with UNKNOWN_TOPIC_OR_PARTITION for an unknown name, UNKNOWN_TOPIC_ID for an unknown ID, and
-   * TOPIC_DELETION_DISABLED if `delete.topic.enable` is false.
+   * Deletes a topic and its records. Rejects with UNKNOWN_TOPIC_OR_PARTITION for an unknown name,
+   * UNKNOWN_TOPIC_ID for an unknown ID, and TOPIC_DELETION_DISABLED if `delete.topic.enable` is false.
    */
   async delete(topic: TopicReference): Promise<DeletedTopic> {
     return onlyResult(await this.deleteMany([topic]));
@@ -143,8 +157,9 @@ export class TopicCalls {
   }
 
   /**
-   * Adds partitions. Existing records do not move, but new records with the same key may go to another partition. Rejects with
-   * UNKNOWN_TOPIC_OR_PARTITION, INVALID_REPLICA_ASSIGNMENT, or INVALID_PARTITIONS if `totalCount` is not above the current count.
+   * Adds partitions. Existing records do not move, but new records with the same key may go to another
+   * partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REPLICA_ASSIGNMENT, or INVALID_PARTITIONS if
+   * `totalCount` is not above the current count.
    */
   async createPartitions(
     { name, totalCount, assignments }: NewPartitionsSpec,
@@ -159,8 +174,8 @@ export class TopicCalls {
   }
 
   /**
-   * Describes each replica as its broker sees it, of these topics or of all topics. `timeoutMs` applies to each broker. Brokers that fail are
-   * listed in `unreachable`.
+   * Describes each replica as its broker sees it, of these topics or of all topics. `timeoutMs` applies to
+   * each broker. Brokers that fail are listed in `unreachable`.
    */
   async describeReplicas(
     topics: readonly string[] = [],
@@ -197,9 +212,10 @@ export class TopicCalls {
   }
 
   /**
-   * Looks up offsets. Results are in the order of the targets. Offset -1 means that there is no record at or after the timestamp. With
-   * `read_committed`, 'end' is the last stable offset: the first offset of the oldest open transaction, or the high watermark without one.
-   * Rejects with UNKNOWN_TOPIC_OR_PARTITION if a partition does not exist.
+   * Looks up offsets. Results are in the order of the targets. Offset -1 means that there is no record at or
+   * after the timestamp. With `read_committed`, 'end' is the last stable offset: the first offset of the
+   * oldest open transaction, or the high watermark without one. Rejects with UNKNOWN_TOPIC_OR_PARTITION if a
+   * partition does not exist.
    */
   listOffsets(
     targets: readonly (TopicPartition & { readonly spec: LookupSpec })[],
@@ -209,24 +225,29 @@ export class TopicCalls {
   }
 
   /**
-   * Counts the committed records from an offset to the end of each partition. Name each partition once. Rejects with
-   * UNKNOWN_TOPIC_OR_PARTITION if one does not exist.
+   * Counts the committed records from an offset to the end of each partition. Name each partition once.
+   * Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist.
    */
   countRecords(targets: readonly RecordsToCount[]): Promise<readonly RecordCount[]> {
     return countRecordsOf(this.#context.leaders, targets, this.#context.settings.apiTimeoutMs);
   }
 
-  /** Searches a part of a partition on its leader, for a limited time. Throws INVALID_REQUEST for an invalid selector. */
+  /**
+   * Searches a part of a partition on its leader, for a limited time. Throws INVALID_REQUEST for an invalid
+   * selector.
+   */
   searchRecords(options: RecordSearchOptions): Promise<FoundRecords> {
     return searchRecordsOf(this.#context.leaders, options, this.#context.settings.apiTimeoutMs);
   }
 
   /**
-   * Deletes records by raising the log start offsets on all in-sync replicas. Throws the first error. After REQUEST_TIMED_OUT, the
-   * records are deleted on the leader, but may reappear after a leader change. Topics with `cleanup.policy=compact` fail with POLICY_VIOLATION.
+   * Deletes records by raising the log start offsets on all in-sync replicas. Throws the first error. After
+   * REQUEST_TIMED_OUT, the records are deleted on the leader, but may reappear after a leader change. Topics
+   * with `cleanup.policy=compact` fail with POLICY_VIOLATION.
    */
   async deleteRecords(targets: readonly RecordsToDelete[]): Promise<readonly DeletedRecords[]> {
-    // Look up the end offsets once, so that a retry does not delete records that were appended in the meantime.
+    // Look up the end offsets once, so that a retry does not delete records that were appended in the
+    // meantime.
     const toEnd = targets.filter(({ beforeOffset }) => beforeOffset === 'end');
     const ends = await this.listOffsets(
       toEnd.map(({ topic, partition }) => ({ topic, partition, spec: 'end' })),
@@ -256,7 +277,10 @@ export class TopicCalls {
     return responses.map(({ topic, partition, logStartOffset }) => ({ topic, partition, logStartOffset }));
   }
 
-  /** Lists the idempotent producers that have written to partitions, as the leaders know them. Throws the first error. */
+  /**
+   * Lists the idempotent producers that have written to partitions, as the leaders know them. Throws the
+   * first error.
+   */
   async describeProducers(partitions: readonly TopicPartition[]): Promise<readonly PartitionProducers[]> {
     const responses = await this.#context.leaders.call<TopicPartition, DescribeProducersResultOutput>(
       partitions,
@@ -267,7 +291,10 @@ export class TopicCalls {
     return responses.map(({ topic, partition, producers }) => ({ topic, partition, producers }));
   }
 
-  /** Lists the topics of a cluster in the bucket. Without `clusterId`, throws INVALID_REQUEST if there are several possible sources. */
+  /**
+   * Lists the topics of a cluster in the bucket. Without `clusterId`, throws INVALID_REQUEST if there are
+   * several possible sources.
+   */
   listStored(clusterId = ''): Promise<StoredTopics> {
     return this.#restores.list(clusterId);
   }
@@ -291,8 +318,9 @@ export class TopicCalls {
   }
 
   /**
-   * Permanently deletes the folders that `listDoubtfulObjects` has returned with these IDs, unless they have changed or have a `keepReason`. Their
-   * partitions then resume. Resolves with all doubtful folders, of which the deleted ones have `isDeleted`.
+   * Permanently deletes the folders that `listDoubtfulObjects` has returned with these IDs, unless they have
+   * changed or have a `keepReason`. Their partitions then resume. Resolves with all doubtful folders, of
+   * which the deleted ones have `isDeleted`.
    */
   deleteDoubtfulObjects(storedTopic: string, ids: readonly string[]): Promise<DoubtfulObjects> {
     return this.#restores.deleteDoubtful(storedTopic, ids);

@@ -1,5 +1,5 @@
-// Implements `admin.transactions`. Requests go to the coordinator of the transactional ID, except for the list, which is
-// collected from all brokers.
+// Implements `admin.transactions`. Requests go to the coordinator of the transactional ID, except for the
+// list, which is collected from all brokers.
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, logService, throwFromDetail, transactionService } from '@tidemark/grpc';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
@@ -77,7 +77,10 @@ export class TransactionCalls {
     this.#context = context;
   }
 
-  /** Lists the transactional IDs of all brokers. `timeoutMs` applies to each broker. Brokers that fail are listed in `incomplete`. */
+  /**
+   * Lists the transactional IDs of all brokers. `timeoutMs` applies to each broker. Brokers that fail are
+   * listed in `incomplete`.
+   */
   async list(
     { states = [], minDurationMs = 0 }: TransactionFilter = {},
     { timeoutMs = this.#context.settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
@@ -131,7 +134,10 @@ export class TransactionCalls {
     };
   }
 
-  /** Describes results of `list`, in order, with one request to each coordinator and no retries. `timeoutMs` applies to each. */
+  /**
+   * Describes results of `list`, in order, with one request to each coordinator and no retries. `timeoutMs`
+   * applies to each.
+   */
   async describeListed(
     listed: readonly TransactionListing[],
     { timeoutMs = this.#context.settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
@@ -164,9 +170,9 @@ export class TransactionCalls {
   }
 
   /**
-   * Aborts the open transaction of a transactional ID and fences its producer, which then has to be restarted. If the transaction is
-   * prepared, its producer can continue. Throws TRANSACTIONAL_ID_NOT_FOUND, or INVALID_TXN_STATE if no transaction is open or it is
-   * not the `expected` one.
+   * Aborts the open transaction of a transactional ID and fences its producer, which then has to be
+   * restarted. If the transaction is prepared, its producer can continue. Throws TRANSACTIONAL_ID_NOT_FOUND,
+   * or INVALID_TXN_STATE if no transaction is open or it is not the `expected` one.
    */
   async abort(transactionalId: string, expected?: ExpectedTransaction): Promise<void> {
     const { state, timeoutMs, producerId, producerEpoch } = await this.#current(transactionalId, expected);
@@ -194,8 +200,9 @@ export class TransactionCalls {
   }
 
   /**
-   * Commits a prepared transaction whose application cannot do it any more. First make sure that the application has committed its part.
-   * Throws INVALID_TXN_STATE if the transaction is not prepared, or not the `expected` one.
+   * Commits a prepared transaction whose application cannot do it any more. First make sure that the
+   * application has committed its part. Throws INVALID_TXN_STATE if the transaction is not prepared, or not
+   * the `expected` one.
    */
   async commit(transactionalId: string, expected?: ExpectedTransaction): Promise<void> {
     const { state, producerId, producerEpoch } = await this.#current(transactionalId, expected);

@@ -2,7 +2,10 @@
 import type { TidemarkError } from '@tidemark/core';
 import type { UnreachableBroker } from './admin-types.ts';
 
-/** Averages over the last minute, or since the brokers started. "In" is produced, "out" is fetched. Replication traffic is excluded. */
+/**
+ * Averages over the last minute, or since the brokers started. "In" is produced, "out" is fetched.
+ * Replication traffic is excluded.
+ */
 export interface TrafficRates {
   readonly bytesInPerSecond: number;
   readonly bytesOutPerSecond: number;

@@ -45,7 +45,10 @@ export interface Flow extends Omit<AddOptions, 'debounce' | 'transaction'> {
    * levels and 100,000 jobs.
    */
   readonly children?: readonly Flow[] | undefined;
-  /** If this child is dead, cancelled or drained, or its queue is deleted, its parent runs without its result. Default: false. */
+  /**
+   * If this child is dead, cancelled or drained, or its queue is deleted, its parent runs without its result.
+   * Default: false.
+   */
   readonly optional?: boolean | undefined;
   /**
    * If true and this child becomes dead, its parent becomes dead too, instead of waiting for the child to be

@@ -7,7 +7,10 @@ import {
   TransactionOutcomeUnknown,
 } from '../transaction/transaction-errors.ts';
 
-/** These errors are not retriable for a single request, but a later transaction with the same records can succeed. */
+/**
+ * These errors are not retriable for a single request, but a later transaction with the same records can
+ * succeed.
+ */
 const TEMPORARY: ReadonlySet<ErrorName> = new Set<ErrorName>([
   // A limit is reached, such as the storage or the transactional IDs of a namespace, or a topic is read-only.
   'POLICY_VIOLATION',

@@ -1,5 +1,5 @@
-// Chooses the waiting transactions that are committed as one. Readers get the same records in the same order as
-// from separate commits, but the round trips are needed only once.
+// Chooses the waiting transactions that are committed as one. Readers get the same records in the same order
+// as from separate commits, but the round trips are needed only once.
 import { jobHeaders } from '@tidemark/record';
 import type { BufferedWrite } from './transaction-buffer.ts';
 

@@ -65,8 +65,9 @@ const connectOptions = createPropertyCheck<ConnectOptions>({
 });
 
 /**
- * Creates a client for queues and topics. `brokers` are addresses as `host:port`, in a list or separated by commas. The first call that needs a
- * broker connects. Throws INVALID_CONFIG for an invalid address or setting, and INVALID_REQUEST for an unknown option.
+ * Creates a client for queues and topics. `brokers` are addresses as `host:port`, in a list or separated by
+ * commas. The first call that needs a broker connects. Throws INVALID_CONFIG for an invalid address or
+ * setting, and INVALID_REQUEST for an unknown option.
  */
 export function connect(brokers: string | readonly string[], options: ConnectOptions = {}): Tidemark {
   if (typeof brokers !== 'string' && !Array.isArray(brokers)) {

@@ -1,4 +1,5 @@
-// Converts the data of jobs and records to bytes and back. The default is JSON. `undefined` is a record without a value.
+// Converts the data of jobs and records to bytes and back. The default is JSON. `undefined` is a record
+// without a value.
 import { errorMessageOf } from '../handler-outcome.ts';
 import { serializationError } from '../producer/record-serialization.ts';
 import { jsonDeserializer, jsonSerializer, type Deserializer, type Serializer } from '../serializers.ts';

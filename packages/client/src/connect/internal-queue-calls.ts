@@ -73,7 +73,10 @@ export const declareQueue = <T>(queue: Queue<T>): Promise<unknown> => queue.decl
 export const waitForEnd = <T>(queue: Queue<T>, id: string, signal: AbortSignal): Promise<JobEvent> =>
   queue.waitForEnd(id, signal);
 
-/** Makes the queue return results and progress as the bytes that the worker has sent. Parsing them would round large numbers. */
+/**
+ * Makes the queue return results and progress as the bytes that the worker has sent. Parsing them would round
+ * large numbers.
+ */
 export function keepResultsAsBytes<T>(queue: Queue<T>): void {
   queue.keepResultsAsBytes();
 }

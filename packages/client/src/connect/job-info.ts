@@ -11,7 +11,10 @@ export interface JobInfo<T = unknown> extends StoredJob {
   readonly dataError?: string;
 }
 
-/** What `find` returns. The data of a finished job is undefined after the retention of its topic has deleted the record. */
+/**
+ * What `find` returns. The data of a finished job is undefined after the retention of its topic has deleted
+ * the record.
+ */
 export interface FoundJob<T = unknown, R = unknown>
   extends JobDetails<R>, Pick<JobInfo<T>, 'data' | 'dataError'> {}
 

@@ -1,5 +1,5 @@
-// Creates topics and queues when they are first needed, and again if they were deleted. An application whose operator has prepared everything needs
-// no permission to create.
+// Creates topics and queues when they are first needed, and again if they were deleted. An application whose
+// operator has prepared everything needs no permission to create.
 import { setMaxListeners } from 'node:events';
 import { fixedBackoff, retryOnThrow } from '@tidemark/async';
 import { type Clock, parseQueueTopicName, TidemarkError } from '@tidemark/core';
@@ -67,7 +67,10 @@ export class Provisioner {
     return this.#queues.use(name, () => new QueueDeclaration(name, this.admin.queues, this.#clock));
   }
 
-  /** Returns a function that creates the topic unless it exists. The options are remembered at least as long as that function. */
+  /**
+   * Returns a function that creates the topic unless it exists. The options are remembered at least as long
+   * as that function.
+   */
   declareTopic(spec: NewTopicSpec): () => Promise<void> {
     const topic = this.#topics.use(spec.name, () => ({}));
     // Remember the partition count now, because `Queue.bind` may create the topic before the returned

@@ -34,7 +34,8 @@ type WorkerQueue = JobQueue & { readonly flows: () => FlowCalls };
 type LockedJob = ShareRecord<string, Uint8Array>;
 
 /**
- * What the handler of a queue receives. Its functions are bound, so a handler can destructure them or pass them as callbacks.
+ * What the handler of a queue receives. Its functions are bound, so a handler can destructure them or pass
+ * them as callbacks.
  *
  * @example
  * tidemark.queue<{ url: string }>('webhooks').process(async (job) => {
@@ -135,7 +136,10 @@ export class QueueJob<T> {
     return (progress) => this.writer.progress(progress);
   }
 
-  /** Adds a line to the log of this attempt, which keeps up to 1,000 lines and 128 KiB. A line is cut to 1,365 characters. */
+  /**
+   * Adds a line to the log of this attempt, which keeps up to 1,000 lines and 128 KiB. A line is cut to 1,365
+   * characters.
+   */
   get log(): (line: string) => void {
     return (line) => this.writer.log(line);
   }
@@ -182,7 +186,8 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       wirings: clients.workerWirings,
       groupId: queue,
       topics: [queue],
-      // A worker locks only the jobs that it can start within moments, so the others are left for idle workers.
+      // A worker locks only the jobs that it can start within moments, so the others are left for idle
+      // workers.
       config: {
         'fetch.max.wait.ms': IDLE_FETCH_MS,
         ...clients.options.config,

@@ -1,4 +1,5 @@
-// A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients can share it.
+// A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients
+// can share it.
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, jobOptionHeaders, MAX_JOB_REVISION, validateNewJobId } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
@@ -188,10 +189,11 @@ function given<Limit>(option: string, limit: Limit | undefined): Limit {
 }
 
 /**
- * A job queue. `T` is the type of the jobs' data, `R` that of the handler's result. Durations are milliseconds, or strings such as `'10s'`.
+ * A job queue. `T` is the type of the jobs' data, `R` that of the handler's result. Durations are
+ * milliseconds, or strings such as `'10s'`.
  *
- * Calls fail with INVALID_REQUEST for an invalid argument or a closed client, with `BrokersUnreachable` if no broker was ever reached, and with
- * an `*_AUTHORIZATION_FAILED` error without permission.
+ * Calls fail with INVALID_REQUEST for an invalid argument or a closed client, with `BrokersUnreachable` if no
+ * broker was ever reached, and with an `*_AUTHORIZATION_FAILED` error without permission.
  *
  * @example
  * const emails = tidemark.queue<{ to: string }>('emails', { attempts: 3 });
@@ -293,16 +295,20 @@ export class Queue<T = unknown, R = unknown> {
     return this.#ifExists(({ queues }) => queues.cancelJob(this.name, id), 'not-found');
   }
 
-  /** Ends the delay or the backoff of a job. Resolves with false if no delayed or retrying job has this ID. */
+  /**
+   * Ends the delay or the backoff of a job. Resolves with false if no delayed or retrying job has this ID.
+   */
   async runNow(id: string): Promise<boolean> {
     requireJobId(id);
     return this.#ifExists(({ queues }) => queues.runJobNow(this.name, id), false);
   }
 
   /**
-   * Adds a job each time the cron expression matches, also while no application runs. Replaces the schedule with the same name. Resolves with the
-   * next time. See docs/guides/scheduled-records.md for the expressions. Rejects with INVALID_REQUEST if the expression is invalid or never matches,
-   * and with INVALID_RECORD if `data` cannot be serialized. With a `key`, a run waits until the previous one has ended.
+   * Adds a job each time the cron expression matches, also while no application runs. Replaces the schedule
+   * with the same name. Resolves with the next time. See docs/guides/scheduled-records.md for the
+   * expressions. Rejects with INVALID_REQUEST if the expression is invalid or never matches, and with
+   * INVALID_RECORD if `data` cannot be serialized. With a `key`, a run waits until the previous one has
+   * ended.
    */
   cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
     return this.#clients.call(async () => {
@@ -341,7 +347,10 @@ export class Queue<T = unknown, R = unknown> {
     });
   }
 
-  /** Removes a schedule that `cron` has created. Resolves with false if the queue has no schedule with this name. */
+  /**
+   * Removes a schedule that `cron` has created. Resolves with false if the queue has no schedule with this
+   * name.
+   */
   removeCron(name: string): Promise<boolean> {
     return this.#ifExists(async () => this.#removeCron(name, await this.#partitions()), false);
   }
@@ -462,7 +471,10 @@ export class Queue<T = unknown, R = unknown> {
     });
   }
 
-  /** Removes bindings. Records that have matched before remain jobs. Resolves with false if the queue had none of these bindings. */
+  /**
+   * Removes bindings. Records that have matched before remain jobs. Resolves with false if the queue had none
+   * of these bindings.
+   */
   async unbind(topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
     requireName('topic', topic);
     return this.#ifExists(({ groups }) => groups.unbind(this.name, topic, binding), false).catch(
@@ -482,8 +494,8 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Stops the delivery of jobs to all workers, until `resume`. It takes about a second, and no job starts after it
-   * has resolved. Running jobs continue, and jobs can still be added.
+   * Stops the delivery of jobs to all workers, until `resume`. It takes about a second, and no job starts
+   * after it has resolved. Running jobs continue, and jobs can still be added.
    */
   pause(): Promise<void> {
     return this.#clients.call(() => this.#alter({ paused: true }));
@@ -494,7 +506,10 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(() => this.#alter({ paused: false }));
   }
 
-  /** Removes all waiting and retrying jobs, while workers keep running. Their IDs stay taken for `deduplicationWindow`. Active and dead jobs stay. */
+  /**
+   * Removes all waiting and retrying jobs, while workers keep running. Their IDs stay taken for
+   * `deduplicationWindow`. Active and dead jobs stay.
+   */
   drain(options: DrainOptions = {}): Promise<void> {
     return this.#ifExists(({ queues }) => queues.drain(this.name, options), undefined);
   }
@@ -505,19 +520,26 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(async () => (await queues.find(this.name))?.options.paused ?? false);
   }
 
-  /** Changes the rate limit for all workers, or removes it with null. It stays until code with another `rateLimit` is deployed. */
+  /**
+   * Changes the rate limit for all workers, or removes it with null. It stays until code with another
+   * `rateLimit` is deployed.
+   */
   setRateLimit(rateLimit: RateLimit | null): Promise<void> {
     return this.#clients.call(() => this.#alter({ rateLimit: given('rateLimit', rateLimit) }));
   }
 
-  /** Changes how many jobs may run at the same time over all workers, or removes the limit with null. Running jobs continue. */
+  /**
+   * Changes how many jobs may run at the same time over all workers, or removes the limit with null. Running
+   * jobs continue.
+   */
   setMaxActive(maxActive: number | null): Promise<void> {
     return this.#clients.call(() => this.#alter({ maxActive: given('maxActive', maxActive) }));
   }
 
   /**
-   * Replaces the backlog limit, or removes it with null. It stays until code with another `maxBacklog` is deployed. With `overflow: 'dead-letter'`,
-   * the oldest jobs above a lower limit become dead. Rejects with INVALID_CONFIG if the cluster cannot enforce the limit.
+   * Replaces the backlog limit, or removes it with null. It stays until code with another `maxBacklog` is
+   * deployed. With `overflow: 'dead-letter'`, the oldest jobs above a lower limit become dead. Rejects with
+   * INVALID_CONFIG if the cluster cannot enforce the limit.
    */
   setMaxBacklog(maxBacklog: MaxBacklog | null): Promise<void> {
     return this.#clients.call(() => this.#alter({ maxBacklog: given('maxBacklog', maxBacklog) }));
@@ -560,8 +582,9 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
-   * Adds a dead job again, with new attempts. Takes its ID, or what `list` or `find` has returned. Resolves with false if it was already resent or
-   * discarded, also by another process, or if the latest job with the ID is not dead. Rejects with INVALID_REQUEST for a listed job that is not dead.
+   * Adds a dead job again, with new attempts. Takes its ID, or what `list` or `find` has returned. Resolves
+   * with false if it was already resent or discarded, also by another process, or if the latest job with the
+   * ID is not dead. Rejects with INVALID_REQUEST for a listed job that is not dead.
    */
   resend(job: JobReference | string): Promise<boolean> {
     return this.#closeDeadJob('resend', job);

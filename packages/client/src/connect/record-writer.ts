@@ -1,7 +1,7 @@
 // Stores the jobs and records that are not part of a transaction.
 //
-// Contract: the records of a topic are sent in the order of the calls. A call ends by its deadline, and its record is not sent afterwards. A topic or
-// partition that accepts nothing does not delay the others.
+// Contract: the records of a topic are sent in the order of the calls. A call ends by its deadline, and its
+// record is not sent afterwards. A topic or partition that accepts nothing does not delay the others.
 import { deferred, type Deferred } from '@tidemark/async';
 import { clientConfigs } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// A worker whose handler passes each job on to another process. The broker runs one for each stream of ProcessJobs.
+// A worker whose handler passes each job on to another process. The broker runs one for each stream of
+// ProcessJobs.
 import type { Offset, TidemarkError } from '@tidemark/core';
 import { jobOptionsOf } from '@tidemark/record';
 import { ConsumerRecord, deserializersOf } from '../consumer/consumer-record.ts';

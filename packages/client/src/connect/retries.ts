@@ -6,17 +6,23 @@ import { MAX_JOB_ATTEMPTS, MAX_JOB_DURATION_MS } from '@tidemark/record';
 import { durationMs, durationText, type Duration } from './duration.ts';
 
 export interface RetryOptions {
-  /** How often the handler is called before the job or record becomes a dead letter. From 1 to 100. Default: 5. */
+  /**
+   * How often the handler is called before the job or record becomes a dead letter. From 1 to 100.
+   * Default: 5.
+   */
   readonly attempts?: number | undefined;
   /**
-   * The delay after the first failure, which doubles with each further one, up to an hour. Or a list of delays, whose last one repeats. Each delay
-   * is at most 7 days. Default: `'10s'`.
+   * The delay after the first failure, which doubles with each further one, up to an hour. Or a list of
+   * delays, whose last one repeats. Each delay is at most 7 days. Default: `'10s'`.
    */
   readonly backoff?: Duration | readonly Duration[] | undefined;
 }
 
 export interface JobRetryOptions extends RetryOptions {
-  /** From 0 to 1. Each backoff is shortened by a random part of up to this fraction, which spreads the retries of jobs that fail together. Default: 0. */
+  /**
+   * From 0 to 1. Each backoff is shortened by a random part of up to this fraction, which spreads the retries
+   * of jobs that fail together. Default: 0.
+   */
   readonly jitter?: number | undefined;
 }
 
@@ -33,7 +39,8 @@ export class UnrecoverableError extends Error {
 }
 
 /**
- * The handler of a queue throws it to fail the attempt and choose the delay until the next one, up to 7 days. After the last attempt, the job is dead.
+ * The handler of a queue throws it to fail the attempt and choose the delay until the next one, up to 7 days.
+ * After the last attempt, the job is dead.
  *
  * @example
  * tidemark.queue<{ url: string }>('webhooks').process(async ({ data }) => {
@@ -54,7 +61,8 @@ export class RetryAfter extends Error {
 }
 
 /**
- * The handler of a queue throws it to run the job again after a delay of up to 7 days. That is no failure, and uses no attempt.
+ * The handler of a queue throws it to run the job again after a delay of up to 7 days. That is no failure,
+ * and uses no attempt.
  *
  * @example
  * tidemark.queue<{ url: string }>('exports').process(async ({ data }) => {

@@ -1,5 +1,5 @@
-// Decides how many records `Topic.process` commits together. A commit takes several round trips, during which no
-// handler runs, so a worker that is far from its brokers needs larger rounds.
+// Decides how many records `Topic.process` commits together. A commit takes several round trips, during which
+// no handler runs, so a worker that is far from its brokers needs larger rounds.
 
 /**
  * The initial and minimum number of records per commit. After a crash or a rejected write, up to this many

@@ -28,7 +28,10 @@ export class SendDeadline {
     return Math.max(0, Math.ceil(this.atMs - this.#clock.monotonicMs()));
   }
 
-  /** Resolves with true when `step` has settled, or with false at the deadline. The step then continues, and its result is ignored. */
+  /**
+   * Resolves with true when `step` has settled, or with false at the deadline. The step then continues, and
+   * its result is ignored.
+   */
   async isMetBy(step: Promise<unknown>): Promise<boolean> {
     let isSettled = false;
     const steps = [step.finally(() => (isSettled = true))];

@@ -1,5 +1,5 @@
-// The clients that all queues and topics of one `connect()` share, and the order in which they are closed: workers first, because their handlers
-// still write.
+// The clients that all queues and topics of one `connect()` share, and the order in which they are closed:
+// workers first, because their handlers still write.
 import { Backoff, settledUntil, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
@@ -27,7 +27,10 @@ export interface CloseOptions {
   readonly timeout?: Duration | undefined;
 }
 
-/** Processes a queue or topic in the background. It reports errors to `onError` and tries again, until it is closed. */
+/**
+ * Processes a queue or topic in the background. It reports errors to `onError` and tries again, until it is
+ * closed.
+ */
 export interface Worker {
   /**
    * Stops taking new work and waits for the running handlers. Inside a handler, call it without `await`,
@@ -183,7 +186,10 @@ export class SharedClients {
     return this.#transactions.jobs.commit(queue, writes, job);
   }
 
-  /** Like `write`, for the jobs of a flow. Without a transaction, they get one of their own, and it rejects like `TransactionWriter.commit`. */
+  /**
+   * Like `write`, for the jobs of a flow. Without a transaction, they get one of their own, and it rejects
+   * like `TransactionWriter.commit`.
+   */
   writeFlow<T>(
     create: () => BufferedWrite[],
     transaction: TransactionBuffer | undefined,

@@ -44,7 +44,10 @@ export class TimeLimit {
     this.#timer = new DeadlineTimer(clock, () => this.#expire());
   }
 
-  /** Takes what a handler has returned. A promise is replaced by one that rejects with `TimeLimitExceeded` when the time is over. */
+  /**
+   * Takes what a handler has returned. A promise is replaced by one that rejects with `TimeLimitExceeded`
+   * when the time is over.
+   */
   apply(result: unknown, timeout?: JobTimeout): unknown {
     if (typeof (result as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') return result;
     if (timeout !== undefined) return this.#applyOwn(Promise.resolve(result), timeout);

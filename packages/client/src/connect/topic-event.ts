@@ -37,7 +37,10 @@ export class TopicEvent<T> {
     return this.record.routingKey;
   }
 
-  /** Aborted when the worker stops waiting for the handler: after `maxProcessingTime`, or the timeout of `close`. */
+  /**
+   * Aborted when the worker stops waiting for the handler: after `maxProcessingTime`, or the timeout of
+   * `close`.
+   */
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal;
   }

@@ -1,7 +1,9 @@
-// Implements `Topic.process`: reads records, calls the handler for each, and commits its writes together with the offsets, several records at a time.
+// Implements `Topic.process`: reads records, calls the handler for each, and commits its writes together with
+// the offsets, several records at a time.
 //
-// Contract: the offset of a record is committed only together with the writes of a successful attempt, or with its dead letter. A record that waits
-// for its next attempt stops only its own partition. Attempts outlast the process; see retry-metadata.ts.
+// Contract: the offset of a record is committed only together with the writes of a successful attempt, or
+// with its dead letter. A record that waits for its next attempt stops only its own partition. Attempts
+// outlast the process; see retry-metadata.ts.
 import { settledUntil } from '@tidemark/async';
 import { retryDelayMs, type RetryPolicy } from '@tidemark/config';
 import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
@@ -60,7 +62,10 @@ const newRound = (): Round => ({ records: [], writes: [], notes: [], sizeBytes: 
  * long.
  */
 const MAX_ROUND_MS = 1_000;
-/** How long a poll waits for records. This is also the interval at which the position is committed while no record matches the group's bindings. */
+/**
+ * How long a poll waits for records. This is also the interval at which the position is committed while no
+ * record matches the group's bindings.
+ */
 const POLL_MS = 1_000;
 /**
  * The time that `max.poll.interval.ms` allows for a round's commits on top of the handler's time limit. A

@@ -18,15 +18,18 @@ export interface TopicOptions<T> extends FormatOptions<T> {
    */
   readonly partitions?: number | undefined;
   /**
-   * Which replicas must have a record before `send` resolves: all in-sync replicas, the leader (`1`), or none (`0`).
-   * With `1`, a failure of the leader can lose or repeat records, and `0` also hides errors. Transactions and dead
-   * letters always use `all`. Default: `'all'`.
+   * Which replicas must have a record before `send` resolves: all in-sync replicas, the leader (`1`), or none
+   * (`0`). With `1`, a failure of the leader can lose or repeat records, and `0` also hides errors.
+   * Transactions and dead letters always use `all`. Default: `'all'`.
    */
   readonly acks?: 0 | 1 | 'all' | undefined;
 }
 
 export interface TopicProcessOptions extends RetryOptions, TimeLimitOptions {
-  /** The topic for dead letters. It is created if it does not exist. Default: the name of the group, followed by `-dead`. */
+  /**
+   * The topic for dead letters. It is created if it does not exist. Default: the name of the group, followed
+   * by `-dead`.
+   */
   readonly deadLetterTopic?: string | undefined;
 }
 
@@ -52,8 +55,8 @@ const processOptions = createPropertyCheck<TopicProcessOptions>({
 });
 
 /**
- * A stream of records that each group processes in order. `T` is the type of their data. Calls fail with INVALID_REQUEST for an invalid option
- * or a closed client.
+ * A stream of records that each group processes in order. `T` is the type of their data. Calls fail with
+ * INVALID_REQUEST for an invalid option or a closed client.
  *
  * @example
  * const orders = tidemark.topic<{ total: number }>('orders');
@@ -84,8 +87,9 @@ export class Topic<T = unknown> {
   }
 
   /**
-   * Appends a record, and resolves when it is stored as `acks` demands. In a transaction, it resolves at once, and the record is stored with the commit. Rejects
-   * with INVALID_RECORD if `data` cannot be serialized, and with the errors of `Producer.send`.
+   * Appends a record, and resolves when it is stored as `acks` demands. In a transaction, it resolves at
+   * once, and the record is stored with the commit. Rejects with INVALID_RECORD if `data` cannot be
+   * serialized, and with the errors of `Producer.send`.
    */
   send(data: T, options: SendOptions = {}): Promise<void> {
     return this.#clients.write(
@@ -103,12 +107,13 @@ export class Topic<T = unknown> {
   }
 
   /**
-   * Starts a worker of the consumer group, which gets all committed records, from the earliest one. What the handler writes with the event's
-   * `transaction` is committed together with the group's position, so it is written exactly once. The handler itself can be called again for a
-   * record.
+   * Starts a worker of the consumer group, which gets all committed records, from the earliest one. What the
+   * handler writes with the event's `transaction` is committed together with the group's position, so it is
+   * written exactly once. The handler itself can be called again for a record.
    *
-   * If it throws, its writes are dropped, and the partition waits for the backoff. After the last attempt or an `UnrecoverableError`, the record
-   * becomes a dead letter, and the partition continues. An attempt that crashes the process counts, too.
+   * If it throws, its writes are dropped, and the partition waits for the backoff. After the last attempt or
+   * an `UnrecoverableError`, the record becomes a dead letter, and the partition continues. An attempt that
+   * crashes the process counts, too.
    *
    * Throws INVALID_TOPIC_EXCEPTION for an invalid group name. Later errors go to `onError` of `connect`.
    */

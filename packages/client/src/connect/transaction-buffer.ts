@@ -1,5 +1,6 @@
-// The records of a transaction of `connect()`. They stay in memory until the application's function has returned, so a slow function cannot delay
-// consumers or exceed `transaction.timeout.ms`, and the records of a failed one are simply dropped.
+// The records of a transaction of `connect()`. They stay in memory until the application's function has
+// returned, so a slow function cannot delay consumers or exceed `transaction.timeout.ms`, and the records of
+// a failed one are simply dropped.
 import { TidemarkError } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
@@ -61,8 +62,8 @@ export function writeBytes({ record: { key, value, headers } }: BufferedWrite): 
 }
 
 /**
- * Collects the writes of a transaction, up to 32 MiB. Pass it as the option `transaction` of `Queue.add`, `Topic.send` and `addFlow`, which
- * reject with INVALID_TXN_STATE once the transaction has ended.
+ * Collects the writes of a transaction, up to 32 MiB. Pass it as the option `transaction` of `Queue.add`,
+ * `Topic.send` and `addFlow`, which reject with INVALID_TXN_STATE once the transaction has ended.
  *
  * @example
  * await tidemark.transaction(async (transaction) => {
@@ -110,7 +111,10 @@ export class TransactionBuffer {
     return added;
   }
 
-  /** Resolves with the result of `work` and the records. Rejects if `work` or one of the records has failed. @internal */
+  /**
+   * Resolves with the result of `work` and the records. Rejects if `work` or one of the records has
+   * failed. @internal
+   */
   async collect<T>(
     work: () => T,
   ): Promise<{ readonly result: Awaited<T>; readonly writes: readonly BufferedWrite[] }> {

@@ -1,6 +1,6 @@
-// The prefixes of the transactional IDs that `connect()` generates. A user that may write an ID can also list it and
-// abort its transactions, so applications must not have to share a prefix. The slash keeps an ACL for `shop` from
-// matching the IDs of `shop-eu`.
+// The prefixes of the transactional IDs that `connect()` generates. A user that may write an ID can also list
+// it and abort its transactions, so applications must not have to share a prefix. The slash keeps an ACL for
+// `shop` from matching the IDs of `shop-eu`.
 
 /** Whether a user name is simple enough to be embedded in the prefix of transactional IDs. */
 export const isPlainUserName = (user: string): boolean => /^\w[\w.-]{0,99}$/.test(user);

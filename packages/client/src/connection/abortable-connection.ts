@@ -1,5 +1,5 @@
-// A connection whose calls can be failed from outside. A host that loses power closes no connection, so its calls
-// would otherwise wait for their timeouts.
+// A connection whose calls can be failed from outside. A host that loses power closes no connection, so its
+// calls would otherwise wait for their timeouts.
 //
 // Contract: to a caller, `abort` looks like a broken connection. The outcome of its requests is unknown.
 import { TidemarkError, type Clock } from '@tidemark/core';
@@ -107,7 +107,10 @@ export class AbortableConnection implements Connection {
     this.#connection.preconnect?.();
   }
 
-  /** Fails the open calls. Later calls get a new connection, because this one may stay stuck after the host returns. */
+  /**
+   * Fails the open calls. Later calls get a new connection, because this one may stay stuck after the host
+   * returns.
+   */
   abort(): void {
     if (this.#calls.size === 0) return;
     const [calls, aborted] = [[...this.#calls], this.#connection];

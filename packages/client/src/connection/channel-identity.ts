@@ -1,5 +1,6 @@
-// Builds TLS and SASL credentials from the client's settings. Files are read at startup, so that a missing file fails at once, and again
-// for each connection, so that renewed certificates take effect without a restart.
+// Builds TLS and SASL credentials from the client's settings. Files are read at startup, so that a missing
+// file fails at once, and again for each connection, so that renewed certificates take effect without a
+// restart.
 import { readFileSync } from 'node:fs';
 import { isSasl, isTls, saslLogin, type ClientConfig } from '@tidemark/config';
 import { TidemarkError, type Clock } from '@tidemark/core';
@@ -83,7 +84,8 @@ function channelCredentials(config: ClientConfig): Pick<ChannelOptions, 'credent
     try {
       known = readTlsMaterial(files);
     } catch (error) {
-      // The file may be in the middle of a replacement. Continue with the previous material; the broker rejects it if it has expired.
+      // The file may be in the middle of a replacement. Continue with the previous material; the broker
+      // rejects it if it has expired.
       if (!(error instanceof TlsMaterialError)) throw error;
     }
     return known;

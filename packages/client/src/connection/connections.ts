@@ -7,8 +7,8 @@ import { FirstContact } from './first-contact.ts';
 import type { CallStream, Connection, Transport } from './transport.ts';
 
 /**
- * If a broker has not responded after this time, the client also queries others. Longer than an append on several disks takes, but shorter than
- * a broker's session timeout.
+ * If a broker has not responded after this time, the client also queries others. Longer than an append on
+ * several disks takes, but shorter than a broker's session timeout.
  */
 export const SLOW_RESPONSE_MS = 1_500;
 
@@ -116,8 +116,8 @@ export class Connections {
   }
 
   /**
-   * Sends a request that any broker can serve. Rejects with `BrokersUnreachable` if the client has found that it cannot reach any
-   * broker.
+   * Sends a request that any broker can serve. Rejects with `BrokersUnreachable` if the client has found that
+   * it cannot reach any broker.
    */
   async ask<Request, Response>(
     address: string,

@@ -5,7 +5,9 @@ import type { CallStream } from './transport.ts';
 
 type Stream = Pick<CallStream<unknown, unknown>, 'connectionBytes'>;
 
-/** The returned function says whether the connection has made progress since the function last returned true. */
+/**
+ * The returned function says whether the connection has made progress since the function last returned true.
+ */
 export function watchDownload(stream: Stream | undefined): () => boolean {
   let seenBytes = stream?.connectionBytes?.() ?? 0;
   return () => {

@@ -1,6 +1,7 @@
-// Detects that no broker can be reached. After the first response from a broker, the client waits through outages. Before that, a wrong
-// address is more likely than an outage: if no address in `brokers` accepts a gRPC connection, all waiting calls fail with the cause for
-// each address. An address that accepts connections but is slow is never reported.
+// Detects that no broker can be reached. After the first response from a broker, the client waits through
+// outages. Before that, a wrong address is more likely than an outage: if no address in `brokers` accepts a
+// gRPC connection, all waiting calls fail with the cause for each address. An address that accepts
+// connections but is slow is never reported.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { grpcStatusOf, WRONG_LISTENER_HINT, type AddressFinding, type AddressState } from '@tidemark/grpc';
 
@@ -8,16 +9,16 @@ export interface UnreachableAddress {
   /** `host:port`. */
   readonly address: string;
   /**
-   * `unreachable`: nothing listens at the address, which may be temporary. `mismatch`: the server is not a broker, or rejects these
-   * settings.
+   * `unreachable`: nothing listens at the address, which may be temporary. `mismatch`: the server is not a
+   * broker, or rejects these settings.
    */
   readonly state: AddressState;
   readonly cause: string;
 }
 
 /**
- * No address in `brokers` belongs to a broker that accepts this client. `error` is NETWORK_EXCEPTION, or the reason why all addresses reject
- * the client, e.g. SASL_AUTHENTICATION_FAILED.
+ * No address in `brokers` belongs to a broker that accepts this client. `error` is NETWORK_EXCEPTION, or the
+ * reason why all addresses reject the client, e.g. SASL_AUTHENTICATION_FAILED.
  *
  * @example
  * if (error instanceof BrokersUnreachable) {
@@ -78,7 +79,9 @@ export class FirstContact {
     return this.#state === 'made';
   }
 
-  /** Sends a request to a broker. A response counts as first contact. Rejects early with `BrokersUnreachable`. */
+  /**
+   * Sends a request to a broker. A response counts as first contact. Rejects early with `BrokersUnreachable`.
+   */
   async attempt<T>(
     address: string,
     call: (signal: AbortSignal) => Promise<T>,
@@ -118,7 +121,9 @@ export class FirstContact {
     return error;
   }
 
-  /** Calls the listener each time the brokers are found to be unreachable. This repeats while calls are made. */
+  /**
+   * Calls the listener each time the brokers are found to be unreachable. This repeats while calls are made.
+   */
   onUnreachable(listener: (error: BrokersUnreachable) => void): void {
     this.#listeners.add(listener);
   }
@@ -143,7 +148,8 @@ export class FirstContact {
     const { clock, timeoutMs } = this.#options;
     this.#state = 'trying';
     this.#triedSinceMs = clock.monotonicMs();
-    // With a timeout of 0, as in the CLI, the first probe runs at once. Delay later probes to avoid flooding the server.
+    // With a timeout of 0, as in the CLI, the first probe runs at once. Delay later probes to avoid flooding
+    // the server.
     this.#scheduleCheck(this.#checks === 0 ? Math.min(FIRST_CHECK_MS, timeoutMs) : FIRST_CHECK_MS);
   }
 

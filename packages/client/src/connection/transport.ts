@@ -1,8 +1,9 @@
-// The transport port: how a client connects to an address. The default is gRPC (`grpcTransport`). The simulator provides its own
-// transport, so that production clients run deterministically.
+// The transport port: how a client connects to an address. The default is gRPC (`grpcTransport`). The
+// simulator provides its own transport, so that production clients run deterministically.
 //
-// Contract of a connection: all calls to an address share it, requests of a stream arrive in order, and every call ends. A failed call
-// rejects with (or emits) a `TidemarkError`, or an error with a gRPC status that `errorFromStatus` translates.
+// Contract of a connection: all calls to an address share it, requests of a stream arrive in order, and every
+// call ends. A failed call rejects with (or emits) a `TidemarkError`, or an error with a gRPC status that
+// `errorFromStatus` translates.
 import {
   Channel,
   type AddressFinding,
@@ -11,7 +12,10 @@ import {
   type ChannelOptions,
 } from '@tidemark/grpc';
 
-/** A bidirectional stream. Ends with exactly one 'error' or 'end' event. It has no deadline, so the caller must monitor it. */
+/**
+ * A bidirectional stream. Ends with exactly one 'error' or 'end' event. It has no deadline, so the caller
+ * must monitor it.
+ */
 export interface CallStream<Request, Response> {
   /** Receives each response, in order. */
   on(event: 'data', listener: (response: Response) => void): unknown;
@@ -38,7 +42,10 @@ export interface Connection {
    * therefore watch the metadata instead of probing their leader.
    */
   readonly isMonitored?: boolean;
-  /** Sends one request and returns its response. Rejects with REQUEST_TIMED_OUT at the deadline, and with the signal's reason on abort. */
+  /**
+   * Sends one request and returns its response. Rejects with REQUEST_TIMED_OUT at the deadline, and with the
+   * signal's reason on abort.
+   */
   unary<Request, Response>(
     method: CallDefinition<Request, Response>,
     request: Request,
@@ -46,7 +53,10 @@ export interface Connection {
   ): Promise<Response>;
   /** Opens a bidirectional stream. Throws NETWORK_EXCEPTION if the connection is closed. */
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response>;
-  /** Checks what listens at the address. Never rejects. Without a probe, first contact is limited only by the timeouts of the calls. */
+  /**
+   * Checks what listens at the address. Never rejects. Without a probe, first contact is limited only by the
+   * timeouts of the calls.
+   */
   probe?(): Promise<AddressFinding>;
   /** Begins to connect, so that a later call need not wait for that. Failures are not reported. */
   preconnect?(): void;

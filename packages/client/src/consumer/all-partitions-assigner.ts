@@ -1,7 +1,8 @@
-// Assigns all partitions of some topics to one consumer and follows topic changes. New partitions are read from their start.
+// Assigns all partitions of some topics to one consumer and follows topic changes. New partitions are read
+// from their start.
 //
-// Contract: the consumer manages the positions. If a topic disappears briefly because a broker lags behind, it resumes at its old
-// position. A topic that was deleted and recreated is read from its start.
+// Contract: the consumer manages the positions. If a topic disappears briefly because a broker lags behind,
+// it resumes at its old position. A topic that was deleted and recreated is read from its start.
 import type { TidemarkError } from '@tidemark/core';
 import type { TopicInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
@@ -10,7 +11,10 @@ import { topicPattern, topicsMatching } from '../metadata/topic-pattern.ts';
 import { UnauthorizedTopics } from '../metadata/unauthorized-topics.ts';
 
 export interface AssignAllOptions {
-  /** Start position of a partition. If absent or undefined, `auto.offset.reset` applies, and new partitions are read from their start. */
+  /**
+   * Start position of a partition. If absent or undefined, `auto.offset.reset` applies, and new partitions
+   * are read from their start.
+   */
   readonly position?: ((at: TopicPartition) => OffsetSpec | undefined) | undefined;
   /** Called when partitions were added or removed, including the initial ones. Errors go to `onError`. */
   readonly onChange?: ((change: AssignmentChange) => void) | undefined;

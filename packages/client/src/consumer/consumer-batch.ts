@@ -1,4 +1,5 @@
-// A batch for the application: the stored bytes, and a cursor that reads records without allocating an object for each.
+// A batch for the application: the stored bytes, and a cursor that reads records without allocating an object
+// for each.
 import { partitionName, TidemarkError } from '@tidemark/core';
 import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
 import type { RecordCursor } from '@tidemark/record';
@@ -54,7 +55,10 @@ export class ConsumerBatch<K, V> {
     return batchLastOffset(this.bytes);
   }
 
-  /** Records in the whole batch, including those before `firstOffset`. 0 for transaction markers and aborted batches. */
+  /**
+   * Records in the whole batch, including those before `firstOffset`. 0 for transaction markers and aborted
+   * batches.
+   */
   get recordCount(): number {
     return this.#origin.isSkipped ? 0 : batchRecordCount(this.bytes);
   }
@@ -65,8 +69,8 @@ export class ConsumerBatch<K, V> {
   }
 
   /**
-   * Returns the consumer's shared cursor at the start of this batch. Read with `while (cursor.next()) ...`, then call `check(cursor)`.
-   * The cursor is valid until the next batch is requested.
+   * Returns the consumer's shared cursor at the start of this batch. Read with `while (cursor.next()) ...`,
+   * then call `check(cursor)`. The cursor is valid until the next batch is requested.
    */
   cursor(): RecordCursor {
     const { cursor, fromOffset, isSkipped } = this.#origin;

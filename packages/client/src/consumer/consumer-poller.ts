@@ -1,5 +1,6 @@
-// Delivers records to the application through `poll`, iterators and `run`. A read ends when records arrive, on timeout, on abort or when
-// the consumer closes. Each read reports to the group that the previous records are processed. `run` excludes all other reads.
+// Delivers records to the application through `poll`, iterators and `run`. A read ends when records arrive,
+// on timeout, on abort or when the consumer closes. Each read reports to the group that the previous records
+// are processed. `run` excludes all other reads.
 import { abortReason, withTimeout } from '@tidemark/async';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { Fetcher } from '../fetch/fetcher.ts';

@@ -95,8 +95,8 @@ export class ConsumerRecord<K, V> {
   }
 
   /**
-   * The producer's OpenTelemetry span context from the record's headers, for linking or as a parent. Undefined if the headers contain
-   * none.
+   * The producer's OpenTelemetry span context from the record's headers, for linking or as a parent.
+   * Undefined if the headers contain none.
    */
   get traceContext(): SpanContext | undefined {
     return this.headers.length === 0 ? undefined : traceContextIn(this.headers);

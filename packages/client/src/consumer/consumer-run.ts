@@ -1,5 +1,6 @@
-// Implements `consumer.run`: passes records or batches to a handler, in order within a partition, with several partitions in parallel. On
-// revocation or shutdown, it waits only for the current record. The rest of the batch is delivered again, to the partition's next owner.
+// Implements `consumer.run`: passes records or batches to a handler, in order within a partition, with
+// several partitions in parallel. On revocation or shutdown, it waits only for the current record. The rest
+// of the batch is delivered again, to the partition's next owner.
 import { TidemarkError, invariant } from '@tidemark/core';
 import type { RecordCursor } from '@tidemark/record';
 import type { Fetcher } from '../fetch/fetcher.ts';
@@ -13,14 +14,20 @@ import { batchCursor, type ReadBatch, type RecordReader } from './record-reader.
 export interface RunContext {
   /** Aborted when the partition is revoked or the run ends. Further work delays the rebalance or shutdown. */
   readonly signal: AbortSignal;
-  /** Marks all records below `nextOffset` as processed. Lets `eachBatch` commit progress, or stop, within a batch. */
+  /**
+   * Marks all records below `nextOffset` as processed. Lets `eachBatch` commit progress, or stop, within a
+   * batch.
+   */
   readonly done: (nextOffset: number) => void;
 }
 
 export interface RunOptions<K, V> {
   /** Processes single records. Set exactly one of `eachMessage` and `eachBatch`. */
   readonly eachMessage?: (record: ConsumerRecord<K, V>, context: RunContext) => HandlerResult;
-  /** Processes whole batches. If it returns after the signal was aborted, only records marked with `done` count as processed. */
+  /**
+   * Processes whole batches. If it returns after the signal was aborted, only records marked with `done`
+   * count as processed.
+   */
   readonly eachBatch?: (batch: ConsumerBatch<K, V>, context: RunContext) => HandlerResult;
   /** Maximum number of partitions processed in parallel. Default: 1. */
   readonly concurrency?: number | undefined;
@@ -160,7 +167,10 @@ export class ConsumerRun<K, V> {
     group?.inFlight.release(partition);
   }
 
-  /** Returns true if the whole batch was processed, false if it was interrupted, or the error that stopped reading. */
+  /**
+   * Returns true if the whole batch was processed, false if it was interrupted, or the error that stopped
+   * reading.
+   */
   async #hand(read: ReadBatch<K, V>, context: RunContext): Promise<boolean | TidemarkError> {
     const { partition, batch, generation } = read;
     const { eachBatch, eachMessage } = this.#options;

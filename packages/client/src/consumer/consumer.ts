@@ -1,6 +1,7 @@
-// Consumer: reads committed records in order from partitions assigned manually or by a group. Leader changes and lost connections neither
-// repeat nor skip records. Prefetching is bounded in bytes, and brokers send more as the application reads. Errors that need a decision
-// by the application are thrown, and the partition waits.
+// Consumer: reads committed records in order from partitions assigned manually or by a group. Leader changes
+// and lost connections neither repeat nor skip records. Prefetching is bounded in bytes, and brokers send
+// more as the application reads. Errors that need a decision by the application are thrown, and the partition
+// waits.
 import { abortReason } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { Binding } from '../binding.ts';
@@ -48,16 +49,20 @@ export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientO
   readonly keyDeserializer?: Deserializer<K> | undefined;
   readonly valueDeserializer?: Deserializer<V> | undefined;
   /**
-   * Called when an election has discarded records that were already read. Reading resumes at the point of divergence. Default: emits a
-   * process warning.
+   * Called when an election has discarded records that were already read. Reading resumes at the point of
+   * divergence. Default: emits a process warning.
    */
   readonly onTruncation?: ((truncation: ResumedTruncation) => void) | undefined;
   /**
-   * Called when records were deleted by retention or DeleteRecords before they were read. Reading resumes at the log start offset. With
-   * `auto.offset.reset=none`, an error is thrown instead. Default: emits a process warning.
+   * Called when records were deleted by retention or DeleteRecords before they were read. Reading resumes at
+   * the log start offset. With `auto.offset.reset=none`, an error is thrown instead. Default: emits a process
+   * warning.
    */
   readonly onDeletion?: ((deletion: UnreadDeletion) => void) | undefined;
-  /** Same as `group.id` in `config`. The consumer gets only the records that match the group's bindings and filter settings. */
+  /**
+   * Same as `group.id` in `config`. The consumer gets only the records that match the group's bindings and
+   * filter settings.
+   */
   readonly groupId?: string | undefined;
   /**
    * Filters the records of a consumer without a group. Brokers send only records that match one of these
@@ -66,8 +71,9 @@ export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientO
    */
   readonly bindings?: readonly Binding[] | undefined;
   /**
-   * Receives errors that no call can throw: failed automatic commits, partition errors during `run`, and a KAFKA_STORAGE_ERROR that
-   * has lasted for 5 s and is still retried. Default: emits a process warning for partition errors and ignores the others.
+   * Receives errors that no call can throw: failed automatic commits, partition errors during `run`, and a
+   * KAFKA_STORAGE_ERROR that has lasted for 5 s and is still retried. Default: emits a process warning for
+   * partition errors and ignores the others.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
   /** Receives events of the group membership. */
@@ -97,8 +103,8 @@ export interface ReadOptions {
 
 export interface ReadBatchesOptions extends ReadOptions {
   /**
-   * Also returns batches without records for the application: transaction markers, and aborted or filtered batches. They show how far the
-   * consumer has read. Default: false.
+   * Also returns batches without records for the application: transaction markers, and aborted or filtered
+   * batches. They show how far the consumer has read. Default: false.
    */
   readonly withEmpty?: boolean | undefined;
 }
@@ -106,9 +112,9 @@ export interface ReadBatchesOptions extends ReadOptions {
 const CLOSE_TIMEOUT_MS = 30_000;
 
 /**
- * Reads records in order, from partitions that a group or the application assigns. `K` and `V` are the types that the deserializers return.
- * Methods that need a group fail with INVALID_GROUP_ID without `groupId`. After `close`, polling, assigning and committing fail with
- * INVALID_REQUEST.
+ * Reads records in order, from partitions that a group or the application assigns. `K` and `V` are the types
+ * that the deserializers return. Methods that need a group fail with INVALID_GROUP_ID without `groupId`.
+ * After `close`, polling, assigning and committing fail with INVALID_REQUEST.
  *
  * @example
  * await using consumer = new Consumer({ brokers: ['localhost:9290'], groupId: 'billing', valueDeserializer: stringDeserializer });
@@ -193,8 +199,9 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Joins the consumer's group, which distributes the partitions of the subscribed topics among its members. A pattern also matches topics
-   * created later. Replaces the previous subscription. Throws INVALID_CONFIG if `topics` is a string instead of a list.
+   * Joins the consumer's group, which distributes the partitions of the subscribed topics among its members.
+   * A pattern also matches topics created later. Replaces the previous subscription. Throws INVALID_CONFIG if
+   * `topics` is a string instead of a list.
    */
   subscribe(topics: readonly string[] | RegExp, listener: RebalanceListener = {}): void {
     rejectStringAsList('subscribe', topics);
@@ -215,8 +222,9 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Commits the given offsets, or the positions after all delivered records (with `run`: all processed records). Resolves when the group
-   * has stored them. Rejects with `CommitFailed`, e.g. if the partitions were reassigned, and with INVALID_REQUEST for an invalid offset.
+   * Commits the given offsets, or the positions after all delivered records (with `run`: all processed
+   * records). Resolves when the group has stored them. Rejects with `CommitFailed`, e.g. if the partitions
+   * were reassigned, and with INVALID_REQUEST for an invalid offset.
    */
   async commit(offsets?: readonly OffsetToCommit[], options: CommitOptions = {}): Promise<void> {
     const group = this.#requireGroup();
@@ -239,14 +247,17 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Continues at the group's committed offsets in all assigned partitions. Call it after a transaction that contained the consumer's
-   * offsets has failed: its records are then read again, unless the transaction was committed after all.
+   * Continues at the group's committed offsets in all assigned partitions. Call it after a transaction that
+   * contained the consumer's offsets has failed: its records are then read again, unless the transaction was
+   * committed after all.
    */
   seekToCommitted(): void {
     this.#requireGroup().seekToCommitted();
   }
 
-  /** Identifies the group and its member for `Producer.sendOffsetsToTransaction`. Changes with each rebalance. */
+  /**
+   * Identifies the group and its member for `Producer.sendOffsetsToTransaction`. Changes with each rebalance.
+   */
   groupMetadata(): GroupMetadata {
     this.#requireGroup();
     const { identity } = this.#group!;
@@ -269,15 +280,18 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     return group.commitInTransaction(producer, offsets, timeoutMs);
   }
 
-  /** Returns the group's committed offsets in the order of `partitions`; undefined for partitions without one. */
+  /**
+   * Returns the group's committed offsets in the order of `partitions`; undefined for partitions without one.
+   */
   committed(partitions: readonly TopicPartition[]): Promise<(CommittedOffset | undefined)[]> {
     return this.#requireGroup().committed(partitions);
   }
 
   /**
-   * Assigns exactly these partitions. Partitions that were already assigned keep their position unless a new one is given. With a group id,
-   * reading starts at the committed offsets and the consumer commits without joining the group. No other consumer should use that group then.
-   * Throws INVALID_REQUEST if the consumer has subscribed or a position is invalid.
+   * Assigns exactly these partitions. Partitions that were already assigned keep their position unless a new
+   * one is given. With a group id, reading starts at the committed offsets and the consumer commits without
+   * joining the group. No other consumer should use that group then. Throws INVALID_REQUEST if the consumer
+   * has subscribed or a position is invalid.
    */
   assign(assignments: readonly Assignment[]): void {
     this.#checkAssignable();
@@ -287,10 +301,12 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Assigns all partitions of these topics, given by name or pattern, including partitions and topics created later. Use it for consumers that
-   * each read everything. Starts at the given position or as `auto.offset.reset` says; new partitions are read from their start. With a group id,
-   * reading starts at the committed offsets, as with `assign`. Replaces the previous assignment. Resolves with the current partitions. Rejects if
-   * no broker responds within `request.timeout.ms`. Rejects with INVALID_REQUEST if the consumer has subscribed.
+   * Assigns all partitions of these topics, given by name or pattern, including partitions and topics created
+   * later. Use it for consumers that each read everything. Starts at the given position or as
+   * `auto.offset.reset` says; new partitions are read from their start. With a group id, reading starts at
+   * the committed offsets, as with `assign`. Replaces the previous assignment. Resolves with the current
+   * partitions. Rejects if no broker responds within `request.timeout.ms`. Rejects with INVALID_REQUEST if
+   * the consumer has subscribed.
    */
   async assignAll(
     wanted: readonly string[] | RegExp,
@@ -316,7 +332,10 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     return this.assignment;
   }
 
-  /** Continues reading at `position`. Throws INVALID_REQUEST if the partition is not assigned or the position is invalid. */
+  /**
+   * Continues reading at `position`. Throws INVALID_REQUEST if the partition is not assigned or the position
+   * is invalid.
+   */
   seek(at: TopicPartition, position: OffsetSpec): void {
     const partition = this.#assigned(at);
     checkPosition(at, position);
@@ -324,8 +343,8 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Stops delivery from these partitions until `resume`. Prefetched records are kept unless they take too much of the broker's prefetch window.
-   * Throws INVALID_REQUEST if a partition is not assigned.
+   * Stops delivery from these partitions until `resume`. Prefetched records are kept unless they take too
+   * much of the broker's prefetch window. Throws INVALID_REQUEST if a partition is not assigned.
    */
   pause(partitions: readonly TopicPartition[]): void {
     for (const at of partitions) {
@@ -348,8 +367,9 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Returns the offset of the next record to be delivered from the partition. Waits until it is known. Rejects with INVALID_REQUEST if the
-   * partition is not assigned, with the error that has stopped the partition, or with the signal's reason.
+   * Returns the offset of the next record to be delivered from the partition. Waits until it is known.
+   * Rejects with INVALID_REQUEST if the partition is not assigned, with the error that has stopped the
+   * partition, or with the signal's reason.
    */
   async position(at: TopicPartition, options: ReadOptions = {}): Promise<number> {
     for (;;) {
@@ -365,24 +385,25 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Returns the log start offset of each partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist, and with REQUEST_TIMED_OUT
-   * after `default.api.timeout.ms`.
+   * Returns the log start offset of each partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not
+   * exist, and with REQUEST_TIMED_OUT after `default.api.timeout.ms`.
    */
   beginningOffsets(partitions: readonly TopicPartition[]): Promise<FoundOffset[]> {
     return this.#lookUp(partitions, 'start');
   }
 
   /**
-   * Returns the offset after the last record of each partition that can be read: the high watermark, or the last stable offset with
-   * `isolation.level=read_committed`. Rejects like `beginningOffsets`.
+   * Returns the offset after the last record of each partition that can be read: the high watermark, or the
+   * last stable offset with `isolation.level=read_committed`. Rejects like `beginningOffsets`.
    */
   endOffsets(partitions: readonly TopicPartition[]): Promise<FoundOffset[]> {
     return this.#lookUp(partitions, 'end');
   }
 
   /**
-   * Returns the first offset at or after the timestamp for each partition; -1 if there is none. `timestampMs` is in whole milliseconds since the
-   * Unix epoch. Rejects with INVALID_REQUEST if it is invalid, and otherwise like `beginningOffsets`.
+   * Returns the first offset at or after the timestamp for each partition; -1 if there is none. `timestampMs`
+   * is in whole milliseconds since the Unix epoch. Rejects with INVALID_REQUEST if it is invalid, and
+   * otherwise like `beginningOffsets`.
    */
   async offsetsForTime(partitions: readonly TopicPartition[], timestampMs: number): Promise<FoundOffset[]> {
     for (const at of partitions) checkPosition(at, { timestampMs });
@@ -390,9 +411,10 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Returns up to `maxRecords` as soon as one is available, or none after `timeoutMs`. Rejects with INVALID_REQUEST during `run`, with
-   * `BrokersUnreachable`, or with an error of the group. The error of a partition, such as OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE or
-   * `LogTruncationError`, is reported once; the next call continues with the other partitions.
+   * Returns up to `maxRecords` as soon as one is available, or none after `timeoutMs`. Rejects with
+   * INVALID_REQUEST during `run`, with `BrokersUnreachable`, or with an error of the group. The error of a
+   * partition, such as OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE or `LogTruncationError`, is reported once; the
+   * next call continues with the other partitions.
    */
   poll(options: PollOptions = {}): Promise<ConsumerRecord<K, V>[]> {
     return this.#reads.poll(options);
@@ -409,27 +431,29 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Iterates over whole batches. This is the fastest way to read, since it creates record objects only on request. A batch counts as read when it
-   * is delivered. Do not combine with poll() or records() on the same partitions. The iteration throws the errors of `poll`.
+   * Iterates over whole batches. This is the fastest way to read, since it creates record objects only on
+   * request. A batch counts as read when it is delivered. Do not combine with poll() or records() on the same
+   * partitions. The iteration throws the errors of `poll`.
    */
   batches(options: ReadBatchesOptions = {}): AsyncIterableIterator<ConsumerBatch<K, V>> {
     return this.#reads.batches(options.signal, options.withEmpty === true);
   }
 
   /**
-   * Passes each record to `eachMessage`, or each batch to `eachBatch`. Calls are sequential within a partition, with up to `concurrency`
-   * partitions in parallel. Records count as processed, and are included in automatic commits, when the handler returns. Resolves after an abort
-   * or `close()`, once running handlers have finished. Rejects with a handler's error; the failed record is delivered again. Rejects with
-   * INVALID_REQUEST for invalid options or a concurrent run. Errors of partitions go to `onError`.
+   * Passes each record to `eachMessage`, or each batch to `eachBatch`. Calls are sequential within a
+   * partition, with up to `concurrency` partitions in parallel. Records count as processed, and are included
+   * in automatic commits, when the handler returns. Resolves after an abort or `close()`, once running
+   * handlers have finished. Rejects with a handler's error; the failed record is delivered again. Rejects
+   * with INVALID_REQUEST for invalid options or a concurrent run. Errors of partitions go to `onError`.
    */
   run(options: RunOptions<K, V>): Promise<void> {
     return this.#reads.run(options);
   }
 
   /**
-   * Commits processed records (with `enable.auto.commit`), revokes the group's partitions, leaves the group, ends all iterations and
-   * closes the connections. Records that the application is still processing are not committed; call `commit()` first to include them.
-   * Idempotent.
+   * Commits processed records (with `enable.auto.commit`), revokes the group's partitions, leaves the group,
+   * ends all iterations and closes the connections. Records that the application is still processing are not
+   * committed; call `commit()` first to include them. Idempotent.
    */
   close({ timeoutMs = CLOSE_TIMEOUT_MS, leaveGroup = false }: ConsumerCloseOptions = {}): Promise<void> {
     this.#group?.callbacks.releaseCaller();

@@ -1,5 +1,6 @@
-// Reads batches, or single records, from the fetcher. The batch being read record by record is the current one, until the application
-// seeks or the batch is put back. If a batch contains invalid records, its partition stops there.
+// Reads batches, or single records, from the fetcher. The batch being read record by record is the current
+// one, until the application seeks or the batch is put back. If a batch contains invalid records, its
+// partition stops there.
 import { nodeCodecs } from '@tidemark/compression';
 import { TidemarkError } from '@tidemark/core';
 import { RecordCursor } from '@tidemark/record';
@@ -104,7 +105,10 @@ export class RecordReader<K, V> {
     return Math.max(next, this.#current?.batch.firstOffset ?? next);
   }
 
-  /** Detects invalid records despite a correct CRC. Stops the partition there and reports the error through `nextError`. */
+  /**
+   * Detects invalid records despite a correct CRC. Stops the partition there and reports the error through
+   * `nextError`.
+   */
   #checkWhole({ batch, partition }: ReadBatch<K, V>): void {
     try {
       batch.check(this.#cursor);

@@ -5,7 +5,10 @@ export interface ConsumerMetrics {
   /** Size of the consumed batches as stored, including headers. */
   bytesConsumed: number;
   connectionsLost: number;
-  /** Number of times the log was truncated below the consumer's position, so that it resumed at the point of divergence (KIP-320). */
+  /**
+   * Number of times the log was truncated below the consumer's position, so that it resumed at the point of
+   * divergence (KIP-320).
+   */
   truncations: number;
   /** Offsets that were deleted before they were read. */
   offsetsDeletedUnread: number;

@@ -1,6 +1,6 @@
-// State of an assigned partition: the application's position, the fetch position, and the batches in between. Synchronous, without a
-// clock. Each push carries a position id. Pushes for an earlier id are discarded, so that a seek or leader change neither repeats nor
-// skips records.
+// State of an assigned partition: the application's position, the fetch position, and the batches in between.
+// Synchronous, without a clock. Each push carries a position id. Pushes for an earlier id are discarded, so
+// that a seek or leader change neither repeats nor skips records.
 import { partitionName, type TidemarkError } from '@tidemark/core';
 import {
   BATCH_HEADER_BYTES,
@@ -33,8 +33,8 @@ interface LeftPlace {
 }
 
 /**
- * Number of former topics of the same name whose positions are kept. A lagging broker may still report the previous topic, but rarely
- * older ones.
+ * Number of former topics of the same name whose positions are kept. A lagging broker may still report the
+ * previous topic, but rarely older ones.
  */
 const MAX_LEFT = 2;
 
@@ -48,7 +48,10 @@ export class ConsumerPartition {
   /** Incremented by each change of position, to detect outdated asynchronous results. */
   generation = 0;
   paused = false;
-  /** No records are delivered: the group is about to revoke the partition, or its assignment callback has not run yet. */
+  /**
+   * No records are delivered: the group is about to revoke the partition, or its assignment callback has not
+   * run yet.
+   */
   withheld = false;
   /** `run` is processing a batch of this partition. The next batch has to wait. */
   inProcess = false;
@@ -68,7 +71,10 @@ export class ConsumerPartition {
    * then not reported as an error.
    */
   goesWithTopic = false;
-  /** The partition was created after the group started reading. Without a committed offset, it is read from its start. */
+  /**
+   * The partition was created after the group started reading. Without a committed offset, it is read from
+   * its start.
+   */
   isNew = false;
   /** The position being looked up is where the group starts reading this partition. */
   isGroupStart = false;
@@ -87,7 +93,10 @@ export class ConsumerPartition {
   error: TidemarkError | undefined;
   /** Reading cannot continue from the current position. The partition waits for a seek. */
   needsSeek = false;
-  /** The broker rejected the fetch position or the topic, or found corrupt data. Handled after the fetched records are delivered. */
+  /**
+   * The broker rejected the fetch position or the topic, or found corrupt data. Handled after the fetched
+   * records are delivered.
+   */
   rejection: TidemarkError | undefined;
   /** Leader epoch at `fetchPosition`, from the last fetched batch or the position lookup; -1 if unknown. */
   epoch = -1;
@@ -95,9 +104,15 @@ export class ConsumerPartition {
   checkedEpoch = -1;
   /** Leader epoch of the last delivered batch; -1 if unknown. */
   takenEpoch = -1;
-  /** Offset after the last record that the application got since the last move; -1 if there is none. Control batches do not count. */
+  /**
+   * Offset after the last record that the application got since the last move; -1 if there is none. Control
+   * batches do not count.
+   */
   deliveredEnd = -1;
-  /** Id of the topic that the position belongs to. Empty until the group assigns the partition or it is first fetched. */
+  /**
+   * Id of the topic that the position belongs to. Empty until the group assigns the partition or it is first
+   * fetched.
+   */
   topicId = '';
   /** The leader removes records that do not match the bindings or the filter. */
   isFiltered = false;
@@ -146,7 +161,10 @@ export class ConsumerPartition {
     this.position = position;
   }
 
-  /** Discards fetched batches, except the first `keptChunks` chunks, and returns their credit. Returns the number of discarded bytes. */
+  /**
+   * Discards fetched batches, except the first `keptChunks` chunks, and returns their credit. Returns the
+   * number of discarded bytes.
+   */
   clear(keptChunks = 0): number {
     let thrownAway = 0;
     for (const { window, bytes, at } of this.#chunks.splice(keptChunks)) {

@@ -1,4 +1,5 @@
-// Reports records that were deleted by retention or DeleteRecords before the consumer read them. Reading resumes at the log start offset.
+// Reports records that were deleted by retention or DeleteRecords before the consumer read them. Reading
+// resumes at the log start offset.
 import process from 'node:process';
 import { partitionName } from '@tidemark/core';
 import type { TopicPartition } from '../metadata/cluster-info.ts';

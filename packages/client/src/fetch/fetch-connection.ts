@@ -1,6 +1,7 @@
-// The fetch stream to one broker. The client tells the broker which partitions to push and grants credit in bytes. Changes made in the
-// same task are sent as one message, and credit is returned in larger portions to save messages. A broker without new records is silent,
-// as is a frozen or disconnected one, so it is probed after a period of silence.
+// The fetch stream to one broker. The client tells the broker which partitions to push and grants credit in
+// bytes. Changes made in the same task are sent as one message, and credit is returned in larger portions to
+// save messages. A broker without new records is silent, as is a frozen or disconnected one, so it is probed
+// after a period of silence.
 import { partitionName, TidemarkError, type Clock, type IsolationLevel, type Timer } from '@tidemark/core';
 import { errorFromStatus, logService } from '@tidemark/grpc';
 import type {
@@ -22,7 +23,10 @@ export interface FetchConnectionOptions {
   readonly clock: Clock;
   /** Maximum number of bytes in transit or prefetched. */
   readonly windowBytes: number;
-  /** Initial credit: the window minus bytes already prefetched. If negative, the application must first take that many bytes. */
+  /**
+   * Initial credit: the window minus bytes already prefetched. If negative, the application must first take
+   * that many bytes.
+   */
   readonly beginsWithBytes: number;
   readonly maxMessageBytes: number;
   readonly minBytes: number;

@@ -1,4 +1,5 @@
-// Tells brokers which records a consumer gets: the ones for its group, or the ones that match its own bindings.
+// Tells brokers which records a consumer gets: the ones for its group, or the ones that match its own
+// bindings.
 import { TidemarkError } from '@tidemark/core';
 import { toWireBinding, type Binding } from '../binding.ts';
 import type { FetchFilter } from './fetch-connection.ts';

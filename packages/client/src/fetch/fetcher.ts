@@ -1,6 +1,6 @@
-// Fetches all assigned partitions and hands out the batches. Event-driven: each `reconcile` pass moves every partition
-// one step ahead, such as finding its position, validating it after a leader change (KIP-320) or fetching from a replica. After any
-// failure, fetching resumes after the last record that arrived.
+// Fetches all assigned partitions and hands out the batches. Event-driven: each `reconcile` pass moves every
+// partition one step ahead, such as finding its position, validating it after a leader change (KIP-320) or
+// fetching from a replica. After any failure, fetching resumes after the last record that arrived.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import { failureFromDetail } from '@tidemark/grpc';
 import type { FetchPartitionResultOutput } from '@tidemark/messages';
@@ -49,9 +49,14 @@ export interface FetcherOptions extends StorageStallOptions {
   readonly onGroupStart?: ((partition: ConsumerPartition) => void) | undefined;
   /** Called when a batch, an error or a position becomes available. */
   readonly onUpdate: () => void;
-  /** Called when records that were already read were truncated. The partition resumes at the point of divergence. */
+  /**
+   * Called when records that were already read were truncated. The partition resumes at the point of
+   * divergence.
+   */
   readonly onTruncation: (truncation: ResumedTruncation) => void;
-  /** Called when records were deleted before they were read. The partition resumes at the log start offset. */
+  /**
+   * Called when records were deleted before they were read. The partition resumes at the log start offset.
+   */
   readonly onDeletion: (deletion: UnreadDeletion) => void;
 }
 
@@ -73,7 +78,10 @@ export interface FetchedBatch {
   readonly bytes: Uint8Array;
   /** The application's position before the batch was taken. */
   readonly fromOffset: number;
-  /** The batch has no records for the application: it is empty or a transaction marker, or its transaction was aborted. */
+  /**
+   * The batch has no records for the application: it is empty or a transaction marker, or its transaction was
+   * aborted.
+   */
   readonly isSkipped: boolean;
 }
 
@@ -201,8 +209,9 @@ export class Fetcher {
   }
 
   /**
-   * Stops fetching a paused partition. Its batches are discarded if paused partitions hold more than half of a broker's window, because
-   * they would withhold credit that other partitions need. They are fetched again after `resume`.
+   * Stops fetching a paused partition. Its batches are discarded if paused partitions hold more than half of
+   * a broker's window, because they would withhold credit that other partitions need. They are fetched again
+   * after `resume`.
    */
   freeUpSpace(partition: ConsumerPartition): void {
     partition.detach();
@@ -222,8 +231,8 @@ export class Fetcher {
   }
 
   /**
-   * Returns the next batch with records for the application, or with `withSkipped` the next one of any kind. Undefined if there is none or
-   * `nextError` has an error.
+   * Returns the next batch with records for the application, or with `withSkipped` the next one of any kind.
+   * Undefined if there is none or `nextError` has an error.
    */
   take(withSkipped = false): FetchedBatch | undefined {
     for (const partition of this.#ready) {
@@ -291,7 +300,10 @@ export class Fetcher {
     return undefined;
   }
 
-  /** Size of the batch at `at`. A corrupt batch stops the partition, so that no records are skipped silently, and returns undefined. */
+  /**
+   * Size of the batch at `at`. A corrupt batch stops the partition, so that no records are skipped silently,
+   * and returns undefined.
+   */
   #checkedSize(partition: ConsumerPartition, bytes: Uint8Array, at: number): number | undefined {
     const sizeBytes = bytes.length - at < BATCH_HEADER_BYTES ? -1 : batchSizeBytes(bytes, at);
     let fault: string | undefined;
@@ -355,7 +367,8 @@ export class Fetcher {
     if (this.#isInOtherTopic(partition)) return;
     const { connection } = partition;
     if (connection?.brokerId === replica.id && partition.pushEpoch === info.leaderEpoch) return;
-    // Also restart if only the leader epoch has changed, because the leader's log may differ from before (KAFKA-7164).
+    // Also restart if only the leader epoch has changed, because the leader's log may differ from before
+    // (KAFKA-7164).
     partition.detach();
     if (
       info.leaderId >= 0 &&
@@ -516,7 +529,8 @@ export class Fetcher {
       const learned = hint !== null && metadata.learnLeader(result, hint);
       // The metadata change has triggered `reconcile`, which queries the new leader at once.
       if (learned) return;
-      // As in Kafka, CORRUPT_MESSAGE stops the fetch despite its retriable code, because reading damaged data again does not help.
+      // As in Kafka, CORRUPT_MESSAGE stops the fetch despite its retriable code, because reading damaged data
+      // again does not help.
       if (failed.error === 'OFFSET_OUT_OF_RANGE' || failed.error === 'CORRUPT_MESSAGE') {
         partition.rejection = TidemarkError.from(failed);
         this.schedule();
@@ -547,7 +561,10 @@ export class Fetcher {
     this.#options.onUpdate();
   }
 
-  /** The broker is responsive. Partitions that it has not rejected by now are readable, even if they have no new records. */
+  /**
+   * The broker is responsive. Partitions that it has not rejected by now are readable, even if they have no
+   * new records.
+   */
   #heard(connection: FetchConnection): void {
     if (this.#options.metrics.partitionsInError === 0) return;
     const requestedBeforeMs = this.#options.clock.monotonicMs() - REJECTION_MS;
@@ -572,14 +589,18 @@ export class Fetcher {
     for (const partition of this.#partitions.values()) {
       if (partition.connection !== connection) continue;
       partition.connection = undefined;
-      // The channel re-authenticates when a session expires. This error means that the login failed, e.g. after a password change.
+      // The channel re-authenticates when a session expires. This error means that the login failed, e.g.
+      // after a password change.
       if (error.error === 'SASL_AUTHENTICATION_FAILED') this.#report(partition, error);
     }
     if (isStaleMetadataError(error.error)) metadata.doubt(connection.brokerId);
     this.schedule();
   }
 
-  /** Retries the partition after a backoff. Non-retriable errors are also reported, since their cause may be fixed later. */
+  /**
+   * Retries the partition after a backoff. Non-retriable errors are also reported, since their cause may be
+   * fixed later.
+   */
   #backOff(partition: ConsumerPartition, thrown: unknown): void {
     const { settings, metadata } = this.#options;
     const error = TidemarkError.wrap(thrown);

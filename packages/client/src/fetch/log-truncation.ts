@@ -1,5 +1,6 @@
-// Reports that records already read are no longer in the log, because an out-of-sync replica was elected (KIP-320) or the topic was
-// deleted and recreated. With `auto.offset.reset=none`, the consumer throws the error. Otherwise, it calls `onTruncation`.
+// Reports that records already read are no longer in the log, because an out-of-sync replica was elected
+// (KIP-320) or the topic was deleted and recreated. With `auto.offset.reset=none`, the consumer throws the
+// error. Otherwise, it calls `onTruncation`.
 import process from 'node:process';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -11,13 +12,16 @@ export interface LogTruncation extends TopicPartition {
   /** Leader epoch of the last record read. */
   readonly positionEpoch: number;
   /**
-   * First offset at which the log may differ from the records read. Undefined if the leader does not know `positionEpoch` or any later
-   * epoch.
+   * First offset at which the log may differ from the records read. Undefined if the leader does not know
+   * `positionEpoch` or any later epoch.
    */
   readonly divergentOffset: number | undefined;
   /** Leader epoch of the records below `divergentOffset`. Undefined if `divergentOffset` is. */
   readonly divergentEpoch: number | undefined;
-  /** The topic was deleted and recreated. None of the records read are in the new topic, and none of its records were read. */
+  /**
+   * The topic was deleted and recreated. None of the records read are in the new topic, and none of its
+   * records were read.
+   */
   readonly isOtherTopic?: boolean | undefined;
 }
 
@@ -28,8 +32,8 @@ export interface ResumedTruncation extends LogTruncation {
 }
 
 /**
- * Records that the consumer has read are no longer in the log. Thrown with `auto.offset.reset=none`. `error` is OFFSET_OUT_OF_RANGE, because
- * Kafka's LogTruncationException extends OffsetOutOfRangeException.
+ * Records that the consumer has read are no longer in the log. Thrown with `auto.offset.reset=none`. `error`
+ * is OFFSET_OUT_OF_RANGE, because Kafka's LogTruncationException extends OffsetOutOfRangeException.
  *
  * @example
  * if (error instanceof LogTruncationError) consumer.seek(error, error.divergentOffset ?? 'start');

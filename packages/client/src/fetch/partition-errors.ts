@@ -1,5 +1,6 @@
-// Tracks why partitions cannot be read and which errors the application has seen. Each error is reported once, and again only if it
-// changes or returns after the partition was readable. Other partitions are not affected.
+// Tracks why partitions cannot be read and which errors the application has seen. Each error is reported
+// once, and again only if it changes or returns after the partition was readable. Other partitions are not
+// affected.
 import process from 'node:process';
 import type { TidemarkError } from '@tidemark/core';
 import type { ConsumerMetrics } from './consumer-metrics.ts';
@@ -17,8 +18,8 @@ export class PartitionErrors {
   }
 
   /**
-   * Records the error and returns true if it is new. An authorization or authentication error is reported once per topic, not for each
-   * partition.
+   * Records the error and returns true if it is new. An authorization or authentication error is reported
+   * once per topic, not for each partition.
    */
   report(partition: ConsumerPartition, error: TidemarkError): boolean {
     const isKnown = partition.error?.error === error.error;

@@ -1,5 +1,5 @@
-// Manages the positions of partitions: looks them up, resets them if they are invalid or the topic was replaced, and validates them after
-// a leader change (KIP-320). Results for an outdated position are ignored.
+// Manages the positions of partitions: looks them up, resets them if they are invalid or the topic was
+// replaced, and validates them after a leader change (KIP-320). Results for an outdated position are ignored.
 import { TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import type { OffsetForLeaderEpochResultOutput } from '@tidemark/messages';
@@ -77,8 +77,8 @@ export class PositionManager {
   }
 
   /**
-   * If the position is below the log start offset, resumes there, even with `latest`, because jumping to the end would skip existing
-   * records. If it is beyond the end, applies `auto.offset.reset`.
+   * If the position is below the log start offset, resumes there, even with `latest`, because jumping to the
+   * end would skip existing records. If it is beyond the end, applies `auto.offset.reset`.
    */
   async #skipDeleted(partition: ConsumerPartition, spec: OffsetSpec): Promise<void> {
     const { calls, settings, moveTo, onDeletion, onProblem } = this.#options;
@@ -102,9 +102,9 @@ export class PositionManager {
   }
 
   /**
-   * The topic was deleted and recreated, so the old position is meaningless and none of its records were read. Reads the new topic from
-   * its start, or fails with `auto.offset.reset=none`. If a lagging broker reports the old topic again, the partition returns to its old
-   * position.
+   * The topic was deleted and recreated, so the old position is meaningless and none of its records were
+   * read. Reads the new topic from its start, or fails with `auto.offset.reset=none`. If a lagging broker
+   * reports the old topic again, the partition returns to its old position.
    */
   #changeTopic(partition: ConsumerPartition): void {
     const { topicId, onFound, onTruncation, fail, moveTo } = this.#options;
@@ -231,7 +231,9 @@ export class PositionManager {
     }
   }
 
-  /** Checks that the new leader's log contains all records read so far. If not, the truncation is reported. */
+  /**
+   * Checks that the new leader's log contains all records read so far. If not, the truncation is reported.
+   */
   async validate(partition: ConsumerPartition): Promise<void> {
     const { calls, settings } = this.#options;
     const { generation, epoch } = partition;
@@ -253,7 +255,8 @@ export class PositionManager {
       if (partition.generation !== generation) return;
       const { topicId } = partition;
       if (response!.topicId !== '' && topicId !== '' && response!.topicId !== topicId) {
-        // The leader already knows a new topic of this name. Its epochs say nothing about the records of the old one.
+        // The leader already knows a new topic of this name. Its epochs say nothing about the records of the
+        // old one.
         throw new TidemarkError('UNKNOWN_TOPIC_ID', 'the topic was deleted and created again');
       }
       partition.checkedEpoch = requestedUnder;

@@ -1,5 +1,5 @@
-// Limits how many bytes a broker may push ahead of the application, across successive connections. The sum of prefetched bytes and
-// granted credit never exceeds the window by more than one batch.
+// Limits how many bytes a broker may push ahead of the application, across successive connections. The sum of
+// prefetched bytes and granted credit never exceeds the window by more than one batch.
 import type { FetchConnection } from './fetch-connection.ts';
 
 export class PrefetchWindow {
@@ -20,7 +20,10 @@ export class PrefetchWindow {
     this.#heldBytes += bytes;
   }
 
-  /** The application has taken the bytes, or they were discarded. Returns the credit to the current connection. */
+  /**
+   * The application has taken the bytes, or they were discarded. Returns the credit to the current
+   * connection.
+   */
   left(bytes: number): void {
     this.#heldBytes -= bytes;
     this.#connection?.grantCredit(bytes);

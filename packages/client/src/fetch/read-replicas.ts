@@ -1,5 +1,5 @@
-// Selects the broker from which a partition is fetched: its leader, the follower that the leader has named (KIP-392), or any replica while it has
-// no leader. Consumers without `client.rack` always use the leader.
+// Selects the broker from which a partition is fetched: its leader, the follower that the leader has named
+// (KIP-392), or any replica while it has no leader. Consumers without `client.rack` always use the leader.
 import type { Clock } from '@tidemark/core';
 import type { Leader, PartitionInfo } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';

@@ -8,8 +8,9 @@ import type { AssignedPartition } from './assignment.ts';
 export interface AssignmentHandler {
   owned(): readonly TopicPartition[];
   /**
-   * Revokes partitions: stops delivery, waits until the application has released its records, commits, and notifies the application.
-   * Rejects only if aborted before the notification; the partitions are then unchanged.
+   * Revokes partitions: stops delivery, waits until the application has released its records, commits, and
+   * notifies the application. Rejects only if aborted before the notification; the partitions are then
+   * unchanged.
    */
   revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void>;
   /**
@@ -19,7 +20,10 @@ export interface AssignmentHandler {
   lose(reason: string): Promise<void>;
   /** Adds partitions, notifies the application, and starts delivery. */
   assign(added: readonly AssignedPartition[], generation: number): Promise<void>;
-  /** Like `revoke`, but does not wait for the application to release its records, because the consumer is closing. */
+  /**
+   * Like `revoke`, but does not wait for the application to release its records, because the consumer is
+   * closing.
+   */
   revokeOnClose(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void>;
   /** Resolves when the application has released all records. */
   whenReleased(signal: AbortSignal): Promise<void>;

@@ -1,5 +1,5 @@
-// Encodes subscriptions, computes assignments as the group leader, and decodes assignments, using Kafka's ConsumerProtocol and the
-// assignors of `group`. Synchronous.
+// Encodes subscriptions, computes assignments as the group leader, and decodes assignments, using Kafka's
+// ConsumerProtocol and the assignors of `group`. Synchronous.
 import { invariant, partitionName, TidemarkError, type TopicPartition as GroupPlace } from '@tidemark/core';
 import {
   assignorMembers,
@@ -82,9 +82,9 @@ export function subscribedTopicsOf(members: readonly AssignorMember[]): readonly
 }
 
 /**
- * Computes one assignment per member. `counts` contains the partition counts of existing topics. `isNew` names partitions that were
- * created after the group started reading. Each member learns which of its partitions are new from the `userData` of its assignment,
- * encoded as a second assignment.
+ * Computes one assignment per member. `counts` contains the partition counts of existing topics. `isNew`
+ * names partitions that were created after the group started reading. Each member learns which of its
+ * partitions are new from the `userData` of its assignment, encoded as a second assignment.
  */
 export function computeAssignments(
   protocol: string,
@@ -107,7 +107,10 @@ export function computeAssignments(
 }
 
 export interface AssignedPartition extends TopicPartition {
-  /** The partition was created after the group started reading. Without a committed offset, it is read from its start. */
+  /**
+   * The partition was created after the group started reading. Without a committed offset, it is read from
+   * its start.
+   */
   readonly isNew?: true;
 }
 

@@ -1,5 +1,5 @@
-// Commits processed records at a fixed interval. Records count as processed when the application requests more. If it fails before that,
-// the partition's next owner reads them again.
+// Commits processed records at a fixed interval. Records count as processed when the application requests
+// more. If it fails before that, the partition's next owner reads them again.
 import type { Clock, Timer } from '@tidemark/core';
 import type { OffsetToCommit } from './offset-commits.ts';
 

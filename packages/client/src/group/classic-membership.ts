@@ -1,8 +1,9 @@
-// Lifecycle of a group member: join, sync, keep the assignment, rejoin on each rebalance, and leave (KIP-394, KIP-345, KIP-429). The
-// consumer manages the assigned partitions as a `AssignmentHandler`.
+// Lifecycle of a group member: join, sync, keep the assignment, rejoin on each rebalance, and leave (KIP-394,
+// KIP-345, KIP-429). The consumer manages the assigned partitions as a `AssignmentHandler`.
 //
-// Contract: before a member joins, the application has released all records of lost partitions and, with the eager protocol, all records.
-// Retriable errors are retried with backoff. Any other error ends the membership and is reported once.
+// Contract: before a member joins, the application has released all records of lost partitions and, with the
+// eager protocol, all records. Retriable errors are retried with backoff. Any other error ends the membership
+// and is reported once.
 import { backoffMs, Interrupted, sleep, unlessAborted } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { groupService } from '@tidemark/grpc';
@@ -20,7 +21,9 @@ import type { Subscription } from './subscription.ts';
 /** A member of a group, with either protocol. */
 export interface GroupMembership {
   readonly identity: MemberIdentity;
-  /** A join is in progress. The coordinator may already be in a generation that the member does not know yet. */
+  /**
+   * A join is in progress. The coordinator may already be in a generation that the member does not know yet.
+   */
   readonly isInRound: boolean;
   readonly isClosing: boolean;
   /** Replaces the subscription. */
@@ -29,11 +32,13 @@ export interface GroupMembership {
   requestRejoin(reason: string): void;
   /** Handles an error that the coordinator returned for a heartbeat or commit of `identity`. */
   onRejected(error: TidemarkError, identity: MemberIdentity): void;
-  /** The application has exceeded max.poll.interval.ms. The member rejoins when the application reads again. */
+  /**
+   * The application has exceeded max.poll.interval.ms. The member rejoins when the application reads again.
+   */
   applicationIsLate(): void;
   /**
-   * Revokes all partitions without waiting for the application to release its records, then leaves the group. Without `isFinal`, a static
-   * member stays until its session ends, because it may come back. Idempotent.
+   * Revokes all partitions without waiting for the application to release its records, then leaves the group.
+   * Without `isFinal`, a static member stays until its session ends, because it may come back. Idempotent.
    */
   close(reason: string, timeoutMs: number, isFinal?: boolean): Promise<void>;
 }
@@ -52,7 +57,10 @@ export interface MembershipOptions {
 
 interface RoundResult {
   readonly assigned: readonly AssignedPartition[];
-  /** False while other members use the consumer protocol (KIP-848). The coordinator then assigns the partitions. */
+  /**
+   * False while other members use the consumer protocol (KIP-848). The coordinator then assigns the
+   * partitions.
+   */
   readonly hasLeader: boolean;
 }
 
@@ -94,7 +102,9 @@ export class ClassicMembership implements GroupMembership {
     return this.#identity;
   }
 
-  /** A join is in progress. The coordinator may already be in a generation that the member does not know yet. */
+  /**
+   * A join is in progress. The coordinator may already be in a generation that the member does not know yet.
+   */
   get isInRound(): boolean {
     return this.#isInRound;
   }
@@ -128,8 +138,8 @@ export class ClassicMembership implements GroupMembership {
   }
 
   /**
-   * The application has exceeded max.poll.interval.ms. The group reassigns its partitions. The member rejoins when the application reads
-   * again.
+   * The application has exceeded max.poll.interval.ms. The group reassigns its partitions. The member rejoins
+   * when the application reads again.
    */
   applicationIsLate(): void {
     if (this.#isClosed) return;
@@ -137,7 +147,8 @@ export class ClassicMembership implements GroupMembership {
     const reason = `the application has not polled for ${maxPollIntervalMs} ms (max.poll.interval.ms)`;
     this.#isWaitingForApplication = true;
     const { memberId } = this.#identity;
-    // A static member stops its heartbeats instead of leaving. Its session expires unless the application returns in time.
+    // A static member stops its heartbeats instead of leaving. Its session expires unless the application
+    // returns in time.
     const isStatic = instanceId !== undefined;
     this.#lose(new TidemarkError('UNKNOWN_MEMBER_ID', reason), isStatic);
     if (!isStatic && memberId !== '') void this.#leave(memberId, reason);

@@ -1,4 +1,5 @@
-// Fetches the group's committed offsets from its coordinator. Lookups made in the same task share one request.
+// Fetches the group's committed offsets from its coordinator. Lookups made in the same task share one
+// request.
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { CommittedOffsetOutput } from '@tidemark/messages';
@@ -21,7 +22,10 @@ export function committedOffset(response: CommittedOffsetOutput): CommittedOffse
   return { topic, partition, offset, leaderEpoch: response.leaderEpoch ?? -1, metadata, commitTimestampMs };
 }
 
-/** A partition with its topic id, so that offsets of another topic with the same name are excluded. `topicId` is empty if unknown. */
+/**
+ * A partition with its topic id, so that offsets of another topic with the same name are excluded. `topicId`
+ * is empty if unknown.
+ */
 export interface OffsetPartition extends TopicPartition {
   readonly topicId: string;
 }
@@ -30,7 +34,10 @@ export interface CommittedOffsetResult {
   readonly committed: CommittedOffset | undefined;
   /** The topic that the coordinator looked up. Empty if it does not know the topic. */
   readonly topicId: string;
-  /** All records of the partition are newer than the group's subscription, because the group has read a deleted topic with the same name. */
+  /**
+   * All records of the partition are newer than the group's subscription, because the group has read a
+   * deleted topic with the same name.
+   */
   readonly startsAtBeginning: boolean;
 }
 
@@ -65,8 +72,8 @@ export class CommittedOffsets {
   }
 
   /**
-   * Returns the committed offset, if there is one, and its topic. Rejects with UNKNOWN_TOPIC_ID if the coordinator does not know the
-   * topic.
+   * Returns the committed offset, if there is one, and its topic. Rejects with UNKNOWN_TOPIC_ID if the
+   * coordinator does not know the topic.
    */
   async find(at: OffsetPartition): Promise<CommittedOffsetResult> {
     let next = this.#next;
@@ -90,8 +97,8 @@ export class CommittedOffsets {
   }
 
   /**
-   * Returns offsets by partition name, without partitions that have no commit. Partitions of topics that the client may not describe map
-   * to the error.
+   * Returns offsets by partition name, without partitions that have no commit. Partitions of topics that the
+   * client may not describe map to the error.
    */
   async fetchEach(
     partitions: readonly TopicPartition[],
@@ -107,7 +114,10 @@ export class CommittedOffsets {
     return found;
   }
 
-  /** Brokers reject the whole request if the client may not describe one of the topics. Query each topic separately in that case. */
+  /**
+   * Brokers reject the whole request if the client may not describe one of the topics. Query each topic
+   * separately in that case.
+   */
   async #queryEach(
     partitions: readonly OffsetPartition[],
   ): Promise<Map<string, CommittedOffsetOutput | TidemarkError>> {

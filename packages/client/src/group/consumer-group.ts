@@ -70,7 +70,10 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
   #membership: GroupMembership | undefined;
   #leaving: Promise<void> | undefined;
   #listener: RebalanceListener = {};
-  /** Errors for the application's next read. `#failure` is thrown by every read, each error in `#thrown` only once. */
+  /**
+   * Errors for the application's next read. `#failure` is thrown by every read, each error in `#thrown` only
+   * once.
+   */
   #failure: TidemarkError | undefined;
   #thrown: unknown[] = [];
 
@@ -285,8 +288,9 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
   }
 
   /**
-   * Commits the group's start position for a partition at once. If the member ends before it reads anything, the next owner starts there.
-   * It also distinguishes this partition from new ones, which have no committed offset.
+   * Commits the group's start position for a partition at once. If the member ends before it reads anything,
+   * the next owner starts there. It also distinguishes this partition from new ones, which have no committed
+   * offset.
    */
   began({ topic, partition, position: offset }: ConsumerPartition): void {
     if (this.#membership === undefined || !this.#beginsAnywhere) return;

@@ -16,7 +16,10 @@ import { fetchGroupDescription } from './group-description.ts';
 import { MEMBER_REMOVED_ERRORS, type MemberIdentity, newMemberId, NO_MEMBER } from './member-identity.ts';
 import type { Subscription } from './subscription.ts';
 
-/** How long a response may wait for a new assignment, in ms. The broker waits at most for its heartbeat interval. */
+/**
+ * How long a response may wait for a new assignment, in ms. The broker waits at most for its heartbeat
+ * interval.
+ */
 const MAX_WAIT_MS = 5_000;
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;

@@ -1,5 +1,6 @@
-// Sends requests to the coordinator of a group or a transactional ID. Finds the coordinator through any broker, and again when it has moved or does
-// not respond. Retriable errors are retried with backoff until the deadline or abort. All other responses are returned to the caller.
+// Sends requests to the coordinator of a group or a transactional ID. Finds the coordinator through any
+// broker, and again when it has moved or does not respond. Retriable errors are retried with backoff until
+// the deadline or abort. All other responses are returned to the caller.
 import { type BackoffRange, retryOnThrow } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
@@ -107,7 +108,10 @@ export class CoordinatorCalls {
     this.#coordinator = undefined;
   }
 
-  /** Returns the response unless its error is retriable. Rejects with the last retriable error at the deadline. */
+  /**
+   * Returns the response unless its error is retriable. Rejects with the last retriable error at the
+   * deadline.
+   */
   call<Request, Response extends GroupResponse>(
     method: CallDefinition<Request, Response>,
     request: () => Request,

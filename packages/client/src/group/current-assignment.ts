@@ -1,5 +1,6 @@
-// Fetches the group's current assignment for a leader that returned as a static member and must keep the assignment (KIP-814). The leader
-// does not know the partition counts it was based on. Partitions added during its absence are not assigned to any member.
+// Fetches the group's current assignment for a leader that returned as a static member and must keep the
+// assignment (KIP-814). The leader does not know the partition counts it was based on. Partitions added
+// during its absence are not assigned to any member.
 import { decodeAssignment } from '@tidemark/group';
 import { errorFromDetail } from '@tidemark/grpc';
 import { topicPartitionKey } from './assignment.ts';

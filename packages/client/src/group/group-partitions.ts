@@ -1,5 +1,5 @@
-// The partitions that the group has assigned to the consumer. Replaces those of a topic that is recreated, so that positions and records of the
-// deleted topic are not used for the new one.
+// The partitions that the group has assigned to the consumer. Replaces those of a topic that is recreated, so
+// that positions and records of the deleted topic are not used for the new one.
 import { ConsumerPartition } from '../fetch/consumer-partition.ts';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -56,8 +56,9 @@ export class GroupPartitions {
   }
 
   /**
-   * Positions of a deleted topic do not apply to its replacement. The replacement was created while this member owned the partition, so
-   * no other member has read it. Read it from the start, regardless of offsets committed for the old topic.
+   * Positions of a deleted topic do not apply to its replacement. The replacement was created while this
+   * member owned the partition, so no other member has read it. Read it from the start, regardless of offsets
+   * committed for the old topic.
    */
   checkRecreatedTopics(): void {
     const { fetcher, positions, presentTopicId, putBack, mayReset } = this.#options;

@@ -28,14 +28,19 @@ export class GroupPositions {
     return partition === undefined ? '' : this.#options.inFlight.topicId(partition);
   }
 
-  /** The fetched or delivered records belong to a deleted topic that was replaced by one with the same name. */
+  /**
+   * The fetched or delivered records belong to a deleted topic that was replaced by one with the same name.
+   */
   isOfOtherTopic(partition: ConsumerPartition): boolean {
     const id = this.#options.inFlight.topicId(partition);
     const present = this.#options.presentTopicId(partition);
     return id !== '' && present !== undefined && id !== present;
   }
 
-  /** The application's positions. Partitions selected by `isCareful` exclude records that are still being processed. */
+  /**
+   * The application's positions. Partitions selected by `isCareful` exclude records that are still being
+   * processed.
+   */
   all(isCareful: (partition: ConsumerPartition) => boolean): OffsetToCommit[] {
     const { fetcher, inFlight, position } = this.#options;
     const offsets: OffsetToCommit[] = [];

@@ -1,5 +1,5 @@
-// Sends heartbeats to the coordinator and learns about rebalances. Only one request is in flight at a time. A request without a response
-// times out early enough for another attempt within the session timeout.
+// Sends heartbeats to the coordinator and learns about rebalances. Only one request is in flight at a time. A
+// request without a response times out early enough for another attempt within the session timeout.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { GroupSettings } from '../settings/consumer-settings.ts';

@@ -1,17 +1,22 @@
-// Tracks records that the application is processing: the first unprocessed offset of each partition. A partition is revoked only after
-// its records are released. Automatic commits stop at that offset.
+// Tracks records that the application is processing: the first unprocessed offset of each partition. A
+// partition is revoked only after its records are released. Automatic commits stop at that offset.
 import { unlessAborted } from '@tidemark/async';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
 
 export interface OffsetAndEpoch {
   readonly offset: number;
-  /** Leader epoch of the record before the offset, or of the first record from the offset on; -1 if unknown. */
+  /**
+   * Leader epoch of the record before the offset, or of the first record from the offset on; -1 if unknown.
+   */
   readonly leaderEpoch: number;
 }
 
 interface Held extends OffsetAndEpoch {
   readonly sinceMs: number;
-  /** Id of the topic that the records belong to. The partition may have moved to a new topic with the same name. */
+  /**
+   * Id of the topic that the records belong to. The partition may have moved to a new topic with the same
+   * name.
+   */
   readonly topicId: string;
 }
 
@@ -61,7 +66,10 @@ export class InFlightRecords {
     return this.#held.get(partition)?.topicId || partition.topicId;
   }
 
-  /** When the application received its oldest unprocessed records, in monotonic time. Undefined if there are none. */
+  /**
+   * When the application received its oldest unprocessed records, in monotonic time. Undefined if there are
+   * none.
+   */
   get oldestMs(): number | undefined {
     let oldest: number | undefined;
     for (const { sinceMs } of this.#held.values()) {

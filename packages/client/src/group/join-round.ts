@@ -1,5 +1,6 @@
-// One rebalance round of a member: join with the member id from the coordinator (KIP-394), compute the assignment as the leader, and
-// sync. Rejects with the first non-retriable error. `ClassicMembership` decides how to continue.
+// One rebalance round of a member: join with the member id from the coordinator (KIP-394), compute the
+// assignment as the leader, and sync. Rejects with the first non-retriable error. `ClassicMembership` decides
+// how to continue.
 import { unlessAborted } from '@tidemark/async';
 import { TidemarkError, MAX_TIMER_MS } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '@tidemark/group';
@@ -106,7 +107,8 @@ export class JoinRound {
     const { settings, calls, subscription } = this.#options;
     const members = subscriptionsOf(joined.members);
     const { generationId, skipAssignment } = joined;
-    // The leader is a returning static member. The assignment stays valid, and the leader only watches the topics (KIP-814).
+    // The leader is a returning static member. The assignment stays valid, and the leader only watches the
+    // topics (KIP-814).
     const currentAssignment = skipAssignment
       ? await fetchCurrentAssignment(calls, settings.groupId, generationId, { signal })
       : undefined;

@@ -1,4 +1,5 @@
-// A member's current id and generation, sent with each request. Responses to requests of an earlier identity are ignored.
+// A member's current id and generation, sent with each request. Responses to requests of an earlier identity
+// are ignored.
 
 import { type ErrorName, topicIdFromBytes } from '@tidemark/core';
 
@@ -15,7 +16,10 @@ export const NO_MEMBER: MemberIdentity = { memberId: '', generation: -1 };
 export const newMemberId = (random: () => number): string =>
   topicIdFromBytes(Uint8Array.from({ length: 16 }, () => Math.floor(random() * 256)));
 
-/** Heartbeat errors of consumer and share groups: the coordinator has removed the member and given its partitions to others. */
+/**
+ * Heartbeat errors of consumer and share groups: the coordinator has removed the member and given its
+ * partitions to others.
+ */
 export const MEMBER_REMOVED_ERRORS: ReadonlySet<ErrorName> = new Set([
   'UNKNOWN_MEMBER_ID',
   'FENCED_MEMBER_EPOCH',

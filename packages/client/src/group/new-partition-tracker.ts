@@ -1,18 +1,24 @@
-// Detects partitions that were created after the group subscribed to their topic or started reading it. They are read from their start
-// even with auto.offset.reset=latest. Otherwise, records written before a member discovers the partition would be skipped (KIP-1327).
+// Detects partitions that were created after the group subscribed to their topic or started reading it. They
+// are read from their start even with auto.offset.reset=latest. Otherwise, records written before a member
+// discovers the partition would be skipped (KIP-1327).
 //
-// The leader decides, because it knows the subscriptions of the whole group, and includes the result in the assignments. It compares the
-// topics with those it has seen since it subscribed. For earlier changes, e.g. while the group was restarted, it uses the committed
-// offsets: members commit their start positions, so a partition without an offset is new if other partitions of the topic have one.
+// The leader decides, because it knows the subscriptions of the whole group, and includes the result in the
+// assignments. It compares the topics with those it has seen since it subscribed. For earlier changes, e.g.
+// while the group was restarted, it uses the committed offsets: members commit their start positions, so a
+// partition without an offset is new if other partitions of the topic have one.
 //
-// A group has no leader if any of its members uses the consumer protocol. Each member then decides for itself, with either protocol.
+// A group has no leader if any of its members uses the consumer protocol. Each member then decides for
+// itself, with either protocol.
 import type { TidemarkError } from '@tidemark/core';
 import type { TopicInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import { topicPartitionKey } from './assignment.ts';
 
 type SeenTopic = Pick<TopicInfo, 'name' | 'id' | 'partitions'>;
 
-/** Partitions with a committed offset, by name. Partitions of topics that the client may not describe map to an error. */
+/**
+ * Partitions with a committed offset, by name. Partitions of topics that the client may not describe map to
+ * an error.
+ */
 export type CommittedByName = (
   partitions: readonly TopicPartition[],
 ) => Promise<ReadonlyMap<string, object | TidemarkError>>;
@@ -52,7 +58,9 @@ export class NewPartitionTracker {
     for (const name of names) if (!this.#first.has(name)) this.#first.set(name, { id: '', count: 0 });
   }
 
-  /** Returns the names of new partitions in the group's topics. `found` contains those of `names` that exist. */
+  /**
+   * Returns the names of new partitions in the group's topics. `found` contains those of `names` that exist.
+   */
   async among(names: readonly string[], found: readonly SeenTopic[]): Promise<ReadonlySet<string>> {
     this.seeNamed(names, found);
     if (!this.#hasLed && this.#committed !== undefined) await this.#findUncommitted(found, this.#committed);

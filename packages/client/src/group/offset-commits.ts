@@ -1,7 +1,8 @@
-// Commits offsets in call order with one request at a time, so that an older offset never replaces a newer one. Commits that wait for the
-// current request are merged and keep the last offset of each partition. Committing after each record thus costs one request per round
-// trip. Each attempt uses the member's current identity. It only includes partitions that the member has owned since the call, because
-// others may have read further in the meantime.
+// Commits offsets in call order with one request at a time, so that an older offset never replaces a newer
+// one. Commits that wait for the current request are merged and keep the last offset of each partition.
+// Committing after each record thus costs one request per round trip. Each attempt uses the member's current
+// identity. It only includes partitions that the member has owned since the call, because others may have
+// read further in the meantime.
 import { Backoff, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, groupService, transactionService } from '@tidemark/grpc';
@@ -55,7 +56,10 @@ export interface Committer {
    * token is a different object after the partition was revoked and assigned again.
    */
   ownershipEpoch(at: TopicPartition): object | undefined;
-  /** Id of the topic that the consumer reads; empty if unknown. The coordinator rejects offsets of a deleted topic. */
+  /**
+   * Id of the topic that the consumer reads; empty if unknown. The coordinator rejects offsets of a deleted
+   * topic.
+   */
   topicId(at: TopicPartition): string;
   onRejected(error: TidemarkError, identity: MemberIdentity): void;
 }
@@ -111,8 +115,8 @@ type Commit = Pick<PendingRequest, 'deadlineMs' | 'due' | 'producer' | 'signal'>
 /** Maximum number of partitions in a merged request, far below the coordinator's limit. */
 const MAX_TOGETHER = 1_000;
 /**
- * How long a closing member waits for a rebalance to complete before it abandons a commit. The members that should complete it may be
- * closing too. Uncommitted records are read again.
+ * How long a closing member waits for a rebalance to complete before it abandons a commit. The members that
+ * should complete it may be closing too. Uncommitted records are read again.
  */
 const CLOSING_MS = 1_000;
 
@@ -237,7 +241,8 @@ export class OffsetCommits {
         if (producer === undefined) onCommitted(offsets);
         return;
       }
-      // A rebalance is in progress or has just finished. The member can commit its remaining partitions under the new generation.
+      // A rebalance is in progress or has just finished. The member can commit its remaining partitions under
+      // the new generation.
       const isBetween =
         error.error === 'REBALANCE_IN_PROGRESS' ||
         error.error === 'STALE_MEMBER_EPOCH' ||

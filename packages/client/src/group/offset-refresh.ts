@@ -1,9 +1,9 @@
-// Prevents the offsets of a consumer with manually assigned partitions from expiring. The coordinator deletes offsets that no member uses
-// and that were not committed for `offsets.retention.minutes`. Such a consumer is not a member, and it commits only after reading
-// records.
+// Prevents the offsets of a consumer with manually assigned partitions from expiring. The coordinator deletes
+// offsets that no member uses and that were not committed for `offsets.retention.minutes`. Such a consumer is
+// not a member, and it commits only after reading records.
 //
-// Contract: while running, it reports the assigned partitions at the interval that the coordinator requests, without changing any
-// offsets. A recurring error is reported only once.
+// Contract: while running, it reports the assigned partitions at the interval that the coordinator requests,
+// without changing any offsets. A recurring error is reported only once.
 import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';

@@ -1,5 +1,5 @@
-// Enforces `max.poll.interval.ms`: the maximum time that the application may process records or make no calls. It cannot expire while the
-// application waits in a call without unprocessed records.
+// Enforces `max.poll.interval.ms`: the maximum time that the application may process records or make no
+// calls. It cannot expire while the application waits in a call without unprocessed records.
 import { type Clock, DeadlineTimer } from '@tidemark/core';
 import type { InFlightRecords } from './in-flight-records.ts';
 

@@ -1,17 +1,25 @@
-// The application's rebalance callbacks. The rebalance waits for each callback up to a time limit. Errors do not stop it; the next poll
-// throws them.
+// The application's rebalance callbacks. The rebalance waits for each callback up to a time limit. Errors do
+// not stop it; the next poll throws them.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { HandlerResult } from '../handler-outcome.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 
-/** The rebalance waits for each callback, until it returns or calls `close` or `unsubscribe` of its consumer. */
+/**
+ * The rebalance waits for each callback, until it returns or calls `close` or `unsubscribe` of its consumer.
+ */
 export interface RebalanceListener {
-  /** Called with new partitions before any of their records are delivered. The callback can use `seek` to set the start position. */
+  /**
+   * Called with new partitions before any of their records are delivered. The callback can use `seek` to set
+   * the start position.
+   */
   readonly onAssigned?: (partitions: readonly TopicPartition[]) => HandlerResult;
   /** Called before partitions are revoked. Processed records can still be committed. */
   readonly onRevoked?: (partitions: readonly TopicPartition[]) => HandlerResult;
-  /** Called when other members may already own the partitions, so that commits would fail. Default: `onRevoked`, as in Kafka. */
+  /**
+   * Called when other members may already own the partitions, so that commits would fail. Default:
+   * `onRevoked`, as in Kafka.
+   */
   readonly onLost?: (partitions: readonly TopicPartition[]) => HandlerResult;
 }
 

@@ -1,8 +1,9 @@
-// The topics that a member subscribes to, by name or pattern. For the leader, also the partition counts of all topics of the group. Both
-// are checked on each metadata change, and a difference from the current assignment triggers a rejoin.
+// The topics that a member subscribes to, by name or pattern. For the leader, also the partition counts of
+// all topics of the group. Both are checked on each metadata change, and a difference from the current
+// assignment triggers a rejoin.
 //
-// Only the leader watches for changes, so that it learns about them as soon as a broker does. Other members check their topics when they
-// rejoin.
+// Only the leader watches for changes, so that it learns about them as soon as a broker does. Other members
+// check their topics when they rejoin.
 import type { Clock, TidemarkError, Timer } from '@tidemark/core';
 import type { TopicInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import { topicPattern, topicsMatching } from '../metadata/topic-pattern.ts';
@@ -69,8 +70,8 @@ export class Subscription {
   }
 
   /**
-   * Finds out which topics exist. The first assignment may take seconds, and topics created until then are new to the group. If no broker
-   * responds, `lead` reports the error.
+   * Finds out which topics exist. The first assignment may take seconds, and topics created until then are
+   * new to the group. If no broker responds, `lead` reports the error.
    */
   async #lookUp(names: readonly string[]): Promise<void> {
     const { directory, timeoutMs } = this.#options;
@@ -96,8 +97,8 @@ export class Subscription {
   }
 
   /**
-   * Refreshes the metadata for a pattern before each join, since the leader may have discovered a topic first. Rejects if no broker
-   * responds.
+   * Refreshes the metadata for a pattern before each join, since the leader may have discovered a topic
+   * first. Rejects if no broker responds.
    */
   async ready(): Promise<void> {
     const { directory, timeoutMs } = this.#options;
@@ -116,8 +117,9 @@ export class Subscription {
   }
 
   /**
-   * Called when this member is the leader. Returns fresh partition counts of the group's topics, without topics that do not exist.
-   * `currentAssignment` contains the assigned partition counts if the assignment is kept; a difference triggers a rebalance.
+   * Called when this member is the leader. Returns fresh partition counts of the group's topics, without
+   * topics that do not exist. `currentAssignment` contains the assigned partition counts if the assignment is
+   * kept; a difference triggers a rebalance.
    */
   async lead(
     topics: readonly string[],
@@ -135,14 +137,18 @@ export class Subscription {
     return counts;
   }
 
-  /** With the consumer protocol, every member evaluates its own pattern, and learns of new topics as soon as a broker does. */
+  /**
+   * With the consumer protocol, every member evaluates its own pattern, and learns of new topics as soon as a
+   * broker does.
+   */
   watch(): void {
     if (this.#pattern !== undefined) this.#stopWatching ??= this.#options.directory.watchTopics('all');
   }
 
   /**
-   * Marks the partitions that were created after the group started reading, in an assignment from the coordinator. Also looks at partitions of
-   * other members, because the committed offsets are only compared once.
+   * Marks the partitions that were created after the group started reading, in an assignment from the
+   * coordinator. Also looks at partitions of other members, because the committed offsets are only compared
+   * once.
    */
   async markNew(added: readonly TopicPartition[]): Promise<readonly AssignedPartition[]> {
     const { directory, timeoutMs, committed } = this.#options;
@@ -150,8 +156,8 @@ export class Subscription {
     const topics = this.topics();
     directory.track(topics);
     await directory.refreshed(timeoutMs);
-    // The coordinator may know a partition before the broker that this client has queried. Check this first, because the partition may appear in
-    // the metadata while `among` waits for the offsets.
+    // The coordinator may know a partition before the broker that this client has queried. Check this first,
+    // because the partition may appear in the metadata while `among` waits for the offsets.
     const unknown = new Set(
       added.filter(({ topic, partition }) => partition >= (directory.topic(topic)?.partitions.length ?? 0)),
     );

@@ -1,7 +1,8 @@
 // The offsets that a consumer adds to the transactions of producers.
 //
-// Contract: a transaction is committed only if it contains the offsets of all records that the consumer has delivered since the last commit,
-// and no other member reads these records again. This also applies if the application repeats an aborted transaction.
+// Contract: a transaction is committed only if it contains the offsets of all records that the consumer has
+// delivered since the last commit, and no other member reads these records again. This also applies if the
+// application repeats an aborted transaction.
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
 import type { Fetcher } from '../fetch/fetcher.ts';
@@ -22,8 +23,8 @@ export interface TransactionalOffsetsOptions {
 export class TransactionalOffsets {
   readonly #options: TransactionalOffsetsOptions;
   /**
-   * Partitions that were revoked although offsets of delivered records were not committed. Other members read these records again, so a
-   * transaction that contains their results must not be committed.
+   * Partitions that were revoked although offsets of delivered records were not committed. Other members read
+   * these records again, so a transaction that contains their results must not be committed.
    */
   readonly #abandoned = new Map<string, OffsetToCommit>();
   /** Number of calls of `seekToCommitted`. */
@@ -34,8 +35,9 @@ export class TransactionalOffsets {
   }
 
   /**
-   * Adds the offsets to the transaction of `producer`. Without `offsets`, these are the positions after all delivered records. Resolves with
-   * undefined if there are none, otherwise with a function to call if the transaction is not committed.
+   * Adds the offsets to the transaction of `producer`. Without `offsets`, these are the positions after all
+   * delivered records. Resolves with undefined if there are none, otherwise with a function to call if the
+   * transaction is not committed.
    */
   async add(
     producer: TransactionalProducer,

@@ -1,5 +1,6 @@
-// Sends a request that any broker can serve, and that is safe to repeat. A bootstrap address may belong to a dead
-// host without the metadata saying so, so the request also goes to another address every `SLOW_RESPONSE_MS`.
+// Sends a request that any broker can serve, and that is safe to repeat. A bootstrap address may belong to a
+// dead host without the metadata saying so, so the request also goes to another address every
+// `SLOW_RESPONSE_MS`.
 import type { Clock, Timer } from '@tidemark/core';
 import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 

@@ -1,4 +1,5 @@
-// The addresses of brokers, in the order in which to query them. Brokers that recently failed to respond are queried last.
+// The addresses of brokers, in the order in which to query them. Brokers that recently failed to respond are
+// queried last.
 import { hostAndPort } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';
 import type { BrokerInfo } from './cluster-info.ts';

@@ -1,6 +1,6 @@
-// Ends all calls to a broker that is gone, so that their callers turn to its successors. A broker counts as gone if
-// the controller has fenced it and it has stopped responding. Silence alone proves nothing: the broker may have
-// nothing to send, or the link may be slow.
+// Ends all calls to a broker that is gone, so that their callers turn to its successors. A broker counts as
+// gone if the controller has fenced it and it has stopped responding. Silence alone proves nothing: the
+// broker may have nothing to send, or the link may be slow.
 import { DeadlineTimer, type Clock, type Timer } from '@tidemark/core';
 import type { AbortableConnection, ConnectionObserver } from '../connection/abortable-connection.ts';
 import { SLOW_RESPONSE_MS } from '../connection/connections.ts';

@@ -1,7 +1,8 @@
-// The client's view of the cluster: brokers, topics and leaders. Refreshed on errors that prove it stale, after metadata.max.age.ms, and
-// for unknown topics. Only one refresh runs at a time; requests made meanwhile wait for the next one. New topics are requested alone. While a leader is in doubt, the
-// client also watches one broker for changes and polls the others. Brokers that recently failed to respond are queried last. A partition
-// never returns to an older leader epoch (KIP-320).
+// The client's view of the cluster: brokers, topics and leaders. Refreshed on errors that prove it stale,
+// after metadata.max.age.ms, and for unknown topics. Only one refresh runs at a time; requests made meanwhile
+// wait for the next one. New topics are requested alone. While a leader is in doubt, the client also watches
+// one broker for changes and polls the others. Brokers that recently failed to respond are queried last. A
+// partition never returns to an older leader epoch (KIP-320).
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { type Clock, partitionName, TidemarkError, type Timer, withNamespaceFlag } from '@tidemark/core';
 import { clusterService, errorFromDetail, type RequestOf, type ResponseOf } from '@tidemark/grpc';
@@ -145,7 +146,10 @@ export class ClusterMetadata {
     return this.#topics.get(name);
   }
 
-  /** A non-retriable error that brokers return for the topic, e.g. TOPIC_AUTHORIZATION_FAILED. Otherwise undefined. */
+  /**
+   * A non-retriable error that brokers return for the topic, e.g. TOPIC_AUTHORIZATION_FAILED. Otherwise
+   * undefined.
+   */
   topicError(name: string): TidemarkError | undefined {
     const error = this.#topics.error(name);
     return error?.retriable === false ? error : undefined;
@@ -163,7 +167,9 @@ export class ClusterMetadata {
     return this.#topics.leadersLearned;
   }
 
-  /** The value of `leadersLearned` when the partition's current leader was learned; 0 if no leader is known. */
+  /**
+   * The value of `leadersLearned` when the partition's current leader was learned; 0 if no leader is known.
+   */
   learnedAt(topic: string, partition: number): number {
     return this.#topics.learnedAt(topic, partition);
   }
@@ -186,8 +192,8 @@ export class ClusterMetadata {
   }
 
   /**
-   * Includes these topics, or all topics, in future refreshes while they are in use. Returns true if refreshes did not include them
-   * before.
+   * Includes these topics, or all topics, in future refreshes while they are in use. Returns true if
+   * refreshes did not include them before.
    */
   track(names: readonly string[] | 'all'): boolean {
     if (names === 'all') {
@@ -216,8 +222,8 @@ export class ClusterMetadata {
   }
 
   /**
-   * Asks one broker for a topic that will be used soon. The topic may not be created yet, so a failure leaves no
-   * trace and causes no backoff. Never rejects.
+   * Asks one broker for a topic that will be used soon. The topic may not be created yet, so a failure leaves
+   * no trace and causes no backoff. Never rejects.
    */
   async prefetch(address: string, name: string): Promise<void> {
     const { connections, requestTimeoutMs: timeoutMs, maxAgeMs } = this.#options;
@@ -233,15 +239,16 @@ export class ClusterMetadata {
   }
 
   /**
-   * Watches for changes of the tracked topics, or of all topics, instead of waiting for the next refresh. Returns a function that ends
-   * the watch.
+   * Watches for changes of the tracked topics, or of all topics, instead of waiting for the next refresh.
+   * Returns a function that ends the watch.
    */
   watchTopics(which: 'tracked' | 'all'): () => void {
     return this.#watch.hold(which === 'all');
   }
 
   /**
-   * Resolves after a refresh that starts now or later. Rejects with REQUEST_TIMED_OUT after `timeoutMs` and keeps the previous metadata.
+   * Resolves after a refresh that starts now or later. Rejects with REQUEST_TIMED_OUT after `timeoutMs` and
+   * keeps the previous metadata.
    */
   refreshed(timeoutMs: number): Promise<void> {
     if (this.#closed) return Promise.reject(new TidemarkError('NETWORK_EXCEPTION', 'the client is closed'));
@@ -270,16 +277,17 @@ export class ClusterMetadata {
   }
 
   /**
-   * Resolves with the topic's metadata once a broker returns it. Rejects with `missingError` after `timeoutMs`, or earlier if brokers
-   * have reported the topic as unknown for `unknownTopicTimeoutMs`. Rejects with `BrokersUnreachable` if no broker was ever reached.
+   * Resolves with the topic's metadata once a broker returns it. Rejects with `missingError` after
+   * `timeoutMs`, or earlier if brokers have reported the topic as unknown for `unknownTopicTimeoutMs`.
+   * Rejects with `BrokersUnreachable` if no broker was ever reached.
    */
   waitForTopic(name: string, timeoutMs: number): Promise<TopicInfo> {
     return this.#waitFor(name, -1, timeoutMs);
   }
 
   /**
-   * Like `waitForTopic`, but also waits until the partition exists, since it may have been added after the last refresh. Rejects with
-   * INVALID_PARTITIONS at once if the partition number is invalid.
+   * Like `waitForTopic`, but also waits until the partition exists, since it may have been added after the
+   * last refresh. Rejects with INVALID_PARTITIONS at once if the partition number is invalid.
    */
   async waitForPartition({ topic, partition }: TopicPartition, timeoutMs: number): Promise<TopicInfo> {
     checkPartitionNumber(topic, partition);
@@ -320,7 +328,10 @@ export class ClusterMetadata {
     });
   }
 
-  /** Applies a leader hint from a response. Returns true if the hint is newer than the metadata and the leader's address is known. */
+  /**
+   * Applies a leader hint from a response. Returns true if the hint is newer than the metadata and the
+   * leader's address is known.
+   */
   learnLeader(partition: ResponsePartition, hint: LeaderHint): boolean {
     if (!this.#topics.learnLeader(partition, hint)) return false;
     this.#notify();
@@ -342,7 +353,8 @@ export class ClusterMetadata {
     // Keep the backoff after failed refreshes. The timer is already set.
     if (this.#failures > 0 && this.#timer !== undefined) return;
     const { clock, retryBackoff } = this.#options;
-    // Wait before querying again: the leader is probably still missing, and a live watch reports changes anyway.
+    // Wait before querying again: the leader is probably still missing, and a live watch reports changes
+    // anyway.
     const { isLive, isWanted } = this.#watch;
     const leastMs = isLive && isWanted ? WATCHED_POLL_MS : retryBackoff.firstMs;
     const waitMs = this.#refreshedMs + leastMs - clock.monotonicMs();
@@ -394,13 +406,19 @@ export class ClusterMetadata {
     this.#addresses.avoid(address);
   }
 
-  /** Calls the listener after each successful refresh and each new leader. Returns a function that removes the listener. */
+  /**
+   * Calls the listener after each successful refresh and each new leader. Returns a function that removes the
+   * listener.
+   */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** A broker address for requests that any broker can serve. Rotates with each call and avoids brokers that recently failed to respond. */
+  /**
+   * A broker address for requests that any broker can serve. Rotates with each call and avoids brokers that
+   * recently failed to respond.
+   */
   anyAddress(): string {
     return this.#addresses.next();
   }
@@ -466,7 +484,8 @@ export class ClusterMetadata {
     this.#refreshedMs = clock.monotonicMs();
     const settled = response !== undefined && this.#waiters.size === 0 && this.#fresh.length === 0;
     this.#failures = settled ? 0 : this.#failures + 1;
-    // A leader is still in doubt. Usually the watch reports the new leader, but the watched broker may not know it either.
+    // A leader is still in doubt. Usually the watch reports the new leader, but the watched broker may not
+    // know it either.
     const wasFruitless = this.#watch.isWanted && this.#topics.leadersLearned === before;
     this.#fruitlessRefreshes = wasFruitless ? this.#fruitlessRefreshes + 1 : 0;
     // A refresh requested during this one must still run, since this response may predate the change.
@@ -530,7 +549,9 @@ export class ClusterMetadata {
     });
   }
 
-  /** A client inside a broker asks that broker first, unless the watch shows that it has no current metadata. */
+  /**
+   * A client inside a broker asks that broker first, unless the watch shows that it has no current metadata.
+   */
   #addressesToQuery(): string[] {
     const { connections, bootstrap } = this.#options;
     const addresses = this.#addresses.roundRobin();
@@ -572,7 +593,8 @@ export class ClusterMetadata {
     // which they cannot outlive.
     if (!this.#options.connections.isMonitored(this.#options.bootstrap[0]!)) this.#addresses.share();
     for (const topic of response.topics) {
-      // Skip topics that were forgotten during the request. They are no longer refreshed, so their leaders would become stale.
+      // Skip topics that were forgotten during the request. They are no longer refreshed, so their leaders
+      // would become stale.
       if (all || this.#tracked.has(topic.name)) this.#topics.learn(topic);
     }
     if (all) {
@@ -614,8 +636,8 @@ export class ClusterMetadata {
   }
 
   /**
-   * The error for a topic or partition that is still unknown after `waitedMs`: UNKNOWN_TOPIC_OR_PARTITION, or REQUEST_TIMED_OUT if no
-   * broker responded. Partition -1 refers to the topic.
+   * The error for a topic or partition that is still unknown after `waitedMs`: UNKNOWN_TOPIC_OR_PARTITION, or
+   * REQUEST_TIMED_OUT if no broker responded. Partition -1 refers to the topic.
    */
   missingError({ topic: name, partition }: TopicPartition, waitedMs: number): TidemarkError {
     const info = this.#topics.get(name);

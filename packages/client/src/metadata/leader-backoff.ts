@@ -1,5 +1,6 @@
-// A retry delay that ends early when the partition gets a new leader, since earlier failures say nothing about that leader. Synchronous.
-// Compares `ClusterMetadata.leadersLearned` instead of times, so that a leader learned in the same millisecond counts.
+// A retry delay that ends early when the partition gets a new leader, since earlier failures say nothing
+// about that leader. Synchronous. Compares `ClusterMetadata.leadersLearned` instead of times, so that a
+// leader learned in the same millisecond counts.
 
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
@@ -38,7 +39,10 @@ export class LeaderBackoff {
     this.#untilMs = -Infinity;
   }
 
-  /** The end of the delay for a partition whose leader was learned at `learnedAt`. Undefined if the delay is over. */
+  /**
+   * The end of the delay for a partition whose leader was learned at `learnedAt`. Undefined if the delay is
+   * over.
+   */
   endsAt(nowMs: number, learnedAt: number): number | undefined {
     return this.#untilMs > nowMs && learnedAt <= this.#leadersLearned ? this.#untilMs : undefined;
   }

@@ -1,6 +1,7 @@
-// Requests that only a partition's leader can serve: offset lookups, epoch end offsets and record deletion. Groups partitions by leader
-// and retries with backoff on retriable errors until the timeout. When a new leader becomes known, the client retries at once and no
-// longer waits for the old leader, which may be frozen.
+// Requests that only a partition's leader can serve: offset lookups, epoch end offsets and record deletion.
+// Groups partitions by leader and retries with backoff on retriable errors until the timeout. When a new
+// leader becomes known, the client retries at once and no longer waits for the old leader, which may be
+// frozen.
 import { Backoff, type BackoffRange } from '@tidemark/async';
 import { partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
@@ -38,14 +39,17 @@ export class LeaderCalls {
     this.#options = options;
   }
 
-  /** The leader epoch to include in requests, so that a leader with another epoch rejects them (KIP-320); -1 if unknown. */
+  /**
+   * The leader epoch to include in requests, so that a leader with another epoch rejects them (KIP-320); -1
+   * if unknown.
+   */
   leaderEpoch({ topic, partition }: TopicPartition): number {
     return this.#options.metadata.partition(topic, partition)?.leaderEpoch ?? -1;
   }
 
   /**
-   * Returns the responses in the order of `targets`. Rejects with the first non-retriable error, or with REQUEST_TIMED_OUT after
-   * `timeoutMs`.
+   * Returns the responses in the order of `targets`. Rejects with the first non-retriable error, or with
+   * REQUEST_TIMED_OUT after `timeoutMs`.
    */
   async call<T extends TopicPartition, A extends PartitionResponse>(
     targets: readonly T[],

@@ -1,6 +1,6 @@
-// A WatchMetadata stream to one broker while leaders are in doubt or topics are watched. It delivers changes as soon as that broker knows
-// them. It only supplements the polling by `ClusterMetadata`, because a broker that is cut off from the controllers sends nothing until
-// its session expires.
+// A WatchMetadata stream to one broker while leaders are in doubt or topics are watched. It delivers changes
+// as soon as that broker knows them. It only supplements the polling by `ClusterMetadata`, because a broker
+// that is cut off from the controllers sends nothing until its session expires.
 import { backoffMs } from '@tidemark/async';
 import type { Clock, Timer } from '@tidemark/core';
 import { clusterService, type CallDefinition, type RequestOf, type ResponseOf } from '@tidemark/grpc';
@@ -31,7 +31,10 @@ export interface MetadataWatchOptions {
   readonly onMetadata: (metadata: WatchedMetadata, all: boolean) => void;
 }
 
-/** How long the watch continues after the last doubt about a leader. Clients that wait for a leader report doubts more often than that. */
+/**
+ * How long the watch continues after the last doubt about a leader. Clients that wait for a leader report
+ * doubts more often than that.
+ */
 const LASTS_MS = 10_000;
 /** The broker sends its current metadata at once. If nothing arrives within this time, it is unavailable. */
 const FIRST_RESPONSE_MS = 1_500;

@@ -1,4 +1,5 @@
-// Asks partition leaders to resolve positions to offsets: the start, the end, or the first record at or after a timestamp.
+// Asks partition leaders to resolve positions to offsets: the start, the end, or the first record at or after
+// a timestamp.
 import { partitionName, TidemarkError, type IsolationLevel } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import type { IsolationLevel as IsolationLevelWire, ListOffsetsResultOutput } from '@tidemark/messages';
@@ -6,8 +7,8 @@ import type { TopicPartition } from './cluster-info.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 
 /**
- * A position in a partition. 'end' is the offset after the last record that can be read: the high watermark, or the last stable offset with
- * `isolation.level=read_committed`.
+ * A position in a partition. 'end' is the offset after the last record that can be read: the high watermark,
+ * or the last stable offset with `isolation.level=read_committed`.
  */
 export type OffsetSpec = number | 'start' | 'end' | { readonly timestampMs: number };
 
@@ -22,7 +23,10 @@ export interface FoundOffset extends TopicPartition {
 
 const isWhole = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
-/** Returns INVALID_REQUEST for an invalid position. -1 or NaN would otherwise wait forever or be taken for a special value. */
+/**
+ * Returns INVALID_REQUEST for an invalid position. -1 or NaN would otherwise wait forever or be taken for a
+ * special value.
+ */
 export function validatePosition(at: TopicPartition, position: OffsetSpec): TidemarkError | undefined {
   const isOne =
     typeof position === 'number'
@@ -41,8 +45,9 @@ export function checkPosition(at: TopicPartition, position: OffsetSpec): void {
 }
 
 /**
- * With tiered storage, 'local-start' is the first offset on the leader's disk, 'last-uploaded' the last record in the object store, and
- * 'next-upload' the first record that waits for its upload. The last two find offset -1 if there is no such record.
+ * With tiered storage, 'local-start' is the first offset on the leader's disk, 'last-uploaded' the last
+ * record in the object store, and 'next-upload' the first record that waits for its upload. The last two find
+ * offset -1 if there is no such record.
  */
 export type LookupSpec =
   | Exclude<OffsetSpec, number>

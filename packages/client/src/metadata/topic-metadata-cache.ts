@@ -1,5 +1,5 @@
-// The topics in the client's metadata, and the errors of topics that brokers do not describe. A partition never returns to an older leader
-// epoch (KIP-320). Synchronous.
+// The topics in the client's metadata, and the errors of topics that brokers do not describe. A partition
+// never returns to an older leader epoch (KIP-320). Synchronous.
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, type clusterService, type ResponseOf } from '@tidemark/grpc';
 import type { TopicInfo } from './cluster-info.ts';
@@ -82,8 +82,8 @@ export class TopicMetadataCache {
     const info = this.#topics.get(topic);
     const known = info?.partitions[partition];
     if (info === undefined || known === undefined || leaderEpoch <= known.leaderEpoch) return false;
-    // Leader epochs of a deleted topic do not apply to a new topic with the same name. A higher epoch would block all updates for the new
-    // topic.
+    // Leader epochs of a deleted topic do not apply to a new topic with the same name. A higher epoch would
+    // block all updates for the new topic.
     if (topicId !== '' && topicId !== info.id) return false;
     const partitions = [...info.partitions];
     partitions[partition] = { ...known, leaderId, leaderEpoch };

@@ -1,5 +1,5 @@
-// The topics included in metadata requests. Idle topics are removed. Otherwise, a client that uses many short-lived topics would
-// eventually request more than a broker returns at once.
+// The topics included in metadata requests. Idle topics are removed. Otherwise, a client that uses many
+// short-lived topics would eventually request more than a broker returns at once.
 
 /** How long an unused topic stays in metadata requests; Kafka's metadata.max.idle.ms. */
 export const MAX_IDLE_MS = 5 * 60_000;

@@ -1,5 +1,6 @@
-// Reports topics that the consumer requests by name, but may not describe. Without metadata, there are no partitions to report the error.
-// Each topic is reported once, and again if access is revoked after it was granted.
+// Reports topics that the consumer requests by name, but may not describe. Without metadata, there are no
+// partitions to report the error. Each topic is reported once, and again if access is revoked after it was
+// granted.
 import { TidemarkError } from '@tidemark/core';
 import type { ErrorName } from '@tidemark/core';
 import type { ClusterMetadata } from './cluster-metadata.ts';

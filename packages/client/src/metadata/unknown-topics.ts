@@ -1,5 +1,6 @@
-// Reports topics that a consumer requests by name, but that do not exist, probably because of a typo. Each topic is reported once, after
-// `unknown.topic.timeout.ms`. The consumer keeps waiting and reads the topic once it is created.
+// Reports topics that a consumer requests by name, but that do not exist, probably because of a typo. Each
+// topic is reported once, after `unknown.topic.timeout.ms`. The consumer keeps waiting and reads the topic
+// once it is created.
 import { TidemarkError } from '@tidemark/core';
 import type { ClusterMetadata } from './cluster-metadata.ts';
 

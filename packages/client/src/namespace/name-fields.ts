@@ -1,5 +1,5 @@
-// Which fields of requests and responses contain names of topics, groups or transactional IDs. A test fails for a new text field until it is listed
-// here or declared to contain no such name.
+// Which fields of requests and responses contain names of topics, groups or transactional IDs. A test fails
+// for a new text field until it is listed here or declared to contain no such name.
 import { referencedNames } from '@tidemark/config';
 import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription } from '@tidemark/group';
 

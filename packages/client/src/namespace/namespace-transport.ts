@@ -1,6 +1,7 @@
-// Implements the option `namespace`: adds the prefix to the names in requests, and removes it from those in responses. Items with names outside the
-// namespace are left out of lists. The rest of the client works with short names, except where it writes one into bytes: in the headers of records,
-// and in produce requests, which it encodes by hand.
+// Implements the option `namespace`: adds the prefix to the names in requests, and removes it from those in
+// responses. Items with names outside the namespace are left out of lists. The rest of the client works with
+// short names, except where it writes one into bytes: in the headers of records, and in produce requests,
+// which it encodes by hand.
 import { localName, qualifiedName, TidemarkError, validateNamespaceName } from '@tidemark/core';
 import { type CallDefinition, logService, type MessageShape, methodSchemas } from '@tidemark/grpc';
 import type { Transport } from '../connection/transport.ts';

@@ -1,4 +1,5 @@
-// Splits a batch in two, because it is too large or a broker has rejected some of its records. Records keep their order, timestamps and callbacks.
+// Splits a batch in two, because it is too large or a broker has rejected some of its records. Records keep
+// their order, timestamps and callbacks.
 import { invariant } from '@tidemark/core';
 import { RecordCursor } from '@tidemark/record';
 import type { Codecs } from '@tidemark/record';

@@ -5,7 +5,10 @@ import type { TidemarkError } from '@tidemark/core';
 /** Records that were not delivered before the producer closed. */
 export interface CloseReport {
   readonly unsentRecords: number;
-  /** Only partitions with undelivered records. Partition -1 stands for records whose partition was not chosen yet. */
+  /**
+   * Only partitions with undelivered records. Partition -1 stands for records whose partition was not chosen
+   * yet.
+   */
   readonly partitions: readonly UnsentCount[];
   /** The first delivery error, if known. */
   readonly firstError: TidemarkError | undefined;

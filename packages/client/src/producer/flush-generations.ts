@@ -1,5 +1,5 @@
-// Counts waiting records, so that `flush` can wait for those present now and ignore later ones. Under constant load, the total never
-// reaches zero.
+// Counts waiting records, so that `flush` can wait for those present now and ignore later ones. Under
+// constant load, the total never reaches zero.
 
 /** Records that were added between two calls of `left`. */
 export interface FlushGeneration {

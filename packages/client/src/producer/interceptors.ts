@@ -1,5 +1,5 @@
-// Producer hooks: before a record is sent, and when its outcome is known. Errors in hooks do not affect sending. The record stays
-// unchanged and the error goes to `onError`.
+// Producer hooks: before a record is sent, and when its outcome is known. Errors in hooks do not affect
+// sending. The record stays unchanged and the error goes to `onError`.
 import type { TidemarkError } from '@tidemark/core';
 import type { ProducerRecord } from './producer-record.ts';
 import type { Receipt } from './receipt.ts';

@@ -1,15 +1,19 @@
-// The batches of one partition, from closing to completion. Only this class determines their order. Synchronous and without a clock.
+// The batches of one partition, from closing to completion. Only this class determines their order.
+// Synchronous and without a clock.
 //
-// After a failure, the queue sends nothing until all in-flight batches have a response or their connection is lost. It then resends the
-// returned batches in order with their original sequence numbers. Batches therefore never overtake each other, and the leader sees no
-// temporary gaps. If sequence numbers become unusable, because a batch was abandoned or the leader lost its producer state, the queue
-// raises the partition's producer epoch and restarts at sequence 0. This fences requests that are still in transit (KIP-360). The queue
-// does not raise the epoch while a sent batch may have been stored without an acknowledgement, since it would then be stored twice.
-// Batches before the failed one are resent first. Batches after it keep their sequence numbers, so that the leader can detect a gap.
+// After a failure, the queue sends nothing until all in-flight batches have a response or their connection is
+// lost. It then resends the returned batches in order with their original sequence numbers. Batches therefore
+// never overtake each other, and the leader sees no temporary gaps. If sequence numbers become unusable,
+// because a batch was abandoned or the leader lost its producer state, the queue raises the partition's
+// producer epoch and restarts at sequence 0. This fences requests that are still in transit (KIP-360). The
+// queue does not raise the epoch while a sent batch may have been stored without an acknowledgement, since it
+// would then be stored twice. Batches before the failed one are resent first. Batches after it keep their
+// sequence numbers, so that the leader can detect a gap.
 //
-// Only one batch is in flight until the first one is stored under a producer id and epoch. A leader accepts any sequence number from an
-// unknown producer. If the first of two batches were lost, the leader would accept the second one as the start and treat the resent first
-// one as a duplicate: acknowledged, but never stored. The same applies after the topic was deleted and recreated.
+// Only one batch is in flight until the first one is stored under a producer id and epoch. A leader accepts
+// any sequence number from an unknown producer. If the first of two batches were lost, the leader would
+// accept the second one as the start and treat the resent first one as a duplicate: acknowledged, but never
+// stored. The same applies after the topic was deleted and recreated.
 import { invariant, type TidemarkError } from '@tidemark/core';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { ProducerBatch } from './producer-batch.ts';
@@ -34,15 +38,18 @@ export class PartitionQueue {
   /** The batch that accepts records. Undefined if the next record starts a new batch. */
   open: ProducerBatch | undefined;
   /**
-   * The open batch has reached `linger.ms`, but must wait for earlier batches. It accepts records until it is sent. During an outage,
-   * records therefore fill complete batches instead of one batch per linger interval (as in Kafka's RecordAccumulator).
+   * The open batch has reached `linger.ms`, but must wait for earlier batches. It accepts records until it is
+   * sent. During an outage, records therefore fill complete batches instead of one batch per linger interval
+   * (as in Kafka's RecordAccumulator).
    */
   isDue = false;
   /** The broker that the in-flight batches were sent to. */
   leaderId = -1;
   /** Rejected records have left a gap in the sequence numbers of this epoch, which the leader will report. */
   hasSequenceGap = false;
-  /** Set while the leader refuses the first batch, because a queue is full or too few replicas are in sync. */
+  /**
+   * Set while the leader refuses the first batch, because a queue is full or too few replicas are in sync.
+   */
   rejectedBy: TidemarkError | undefined;
   /** The part of `buffer.memory` that the partition's batches occupy. */
   heldBytes = 0;
@@ -119,7 +126,8 @@ export class PartitionQueue {
   }
 
   /**
-   * Takes the batch returned by `next` and marks it as in flight. `idempotent` is the producer id to use; undefined without idempotence.
+   * Takes the batch returned by `next` and marks it as in flight. `idempotent` is the producer id to use;
+   * undefined without idempotence.
    */
   take(idempotent: { readonly producerId: number; readonly producerEpoch: number } | undefined): {
     batch: ProducerBatch;
@@ -178,23 +186,26 @@ export class PartitionQueue {
     this.#settleDown();
   }
 
-  /** Whether all earlier batches are complete. In that case, a sequence gap before this batch is permanent. */
+  /**
+   * Whether all earlier batches are complete. In that case, a sequence gap before this batch is permanent.
+   */
   isFirstUnsettled(batch: ProducerBatch): boolean {
     return ![...this.#inFlight, ...this.#returned].some((other) => other.ordinal < batch.ordinal);
   }
 
   /**
-   * Sequence numbers are unusable from this batch on. Starts a new epoch once nothing is in flight and all earlier batches are complete.
-   * Returns true if no reset was pending.
+   * Sequence numbers are unusable from this batch on. Starts a new epoch once nothing is in flight and all
+   * earlier batches are complete. Returns true if no reset was pending.
    */
   resetSequence({ ordinal }: ProducerBatch): boolean {
     return this.#resetFromOrdinal(ordinal);
   }
 
   /**
-   * Abandons a batch that may have been stored. Batches sent after it may have been stored too, and a new epoch would store them twice.
-   * They are therefore resent unchanged, and the sequence is reset only if the leader reports a gap. If no batch was sent after it, the
-   * sequence is reset now, because the batch's sequence numbers may be missing forever. Returns true if this started a reset.
+   * Abandons a batch that may have been stored. Batches sent after it may have been stored too, and a new
+   * epoch would store them twice. They are therefore resent unchanged, and the sequence is reset only if the
+   * leader reports a gap. If no batch was sent after it, the sequence is reset now, because the batch's
+   * sequence numbers may be missing forever. Returns true if this started a reset.
    */
   abandonSequence(given: ProducerBatch): boolean {
     const { ordinal } = given;

@@ -1,5 +1,6 @@
-// Chooses the partition of each record. Keys are hashed as in Kafka, so that all clients agree. Records without a key fill one
-// partition's batch before moving to another (KIP-480, KIP-794), which results in full batches and an even load.
+// Chooses the partition of each record. Keys are hashed as in Kafka, so that all clients agree. Records
+// without a key fill one partition's batch before moving to another (KIP-480, KIP-794), which results in full
+// batches and an even load.
 import { TidemarkError } from '@tidemark/core';
 import type { TopicInfo } from '../metadata/cluster-info.ts';
 
@@ -66,8 +67,8 @@ export class StickyPartition {
   }
 
   /**
-   * Chooses another available partition at random. If their loads differ, partitions with more queued batches are chosen less often
-   * (KIP-794).
+   * Chooses another available partition at random. If their loads differ, partitions with more queued batches
+   * are chosen less often (KIP-794).
    */
   next(info: TopicInfo): number {
     const available = availablePartitions(info);
@@ -87,7 +88,10 @@ export class StickyPartition {
     return this.#partition;
   }
 
-  /** Weights each partition with `largest load + 1 - own load`, like Kafka's BuiltInPartitioner. Undefined if all loads are equal. */
+  /**
+   * Weights each partition with `largest load + 1 - own load`, like Kafka's BuiltInPartitioner. Undefined if
+   * all loads are equal.
+   */
   #byLoad(choice: readonly number[], loads: readonly number[]): number | undefined {
     const most = Math.max(...loads);
     if (loads.every((load) => load === most)) return undefined;

@@ -1,4 +1,5 @@
-// Calls of `flush` that wait for their batches. A batch that is split counts until all of its parts are released.
+// Calls of `flush` that wait for their batches. A batch that is split counts until all of its parts are
+// released.
 import type { ProducerBatch } from './producer-batch.ts';
 
 interface Flush {

@@ -1,6 +1,6 @@
-// A produce stream to one broker, with a limited number of requests in flight. Responses are matched by correlation id. If the stream
-// breaks or a response times out, the stream is closed and all in-flight requests fail, oldest first, with an unknown outcome. A closed
-// stream sends nothing more.
+// A produce stream to one broker, with a limited number of requests in flight. Responses are matched by
+// correlation id. If the stream breaks or a response times out, the stream is closed and all in-flight
+// requests fail, oldest first, with an unknown outcome. A closed stream sends nothing more.
 import { TidemarkError, type BufferPool, type Clock, type Timer } from '@tidemark/core';
 import {
   errorFromStatus,
@@ -33,7 +33,9 @@ export interface ProduceConnectionOptions<Request> {
   readonly onResponse: (request: Request, response: ProduceResponse | undefined) => void;
   /** The stream has failed. The outcome of these requests is unknown. */
   readonly onBroken: (requests: readonly Request[], error: TidemarkError) => void;
-  /** The oldest request has waited so long that the broker may be down. Called repeatedly while this lasts. */
+  /**
+   * The oldest request has waited so long that the broker may be down. Called repeatedly while this lasts.
+   */
   readonly onSlow: () => void;
   /** The broker's quota was changed. Replaces the last throttle time, in ms from now. */
   readonly onThrottle: (throttleMs: number) => void;
@@ -129,7 +131,10 @@ export class ProduceConnection<Request> {
     });
   }
 
-  /** Waits until the broker has received all messages. With acks=0, the end of the stream is the only confirmation. */
+  /**
+   * Waits until the broker has received all messages. With acks=0, the end of the stream is the only
+   * confirmation.
+   */
   finish(): Promise<void> {
     const stream = this.#stream;
     if (stream === undefined) return Promise.resolve();
@@ -194,7 +199,10 @@ export class ProduceConnection<Request> {
     this.#options.onBroken(requests, error);
   }
 
-  /** Uses a single timer for the oldest request. It checks again when it fires, since responses may arrive out of order. */
+  /**
+   * Uses a single timer for the oldest request. It checks again when it fires, since responses may arrive out
+   * of order.
+   */
   #watch(): void {
     if (this.#timer !== undefined) return;
     const [oldest] = this.#pending.values();

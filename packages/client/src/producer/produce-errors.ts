@@ -1,4 +1,5 @@
-// Decides what a produce error means for a batch and its partition's sequence, based on the error table in core and KIP-360. Pure.
+// Decides what a produce error means for a batch and its partition's sequence, based on the error table in
+// core and KIP-360. Pure.
 import type { ErrorName } from '@tidemark/core';
 import { errorTable } from '@tidemark/core';
 
@@ -30,8 +31,9 @@ export const isTransientRejection = (error: ErrorName): boolean =>
   error === 'NOT_ENOUGH_REPLICAS' || error === 'THROTTLING_QUOTA_EXCEEDED';
 
 /**
- * `retriable` is the broker's classification, for errors unknown to this version. `isFirst` means that all earlier batches were stored,
- * so a sequence gap is permanent. Otherwise, an earlier batch will be resent and fill the gap.
+ * `retriable` is the broker's classification, for errors unknown to this version. `isFirst` means that all
+ * earlier batches were stored, so a sequence gap is permanent. Otherwise, an earlier batch will be resent and
+ * fill the gap.
  */
 export function classifyProduceError(
   error: ErrorName,

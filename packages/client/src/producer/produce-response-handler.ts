@@ -1,5 +1,5 @@
-// Decides what happens to batches after a produce request: complete, fail, split or retry, with the same or new sequence numbers.
-// Synchronous and free of I/O.
+// Decides what happens to batches after a produce request: complete, fail, split or retry, with the same or
+// new sequence numbers. Synchronous and free of I/O.
 import {
   invariant,
   partitionName,
@@ -84,7 +84,10 @@ export class ProduceResponseHandler {
     });
   }
 
-  /** Splits the queue's next batch, which was never sent. A single record fails, because its `sizeBytes` exceed max.request.size. */
+  /**
+   * Splits the queue's next batch, which was never sent. A single record fails, because its `sizeBytes`
+   * exceed max.request.size.
+   */
   tooLarge(queue: PartitionQueue, batch: ProducerBatch, sizeBytes: number): void {
     const { settings, metrics, split, onSettled, onReleased } = this.#options;
     if (batch.recordCount > 1) {
@@ -145,8 +148,8 @@ export class ProduceResponseHandler {
   }
 
   /**
-   * Fails only the records that the leader has named, and resends the others. Returns false if the error concerns whole batches, as it always does
-   * in a transaction.
+   * Fails only the records that the leader has named, and resends the others. Returns false if the error
+   * concerns whole batches, as it always does in a transaction.
    */
   #failRecords({ queue, batches }: SentBatches, indexes: readonly number[], failed: Failure): boolean {
     const { identity, split, onSettled, onReleased, onGivenBack } = this.#options;
@@ -171,7 +174,10 @@ export class ProduceResponseHandler {
     return true;
   }
 
-  /** Resends the first `count` records, for which a bounded queue has space, as a batch of their own. Returns false if no batch is split. */
+  /**
+   * Resends the first `count` records, for which a bounded queue has space, as a batch of their own. Returns
+   * false if no batch is split.
+   */
   #splitToFit({ queue, batches }: SentBatches, count: number, failed: Failure): boolean {
     const { metrics, split, onReleased, onGivenBack } = this.#options;
     const [batch, ...later] = batches as [ProducerBatch, ...ProducerBatch[]];
@@ -284,7 +290,8 @@ export class ProduceResponseHandler {
   #pause(queue: PartitionQueue, atOnce: boolean): void {
     const { settings, metadata } = this.#options;
     if (atOnce) {
-      // Failures of the previous leader do not count for the new one. The new leader may not know about its election yet.
+      // Failures of the previous leader do not count for the new one. The new leader may not know about its
+      // election yet.
       queue.backoff.cancel();
       return;
     }
@@ -325,8 +332,8 @@ export function finalError(batch: ProducerBatch, error: TidemarkError): Tidemark
 }
 
 /**
- * Releases the batch's sequence numbers, even if the batch failed: later batches would otherwise wait for them forever. Returns true if
- * the producer epoch must be raised.
+ * Releases the batch's sequence numbers, even if the batch failed: later batches would otherwise wait for
+ * them forever. Returns true if the producer epoch must be raised.
  */
 function leaveSequence({ queue, batch }: SentBatch, verdict: ProduceErrorAction): boolean {
   if (verdict === 'retry-new-id') return queue.forgetProducerId();

@@ -1,8 +1,10 @@
-// The produce streams to one broker. A request is answered when all of its partitions are, and a stream has only a few requests in flight. So
-// a topic whose requests wait at the broker, such as for a job ID or a follower, delays everything that shares its stream. With more than one
-// stream, each busy topic gets its own.
+// The produce streams to one broker. A request is answered when all of its partitions are, and a stream has
+// only a few requests in flight. So a topic whose requests wait at the broker, such as for a job ID or a
+// follower, delays everything that shares its stream. With more than one stream, each busy topic gets its
+// own.
 //
-// Contract: a partition stays on its stream while it has batches in flight, because only a stream keeps the order of requests.
+// Contract: a partition stays on its stream while it has batches in flight, because only a stream keeps the
+// order of requests.
 import type { PartitionQueue } from './partition-queue.ts';
 import type { ProduceConnection } from './produce-connection.ts';
 

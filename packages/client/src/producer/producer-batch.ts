@@ -1,5 +1,6 @@
-// A batch of one partition, from its first record to completion. It owns its builder exclusively, because the memory must not change
-// while the batch may be sent again. It completes exactly once and then calls the callbacks of its records.
+// A batch of one partition, from its first record to completion. It owns its builder exclusively, because the
+// memory must not change while the batch may be sent again. It completes exactly once and then calls the
+// callbacks of its records.
 import type { BatchBuilder, BuildOptions, RecordHeader } from '@tidemark/record';
 import { rewriteProducerState } from '@tidemark/record';
 import { invariant } from '@tidemark/core';
@@ -27,7 +28,10 @@ export interface BatchPosition {
   readonly partition: number;
   /** Position of the batch within its partition's order. */
   readonly ordinal: number;
-  /** Range of ordinals reserved for this batch. The parts of a split batch share it. The next batch starts at `ordinal + span` or later. */
+  /**
+   * Range of ordinals reserved for this batch. The parts of a split batch share it. The next batch starts at
+   * `ordinal + span` or later.
+   */
   readonly span: number;
   /** Monotonic time. */
   readonly createdAtMs: number;
@@ -138,7 +142,10 @@ export class ProducerBatch implements BatchPosition {
     return this.#bytes.length;
   }
 
-  /** Builds the batch on first use. Later calls only update the producer fields and the CRC, without compressing again. */
+  /**
+   * Builds the batch on first use. Later calls only update the producer fields and the CRC, without
+   * compressing again.
+   */
   seal(identity: BatchIdentity, options: BuildOptions): void {
     const { producerId, producerEpoch, baseSequence } = identity;
     if (this.#bytes === undefined) {

@@ -1,5 +1,6 @@
-// The producer id of an idempotent producer, which any broker can assign. Requested on first use, and again after an error, a rejection
-// or the last available epoch. Transient errors are retried with backoff. Any other error ends the attempts until the next use.
+// The producer id of an idempotent producer, which any broker can assign. Requested on first use, and again
+// after an error, a rejection or the last available epoch. Transient errors are retried with backoff. Any
+// other error ends the attempts until the next use.
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName, type Timer } from '@tidemark/core';
 import { errorFromDetail, logService } from '@tidemark/grpc';
@@ -41,7 +42,10 @@ export interface ProducerIdentityOptions {
   readonly retryBackoff: BackoffRange;
   /** A producer id is available, or `current` can now request one. */
   readonly onReady: () => void;
-  /** The brokers reject the request for an id, e.g. because the client is not authorized. Records must not wait for one. */
+  /**
+   * The brokers reject the request for an id, e.g. because the client is not authorized. Records must not
+   * wait for one.
+   */
   readonly onRefused: (error: TidemarkError) => void;
 }
 

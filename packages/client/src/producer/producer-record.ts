@@ -32,7 +32,10 @@ export interface ProducerRecord<K, V> {
   readonly partition?: number | undefined;
   /** Milliseconds since the Unix epoch. Default: the current time. */
   readonly timestampMs?: number | undefined;
-  /** Deliver the record at this time, in milliseconds since the Unix epoch, up to 366 days from now. A time in the past means now. */
+  /**
+   * Deliver the record at this time, in milliseconds since the Unix epoch, up to 366 days from now. A time in
+   * the past means now.
+   */
   readonly deliverAtMs?: number | undefined;
   /**
    * Delivers the record after this delay, in milliseconds. A negative delay means now. In a transaction, the

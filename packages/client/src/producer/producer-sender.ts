@@ -1,6 +1,7 @@
-// Sends queued batches, using the `ProduceStreams` of each leader. `ProduceResponseHandler` handles the responses. Event-driven: new batches, responses, metadata
-// changes and expired backoffs call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
-// partition and of the leading broker.
+// Sends queued batches, using the `ProduceStreams` of each leader. `ProduceResponseHandler` handles the
+// responses. Event-driven: new batches, responses, metadata changes and expired backoffs call `wake`, and a
+// single pass then sends everything that may be sent. A new leader ends the backoff of its partition and of
+// the leading broker.
 import { BufferPool, DeadlineTimer, TidemarkError, type Timer, qualifiedName } from '@tidemark/core';
 import { encodeProduceStreamRequest, type ProduceEntry } from '@tidemark/grpc';
 import type { BuildOptions, Codecs } from '@tidemark/record';
@@ -47,11 +48,17 @@ interface Broker {
   throttledUntilMs: number;
   /** Delays the next attempt after the connection has failed. */
   readonly backoff: LeaderBackoff;
-  /** Since when the broker has accepted nothing despite waiting batches, in monotonic time. Undefined if it accepts them. */
+  /**
+   * Since when the broker has accepted nothing despite waiting batches, in monotonic time. Undefined if it
+   * accepts them.
+   */
   stuckSinceMs: number | undefined;
   /** When the broker was last observed to be stuck, in monotonic time. */
   stuckAtMs: number;
-  /** Maximum request size that the broker accepts: `max.request.size`, or less after it has rejected a request. */
+  /**
+   * Maximum request size that the broker accepts: `max.request.size`, or less after it has rejected a
+   * request.
+   */
   maxRequestBytes: number;
 }
 
@@ -62,8 +69,8 @@ const MAX_STREAMS = 32;
 /** Limit for the unused request frames that a producer keeps, in bytes. */
 const MAX_IDLE_FRAME_BYTES = 4 * 1024 * 1024;
 /**
- * How long a former leader may take to respond for its batches. A live broker rejects them as soon as it learns about the election. A
- * frozen or disconnected one would hold them until request.timeout.ms.
+ * How long a former leader may take to respond for its batches. A live broker rejects them as soon as it
+ * learns about the election. A frozen or disconnected one would hold them until request.timeout.ms.
  */
 const DEPOSED_RESPONSE_MS = 500;
 /** Replaces `DEPOSED_RESPONSE_MS` for a broker that was already slow when the new leader became known. */
@@ -118,7 +125,9 @@ export class ProducerSender {
     this.#ready.delete(queue);
   }
 
-  /** Schedules one pass after the current task. Call this after any change that may allow a batch to be sent. */
+  /**
+   * Schedules one pass after the current task. Call this after any change that may allow a batch to be sent.
+   */
   wake(): void {
     if (this.#scheduled || this.#closed) return;
     this.#scheduled = true;
@@ -129,8 +138,9 @@ export class ProducerSender {
   }
 
   /**
-   * Whether the broker has accepted nothing for partitioner.availability.timeout.ms despite waiting batches (KIP-794). If no more batches
-   * are waiting, this expires after a similar time, so that the broker gets another chance.
+   * Whether the broker has accepted nothing for partitioner.availability.timeout.ms despite waiting batches
+   * (KIP-794). If no more batches are waiting, this expires after a similar time, so that the broker gets
+   * another chance.
    */
   isUnavailable(brokerId: number): boolean {
     const { settings, clock } = this.#options;
@@ -247,8 +257,9 @@ export class ProducerSender {
   }
 
   /**
-   * Checks max.request.size against the compressed batch. Most batches are smaller even without compression and need not be built here. A
-   * batch above the limit is split, or fails if it contains a single record. One that has grown too much is split too.
+   * Checks max.request.size against the compressed batch. Most batches are smaller even without compression
+   * and need not be built here. A batch above the limit is split, or fails if it contains a single record.
+   * One that has grown too much is split too.
    */
   #fitsRequest(queue: PartitionQueue, batch: ProducerBatch, stream: Stream): boolean {
     const { settings } = this.#options;
@@ -276,7 +287,8 @@ export class ProducerSender {
       metadata.refreshSoon();
       return undefined;
     }
-    // Wait for the old leader's responses. Otherwise, a batch that it still appends could be stored after a later one.
+    // Wait for the old leader's responses. Otherwise, a batch that it still appends could be stored after a
+    // later one.
     if (queue.inFlight > 0 && queue.leaderId !== leader.id) return undefined;
     const broker = this.#broker(leader);
     broker.backoff.resetIfNewLeader(learnedAt);
@@ -326,8 +338,9 @@ export class ProducerSender {
   }
 
   /**
-   * Takes the next batch and those behind it that fit into the request. They are appended, replicated and synced together. A batch that
-   * was sent before goes alone, because a leader that already has it responds only for that batch.
+   * Takes the next batch and those behind it that fit into the request. They are appended, replicated and
+   * synced together. A batch that was sent before goes alone, because a leader that already has it responds
+   * only for that batch.
    */
   #take(
     queue: PartitionQueue,
@@ -400,9 +413,9 @@ export class ProducerSender {
   }
 
   /**
-   * Limits how long a former leader may hold batches. This requires idempotence: the new leader either has the batches that the old one
-   * appended, or truncates them, and knows their sequence numbers in both cases. Requests also contain the leader epoch, so that the old
-   * leader rejects late ones.
+   * Limits how long a former leader may hold batches. This requires idempotence: the new leader either has
+   * the batches that the old one appended, or truncates them, and knows their sequence numbers in both cases.
+   * Requests also contain the leader epoch, so that the old leader rejects late ones.
    */
   #watchDeposed(broker: Broker, stream: Stream): void {
     const { clock, identity } = this.#options;
@@ -428,7 +441,8 @@ export class ProducerSender {
     const { metrics, clock, settings, metadata } = this.#options;
     metrics.connectionsLost += 1;
     metrics.requestsInFlight -= requests.length;
-    // The throttle time belonged to the failed stream, which can no longer deliver quota changes. The next response contains a new one.
+    // The throttle time belonged to the failed stream, which can no longer deliver quota changes. The next
+    // response contains a new one.
     broker.throttledUntilMs = 0;
     stuck(broker, clock.monotonicMs());
     broker.backoff.begin(settings.reconnectBackoff, this.#options);
@@ -439,8 +453,8 @@ export class ProducerSender {
     }
     const unknown = new TidemarkError('NETWORK_EXCEPTION', error.detail, { cause: error });
     for (const sent of requests) {
-      // The largest request was certainly rejected. If it contains a single batch, that batch is too large. The other requests may have
-      // been stored.
+      // The largest request was certainly rejected. If it contains a single batch, that batch is too large.
+      // The other requests may have been stored.
       const isIt = sent === rejected && sent.length === 1 && sent[0]!.batches.length === 1;
       this.#outcomes.lost(sent, rejected === undefined || isIt ? error : unknown);
     }

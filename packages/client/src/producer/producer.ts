@@ -1,6 +1,6 @@
-// Producer: writes records in batches with the guarantees of `acks` and `enable.idempotence`. Preserves the call order within each
-// partition, even after failures (without idempotence: only with one request in flight). Each accepted record completes exactly once,
-// with a receipt or an error.
+// Producer: writes records in batches with the guarantees of `acks` and `enable.idempotence`. Preserves the
+// call order within each partition, even after failures (without idempotence: only with one request in
+// flight). Each accepted record completes exactly once, with a receipt or an error.
 import { withTimeout } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
@@ -55,11 +55,14 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
   readonly partitioner?: Partitioner | undefined;
   readonly interceptors?: readonly ProducerInterceptor<K, V>[] | undefined;
   /**
-   * Adds `traceparent` and `tracestate` of the active OpenTelemetry span to records without these headers. Does not apply to `sendBytes`.
-   * Default: false.
+   * Adds `traceparent` and `tracestate` of the active OpenTelemetry span to records without these headers.
+   * Does not apply to `sendBytes`. Default: false.
    */
   readonly traceHeaders?: boolean | undefined;
-  /** Fails batches that do not fit the partitions of a recreated topic. See `PartitionsChanged` and `MissingPartitions`. @internal */
+  /**
+   * Fails batches that do not fit the partitions of a recreated topic. See `PartitionsChanged` and
+   * `MissingPartitions`. @internal
+   */
   readonly checksPartitions?: boolean | undefined;
   /**
    * Gives each partition only a share of `buffer.memory`, and each busy topic its own streams, so that a
@@ -67,9 +70,15 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
    * single queue, as in Kafka. @internal
    */
   readonly isolatesTopics?: boolean | undefined;
-  /** A batch fails after the leader has refused it this often with THROTTLING_QUOTA_EXCEEDED. Default: no limit. @internal */
+  /**
+   * A batch fails after the leader has refused it this often with THROTTLING_QUOTA_EXCEEDED. Default: no
+   * limit. @internal
+   */
   readonly maxThrottledAttempts?: number | undefined;
-  /** The session timeout for a `transactional.id` that no other producer will use. See `TransactionSession`. @internal */
+  /**
+   * The session timeout for a `transactional.id` that no other producer will use. See
+   * `TransactionSession`. @internal
+   */
   readonly transactionSessionMs?: number | undefined;
   /**
    * Decides whether to commit or abort a prepared transaction that a failed producer has left behind. It is
@@ -77,13 +86,17 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
    * any producer whose ID has that prefix. See `prepareTransaction`.
    */
   readonly onPreparedTransaction?: OutcomeCallback | undefined;
-  /** Receives errors that no call can report: failed one-way records, and errors thrown by callbacks and interceptors. */
+  /**
+   * Receives errors that no call can report: failed one-way records, and errors thrown by callbacks and
+   * interceptors.
+   */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
 
 /**
- * Writes records to topics, in batches. `K` and `V` are the types that the serializers accept. The methods for transactions throw
- * INVALID_REQUEST without `transactional.id`, and reject with `ProducerFenced` once another producer uses that ID.
+ * Writes records to topics, in batches. `K` and `V` are the types that the serializers accept. The methods
+ * for transactions throw INVALID_REQUEST without `transactional.id`, and reject with `ProducerFenced` once
+ * another producer uses that ID.
  *
  * @example
  * await using producer = new Producer({ brokers: ['localhost:9290'] });
@@ -234,16 +247,20 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Sends a record. Resolves with a receipt once `acks` is satisfied. Waits up to `max.block.ms` if `buffer.memory` is exhausted or the topic is
-   * unknown.
+   * Sends a record. Resolves with a receipt once `acks` is satisfied. Waits up to `max.block.ms` if
+   * `buffer.memory` is exhausted or the topic is unknown.
    *
-   * Rejects with INVALID_RECORD if a serializer or the partitioner fails, INVALID_TXN_STATE if a transactional producer has no open transaction,
-   * INVALID_REQUEST after `close`, or an error such as MESSAGE_TOO_LARGE, UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED. Rejects with
-   * REQUEST_TIMED_OUT if the buffer stays full, or after `delivery.timeout.ms`; in the second case, the record may have been stored.
-   * After NOT_ENOUGH_REPLICAS, it was certainly not stored.
+   * Rejects with INVALID_RECORD if a serializer or the partitioner fails, INVALID_TXN_STATE if a
+   * transactional producer has no open transaction, INVALID_REQUEST after `close`, or an error such as
+   * MESSAGE_TOO_LARGE, UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED. Rejects with
+   * REQUEST_TIMED_OUT if the buffer stays full, or after `delivery.timeout.ms`; in the second case, the
+   * record may have been stored. After NOT_ENOUGH_REPLICAS, it was certainly not stored.
    */
   send(record: ProducerRecord<K, V>): Promise<Receipt>;
-  /** Sends a record, and calls `callback` once with the error or the receipt. Errors that the callback throws go to `onError`. */
+  /**
+   * Sends a record, and calls `callback` once with the error or the receipt. Errors that the callback throws
+   * go to `onError`.
+   */
   send(record: ProducerRecord<K, V>, callback: DeliveryCallback): void;
   send(record: ProducerRecord<K, V>, callback?: DeliveryCallback): Promise<Receipt> | undefined {
     if (callback !== undefined) {
@@ -262,7 +279,10 @@ export class Producer<K = Bytes, V = Bytes> {
     return receipt;
   }
 
-  /** Like `send`, but the record fails at `deadlineMs` on the monotonic clock, wherever it waits, and is not sent afterwards. @internal */
+  /**
+   * Like `send`, but the record fails at `deadlineMs` on the monotonic clock, wherever it waits, and is not
+   * sent afterwards. @internal
+   */
   sendUntil(record: ProducerRecord<K, V>, deadlineMs: number, signal?: AbortSignal): Promise<Receipt> {
     return new Promise((resolve, reject) => {
       const callback: DeliveryCallback = (error, receipt) =>
@@ -290,17 +310,18 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Sends a record without reporting its outcome. Errors go to `onError` and the metrics. If this returns false, await `ready()` before the next
-   * record. Throws INVALID_REQUEST after `close`. A transactional producer also throws if no transaction is open or it has failed.
+   * Sends a record without reporting its outcome. Errors go to `onError` and the metrics. If this returns
+   * false, await `ready()` before the next record. Throws INVALID_REQUEST after `close`. A transactional
+   * producer also throws if no transaction is open or it has failed.
    */
   sendOneWay(record: ProducerRecord<K, V>): boolean {
     return this.#take(record, undefined);
   }
 
   /**
-   * The fastest way to send: takes raw bytes, skips interceptors and allocates nothing per record. Otherwise like `sendOneWay`. The bytes are
-   * copied before the call returns. If it returns false, do not modify them until `ready()` resolves. `timestampMs` is in milliseconds since the
-   * Unix epoch, and defaults to now.
+   * The fastest way to send: takes raw bytes, skips interceptors and allocates nothing per record. Otherwise
+   * like `sendOneWay`. The bytes are copied before the call returns. If it returns false, do not modify them
+   * until `ready()` resolves. `timestampMs` is in milliseconds since the Unix epoch, and defaults to now.
    */
   sendBytes(
     topic: string,
@@ -323,8 +344,8 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Sends all open batches without waiting for `linger.ms`. Resolves once all previous records have succeeded or failed. Does not reject for
-   * failed records.
+   * Sends all open batches without waiting for `linger.ms`. Resolves once all previous records have succeeded
+   * or failed. Does not reject for failed records.
    */
   async flush(): Promise<void> {
     this.#accumulator.beginEager();
@@ -337,9 +358,10 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Runs `work` in a transaction and returns its result. Commits after `work` has succeeded and all records are stored. Otherwise, aborts and
-   * rejects with the cause. Requires `transactional.id`. A producer runs one transaction at a time. A concurrent call rejects with
-   * INVALID_TXN_STATE. After `TransactionOutcomeUnknown`, the transaction may have been committed.
+   * Runs `work` in a transaction and returns its result. Commits after `work` has succeeded and all records
+   * are stored. Otherwise, aborts and rejects with the cause. Requires `transactional.id`. A producer runs
+   * one transaction at a time. A concurrent call rejects with INVALID_TXN_STATE. After
+   * `TransactionOutcomeUnknown`, the transaction may have been committed.
    */
   transaction<T>(
     work: (transaction: Transaction<K, V>) => T | Promise<T>,
@@ -349,25 +371,26 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Runs `work` in a transaction and prepares it, for a commit together with a change in a database (KIP-939). The transaction then waits for
-   * `commit` or `abort`, also if the producer is closed or fails. Aborts and rejects with the cause if `work` or a record fails.
+   * Runs `work` in a transaction and prepares it, for a commit together with a change in a database
+   * (KIP-939). The transaction then waits for `commit` or `abort`, also if the producer is closed or fails.
+   * Aborts and rejects with the cause if `work` or a record fails.
    */
   prepareTransaction(work: (transaction: Transaction<K, V>) => unknown): Promise<PreparedTransaction> {
     return this.#requireTransactions().prepare(this, work);
   }
 
   /**
-   * Waits for the producer ID. Getting it fences earlier producers with the same `transactional.id` and aborts their open transaction. Optional:
-   * the producer requests it when it is created, and the first transaction waits for it, too. Rejects with INVALID_TXN_STATE if a transaction is
-   * open.
+   * Waits for the producer ID. Getting it fences earlier producers with the same `transactional.id` and
+   * aborts their open transaction. Optional: the producer requests it when it is created, and the first
+   * transaction waits for it, too. Rejects with INVALID_TXN_STATE if a transaction is open.
    */
   initTransactions(): Promise<void> {
     return this.#requireTransactions().manager.init();
   }
 
   /**
-   * Begins a transaction that `commitTransaction` or `abortTransaction` ends. Prefer `transaction`. Rejects with INVALID_TXN_STATE if the
-   * previous one has not ended.
+   * Begins a transaction that `commitTransaction` or `abortTransaction` ends. Prefer `transaction`. Rejects
+   * with INVALID_TXN_STATE if the previous one has not ended.
    */
   beginTransaction(): Promise<void> {
     return this.#requireTransactions().begin();
@@ -402,7 +425,10 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#requireTransactions().manager.fail(error);
   }
 
-  /** Lets a broker write to the open transaction. If `write` rejects, the transaction can only be aborted. @internal */
+  /**
+   * Lets a broker write to the open transaction. If `write` rejects, the transaction can only be
+   * aborted. @internal
+   */
   writeInTransaction(write: (producer: TransactionalProducer) => Promise<void>): Promise<void> {
     return this.#requireTransactions().manager.addOffsets((producer) =>
       write(producer).then(() => () => undefined),
@@ -410,25 +436,28 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Commits after all records are stored. Rejects if one of them has failed; then call `abortTransaction`. After REQUEST_TIMED_OUT, the outcome
-   * is unknown; then call `commitTransaction` again. Rejects with INVALID_TXN_STATE if no transaction is open, and with TRANSACTION_ABORTABLE if
-   * it has exceeded `transaction.timeout.ms`.
+   * Commits after all records are stored. Rejects if one of them has failed; then call `abortTransaction`.
+   * After REQUEST_TIMED_OUT, the outcome is unknown; then call `commitTransaction` again. Rejects with
+   * INVALID_TXN_STATE if no transaction is open, and with TRANSACTION_ABORTABLE if it has exceeded
+   * `transaction.timeout.ms`.
    */
   commitTransaction(options: CommitTransactionOptions = {}): Promise<void> {
     return this.#requireTransactions().commit(options);
   }
 
   /**
-   * Drops records that are still waiting, and aborts the transaction. Rejects with INVALID_TXN_STATE if none is open, and with
-   * `TransactionOutcomeUnknown` if the coordinator does not confirm the abort within `max.block.ms`.
+   * Drops records that are still waiting, and aborts the transaction. Rejects with INVALID_TXN_STATE if none
+   * is open, and with `TransactionOutcomeUnknown` if the coordinator does not confirm the abort within
+   * `max.block.ms`.
    */
   abortTransaction(): Promise<void> {
     return this.#requireTransactions().manager.abort();
   }
 
   /**
-   * Returns the topic's partitions and their leaders. Waits up to `max.block.ms`. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not
-   * exist, and with REQUEST_TIMED_OUT or `BrokersUnreachable` if no broker responds.
+   * Returns the topic's partitions and their leaders. Waits up to `max.block.ms`. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist, and with REQUEST_TIMED_OUT or
+   * `BrokersUnreachable` if no broker responds.
    */
   async partitionsFor(topic: string): Promise<readonly PartitionInfo[]> {
     const info = await this.#wiring.metadata.waitForTopic(topic, this.#settings.maxBlockMs);
@@ -436,8 +465,9 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /**
-   * Rejects new records, delivers the remaining ones and closes the connections. Aborts an open transaction. Records that are not delivered within `timeoutMs`
-   * (default: limited by `delivery.timeout.ms`) fail and are listed in the report.
+   * Rejects new records, delivers the remaining ones and closes the connections. Aborts an open transaction.
+   * Records that are not delivered within `timeoutMs` (default: limited by `delivery.timeout.ms`) fail and
+   * are listed in the report.
    */
   close(options: { readonly timeoutMs?: number } = {}): Promise<CloseReport> {
     this.#closing ??= this.#close(options.timeoutMs);

@@ -21,9 +21,15 @@ export interface Receipt {
   readonly onDisk: boolean;
   /** The leader already had the record: an earlier attempt succeeded, but its response was lost. */
   readonly duplicate: boolean;
-  /** Set if the record was dropped because its job ID (header `tidemark.job.id`) is taken. No record has its offset then. */
+  /**
+   * Set if the record was dropped because its job ID (header `tidemark.job.id`) is taken. No record has its
+   * offset then.
+   */
   readonly isDuplicateJob?: true;
-  /** Set if an earlier job with the same ID was cancelled in favor of this record (header `tidemark.job.replace`). */
+  /**
+   * Set if an earlier job with the same ID was cancelled in favor of this record (header
+   * `tidemark.job.replace`).
+   */
   readonly hasReplacedJob?: true;
 }
 

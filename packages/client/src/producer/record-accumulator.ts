@@ -1,9 +1,11 @@
-// Collects records in batches: chooses partitions, opens batches and limits memory. Records are encoded directly into their batch, and
-// only their callbacks are kept. Incomplete batches use up to buffer.memory. Further records, and records for unknown topics, wait for up
-// to max.block.ms. They can use another buffer.memory of bytes; beyond that, sends fail at once. The call order within a partition is
-// always preserved.
+// Collects records in batches: chooses partitions, opens batches and limits memory. Records are encoded
+// directly into their batch, and only their callbacks are kept. Incomplete batches use up to buffer.memory.
+// Further records, and records for unknown topics, wait for up to max.block.ms. They can use another
+// buffer.memory of bytes; beyond that, sends fail at once. The call order within a partition is always
+// preserved.
 //
-// With `isolatesTopics`, each partition waits in a line of its own, and if too many bytes wait, the newest records of the longest line fail.
+// With `isolatesTopics`, each partition waits in a line of its own, and if too many bytes wait, the newest
+// records of the longest line fail.
 import { TidemarkError, invariant, type Clock, type Timer } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, BatchBuilder, type RecordHeader } from '@tidemark/record';
 import { errorMessageOf } from '../handler-outcome.ts';
@@ -141,7 +143,10 @@ export class RecordAccumulator {
     for (const topic of this.#topics.values()) if (this.#isBusy(topic)) yield topic.name;
   }
 
-  /** Drops the topics that the metadata has dropped as idle. In a transactional producer, call it only after `beginEpoch` of all queues. */
+  /**
+   * Drops the topics that the metadata has dropped as idle. In a transactional producer, call it only after
+   * `beginEpoch` of all queues.
+   */
   dropIdleTopics(): void {
     if (this.#line.length > 0) return;
     for (const topic of this.#topics.values()) {
@@ -157,8 +162,8 @@ export class RecordAccumulator {
   }
 
   /**
-   * Adds a record. Returns true if it is in a batch. Returns false if it must wait or has failed; its callback reports the result. See
-   * `WaitingRecord` for `deadlineMs`.
+   * Adds a record. Returns true if it is in a batch. Returns false if it must wait or has failed; its
+   * callback reports the result. See `WaitingRecord` for `deadlineMs`.
    */
   add(
     topicName: string,
@@ -275,7 +280,9 @@ export class RecordAccumulator {
     }
   }
 
-  /** Fails all records that are not in a batch and returns their partitions. Nothing may be added afterwards. */
+  /**
+   * Fails all records that are not in a batch and returns their partitions. Nothing may be added afterwards.
+   */
   drop(error: TidemarkError): readonly { topic: string; partition: number; records: number }[] {
     this.#lingerTimer?.cancel();
     const dropped = this.failWaiting(error);
@@ -361,7 +368,8 @@ export class RecordAccumulator {
   }
 
   /**
-   * Chooses the record's partition. `wanted` must be a partition of the topic. Throws INVALID_PARTITIONS if the partitioner chooses a partition that does not exist.
+   * Chooses the record's partition. `wanted` must be a partition of the topic. Throws INVALID_PARTITIONS if
+   * the partitioner chooses a partition that does not exist.
    */
   #queueFor(
     topic: TopicState,
@@ -382,7 +390,10 @@ export class RecordAccumulator {
     return topic.queues[partition]!;
   }
 
-  /** Opens a new batch unless the open one takes the record. Returns false without any change if there is not enough memory. */
+  /**
+   * Opens a new batch unless the open one takes the record. Returns false without any change if there is not
+   * enough memory.
+   */
   #makeRoom(
     topic: TopicState,
     queue: PartitionQueue,
@@ -429,7 +440,9 @@ export class RecordAccumulator {
     return open !== undefined && (open.builder.sizeBytes % this.#batchSize) + bytes <= this.#batchSize;
   }
 
-  /** Returns whether the open batch has room for the record, and reserves more memory if it grows for that. */
+  /**
+   * Returns whether the open batch has room for the record, and reserves more memory if it grows for that.
+   */
   #extendOpen(topic: TopicState, queue: PartitionQueue, bytes: number): boolean {
     const batch = queue.open!;
     const sizeBytes = batch.builder.sizeBytes + bytes;
@@ -450,7 +463,9 @@ export class RecordAccumulator {
     return bytes <= freeBytes && (!isolatesTopics || isWithinShare(topic, queue, freeBytes));
   }
 
-  /** Closes the open batch and opens another. Returns false without any change if there is not enough memory. */
+  /**
+   * Closes the open batch and opens another. Returns false without any change if there is not enough memory.
+   */
   #openBatch(state: TopicState, queue: PartitionQueue, bytes: number, ownDeadlineMs: number): boolean {
     const { settings } = this.#options;
     const capacityBytes = Math.max(this.#batchSize, BATCH_HEADER_BYTES + bytes);
@@ -500,8 +515,8 @@ export class RecordAccumulator {
   }
 
   /**
-   * A record waits for memory. Batches being sent will release some. Close the open batches only if they hold all of the memory. Closing
-   * them earlier would lead to small batches for as long as memory is exhausted.
+   * A record waits for memory. Batches being sent will release some. Close the open batches only if they hold
+   * all of the memory. Closing them earlier would lead to small batches for as long as memory is exhausted.
    */
   #freeUpSpace(): void {
     for (const queue of this.#due) if (!queue.isDue) this.#due.delete(queue);
@@ -605,7 +620,10 @@ export class RecordAccumulator {
     }
   }
 
-  /** Adds a waiting record to a batch, or fails it if its deadline has passed. Returns false if it must wait for memory. */
+  /**
+   * Adds a waiting record to a batch, or fails it if its deadline has passed. Returns false if it must wait
+   * for memory.
+   */
   #place(queue: PartitionQueue, record: WaitingRecord): boolean {
     const { timestampMs, key, value, headers, callback, bytes, deadlineMs } = record;
     if (
@@ -667,8 +685,8 @@ function isMissing({ partitions }: TopicInfo, partition: number | undefined): bo
 }
 
 /**
- * An error in the partitioner fails only this record. The call may come from processing queued records, where throwing would affect
- * others.
+ * An error in the partitioner fails only this record. The call may come from processing queued records, where
+ * throwing would affect others.
  */
 function chosenBy(partitioner: Partitioner, input: PartitionerInput): number | undefined {
   try {

@@ -1,5 +1,5 @@
-// The timestamps of new records. At a million records per second, reading the clock for each one costs more than encoding it. Within a task,
-// only every 64th record reads it.
+// The timestamps of new records. At a million records per second, reading the clock for each one costs more
+// than encoding it. Within a task, only every 64th record reads it.
 import type { Clock } from '@tidemark/core';
 
 export class RecordClock {

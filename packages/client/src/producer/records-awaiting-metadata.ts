@@ -1,5 +1,6 @@
-// Holds records for topics and partitions that are missing in the client's metadata. They may have been created since the last refresh,
-// so the metadata is refreshed until they appear. Each record waits up to max.block.ms, and only for its own partition.
+// Holds records for topics and partitions that are missing in the client's metadata. They may have been
+// created since the last refresh, so the metadata is refreshed until they appear. Each record waits up to
+// max.block.ms, and only for its own partition.
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { TopicInfo } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
@@ -57,7 +58,10 @@ export class RecordsAwaitingMetadata {
     });
   }
 
-  /** Removes and returns the records whose partition now exists. Records of the same partition keep their order. */
+  /**
+   * Removes and returns the records whose partition now exists. Records of the same partition keep their
+   * order.
+   */
   take({ name, partitions }: TopicInfo): WaitingRecord[] {
     const found = [...this.#searches.values()].filter(
       ({ topic, partition }) => topic === name && partition < partitions.length,
@@ -80,8 +84,8 @@ export class RecordsAwaitingMetadata {
   /** Searches until no records are waiting. */
   async #check({ topic, partition, line }: Search): Promise<void> {
     const { metadata, maxBlockMs, onFound, onFailed } = this.#options;
-    // Slightly longer than a record's wait, so that the first record expires before the search does. The search then continues only for
-    // later records.
+    // Slightly longer than a record's wait, so that the first record expires before the search does. The
+    // search then continues only for later records.
     const timeoutMs = maxBlockMs + 1;
     while (line.length > 0) {
       try {
@@ -100,8 +104,8 @@ export class RecordsAwaitingMetadata {
   }
 
   /**
-   * The topic does not exist. Fail only records that have waited for unknownTopicTimeoutMs, because the topic may have been created since
-   * for later ones.
+   * The topic does not exist. Fail only records that have waited for unknownTopicTimeoutMs, because the topic
+   * may have been created since for later ones.
    */
   #failUnknown(line: WaitingRecordQueue, error: TidemarkError): void {
     const { clock, unknownTopicTimeoutMs, onFailed } = this.#options;

@@ -5,7 +5,10 @@ import type { Clock } from '@tidemark/core';
 import type { PartitionQueue } from './partition-queue.ts';
 import { WaitingRecordQueue, type WaitingRecord } from './waiting-record-queue.ts';
 
-/** The `buffer.memory` of a producer with `isolatesTopics`. One partition has up to 2 MiB of it, which is enough to keep a leader busy. */
+/**
+ * The `buffer.memory` of a producer with `isolatesTopics`. One partition has up to 2 MiB of it, which is
+ * enough to keep a leader busy.
+ */
 export const ISOLATING_BUFFER_BYTES = 64 * 1024 * 1024;
 /**
  * How much memory one partition and one topic may hold, as multiples of the memory that is still free. One

@@ -1,5 +1,6 @@
-// Limits the bytes in flight on a produce stream to what its link carries well within `request.timeout.ms`.
-// A batch that was sent can only be repeated as a whole, so one that is too large for the link would never arrive.
+// Limits the bytes in flight on a produce stream to what its link carries well within `request.timeout.ms`. A
+// batch that was sent can only be repeated as a whole, so one that is too large for the link would never
+// arrive.
 
 import { SLOW_LINK_BYTES_PER_MS } from '@tidemark/core';
 

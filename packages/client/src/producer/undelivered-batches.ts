@@ -1,5 +1,6 @@
-// Fails batches that cannot be delivered: after delivery.timeout.ms, without a producer ID, or because their transaction is aborted. Batches
-// in flight keep their memory and position until they get a response, because they may still be on the wire.
+// Fails batches that cannot be delivered: after delivery.timeout.ms, without a producer ID, or because their
+// transaction is aborted. Batches in flight keep their memory and position until they get a response, because
+// they may still be on the wire.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
 import type { TopicInfo } from '../metadata/cluster-info.ts';

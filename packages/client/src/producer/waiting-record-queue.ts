@@ -1,4 +1,5 @@
-// A FIFO queue of records with deadlines. Deadlines increase along the queue, so a single timer for the first record is sufficient.
+// A FIFO queue of records with deadlines. Deadlines increase along the queue, so a single timer for the first
+// record is sufficient.
 import type { Clock, Timer } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';
 import type { FlushGeneration } from './flush-generations.ts';
@@ -14,7 +15,10 @@ export interface WaitingRecord {
   readonly callback: DeliveryCallback | undefined;
   /** Upper limit for the record's size in a batch. */
   readonly bytes: number;
-  /** When the record fails unless it is stored, in monotonic time. Infinity if only the producer's timeouts apply. */
+  /**
+   * When the record fails unless it is stored, in monotonic time. Infinity if only the producer's timeouts
+   * apply.
+   */
   readonly deadlineMs: number;
   /** The cohort that the record joined when it started waiting. */
   readonly cohort: FlushGeneration;
@@ -49,8 +53,9 @@ export class WaitingRecordQueue {
   }
 
   /**
-   * The record waits from `sinceMs` (monotonic time) for up to `waitMs`. `waitMs` must be the same for all records; Infinity disables the
-   * limit. A record whose own deadline is earlier than that of a record before it can expire late.
+   * The record waits from `sinceMs` (monotonic time) for up to `waitMs`. `waitMs` must be the same for all
+   * records; Infinity disables the limit. A record whose own deadline is earlier than that of a record before
+   * it can expire late.
    */
   push(record: WaitingRecord, sinceMs: number, waitMs: number): void {
     this.#entries.push({ record, sinceMs, deadlineMs: Math.min(sinceMs + waitMs, record.deadlineMs) });

@@ -129,7 +129,10 @@ export class Acknowledger {
     this.#retryTimer = new DeadlineTimer(options.clock, () => this.#flush());
   }
 
-  /** Resolves with undefined when the broker has stored the acknowledgement, otherwise with the reason why it had no effect. Never rejects. */
+  /**
+   * Resolves with undefined when the broker has stored the acknowledgement, otherwise with the reason why it
+   * had no effect. Never rejects.
+   */
   send(
     records: LockedRecords,
     type: AcknowledgeType,

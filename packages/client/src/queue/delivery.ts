@@ -1,4 +1,5 @@
-// Records of one partition that were fetched together. Batches are decompressed when the application gets to them.
+// Records of one partition that were fetched together. Batches are decompressed when the application gets to
+// them.
 import { nodeCodecs } from '@tidemark/compression';
 import { TidemarkError } from '@tidemark/core';
 import type { AcquiredRecordsOutput, ShareStartRuleOutput } from '@tidemark/messages';

@@ -28,7 +28,9 @@ export interface LockedRecords extends RecordLock {
    * stored it.
    */
   hasResult?: boolean;
-  /** The final acknowledgement is stored or has failed for good, so a renewal that is not sent yet is dropped. */
+  /**
+   * The final acknowledgement is stored or has failed for good, so a renewal that is not sent yet is dropped.
+   */
   isSettled?: boolean;
   /** The quota or limit error that currently prevents the job's result from being stored. */
   blockedBy?: TidemarkError | undefined;

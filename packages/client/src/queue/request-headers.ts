@@ -18,7 +18,10 @@ export const jobRequestHeaders = ({ requesterId, expiresAtMs }: JobRequest): rea
   { key: EXPIRATION_HEADER, value: Buffer.from(`${expiresAtMs}`) },
 ];
 
-/** Returns undefined unless the job is a request. A resent request has lost its expiry header and counts as an ordinary job, because no caller waits for it. */
+/**
+ * Returns undefined unless the job is a request. A resent request has lost its expiry header and counts as an
+ * ordinary job, because no caller waits for it.
+ */
 export function jobRequestOf(headers: readonly RecordHeader[]): JobRequest | undefined {
   const requesterId = headerValue(headers, REQUESTER_ID)?.toString();
   if (requesterId === undefined) return undefined;
@@ -26,7 +29,10 @@ export function jobRequestOf(headers: readonly RecordHeader[]): JobRequest | und
   return Number.isNaN(expiresAtMs) ? undefined : { requesterId, expiresAtMs };
 }
 
-/** Removes the headers that `jobRequestHeaders` has added. A job that is not a request keeps its expiry header. */
+/**
+ * Removes the headers that `jobRequestHeaders` has added. A job that is not a request keeps its expiry
+ * header.
+ */
 export function withoutRequestHeaders(headers: readonly RecordHeader[]): readonly RecordHeader[] {
   if (jobRequestOf(headers) === undefined) return headers;
   return headers.filter(({ key }) => key !== REQUESTER_ID && key !== EXPIRATION_HEADER);

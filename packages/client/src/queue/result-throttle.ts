@@ -1,4 +1,5 @@
-// Remembers for how long each broker accepts no results and reports, because the worker has exceeded its quota.
+// Remembers for how long each broker accepts no results and reports, because the worker has exceeded its
+// quota.
 import { TidemarkError, type Clock } from '@tidemark/core';
 
 /**

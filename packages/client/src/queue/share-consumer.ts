@@ -1,5 +1,5 @@
-// ShareConsumer: a member of a share group (KIP-932). Any number of consumers can share a partition. Each record is locked for one of them, which
-// acknowledges it.
+// ShareConsumer: a member of a share group (KIP-932). Any number of consumers can share a partition. Each
+// record is locked for one of them, which acknowledges it.
 import process from 'node:process';
 import { settledUntil, settledWithin } from '@tidemark/async';
 import { DeadlineTimer, TidemarkError } from '@tidemark/core';
@@ -46,7 +46,10 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    * consumers can get the record. Default: 1 hour.
    */
   readonly maxProcessingMs?: number | undefined;
-  /** Called when an acknowledgement had no effect, so that the record is delivered again. Default: emits a process warning. */
+  /**
+   * Called when an acknowledgement had no effect, so that the record is delivered again. Default: emits a
+   * process warning.
+   */
   readonly onLate?: ((job: ShareRecord<K, V>, error: TidemarkError) => void) | undefined;
   /**
    * Receives errors that concern a single topic, partition or record and do not stop the consumer. It also
@@ -82,7 +85,10 @@ export interface ShareCloseOptions {
    * 30,000.
    */
   readonly timeoutMs?: number | undefined;
-  /** Set this if one of the unfinished jobs may be the reason for closing. Their attempts then count, as after a crash. Default: false. */
+  /**
+   * Set this if one of the unfinished jobs may be the reason for closing. Their attempts then count, as after
+   * a crash. Default: false.
+   */
   readonly hasCrashed?: boolean | undefined;
 }
 
@@ -95,7 +101,8 @@ const RELEASE_TIMEOUT_MS = 1_000;
 const MAX_PROCESSING_MS = 60 * 60_000;
 
 /**
- * A member of a share group (KIP-932). Any number of members can share a partition; each record is locked for one of them at a time.
+ * A member of a share group (KIP-932). Any number of members can share a partition; each record is locked for
+ * one of them at a time.
  *
  * @example
  * await using shareConsumer = new ShareConsumer({ brokers: ['localhost:9290'], groupId: 'mailers', topics: ['emails'] });
@@ -233,8 +240,9 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   /**
-   * Iterates over records until `break`, `close()` or abort. Acknowledge each of them. Several iterations can run at the same time. Throws errors
-   * that concern the whole consumer, such as GROUP_AUTHORIZATION_FAILED; the next iteration tries again.
+   * Iterates over records until `break`, `close()` or abort. Acknowledge each of them. Several iterations can
+   * run at the same time. Throws errors that concern the whole consumer, such as GROUP_AUTHORIZATION_FAILED;
+   * the next iteration tries again.
    */
   async *records({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<
     ShareRecord<K, V>,
@@ -307,7 +315,10 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     return this.#closing;
   }
 
-  /** Like `close`, but waits for jobs until `timeout` is aborted. Each further step may take `stepMs`. @internal */
+  /**
+   * Like `close`, but waits for jobs until `timeout` is aborted. Each further step may take
+   * `stepMs`. @internal
+   */
   closeAfter(timeout: AbortSignal, stepMs: number): Promise<void> {
     const wait = async (work: readonly Promise<void>[]): Promise<void> => {
       await settledUntil(work, timeout);

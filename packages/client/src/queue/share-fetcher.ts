@@ -83,8 +83,9 @@ interface LongPoll {
 }
 
 /**
- * Errors that are transient for a fetch, although they are not retriable for other requests: an operator has changed the offsets of the group, or the
- * topic was recreated, and the group does not have its share state yet.
+ * Errors that are transient for a fetch, although they are not retriable for other requests: an operator has
+ * changed the offsets of the group, or the topic was recreated, and the group does not have its share state
+ * yet.
  */
 const RETRIABLE_FOR_FETCH: ReadonlySet<string> = new Set(['FENCED_STATE_EPOCH', 'RESOURCE_NOT_FOUND']);
 

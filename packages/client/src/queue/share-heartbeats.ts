@@ -17,7 +17,10 @@ import type {
 import type { Connections } from '../connection/connections.ts';
 import type { CallStream } from '../connection/transport.ts';
 
-/** How long a response may wait for a new assignment, in ms. The broker waits at most for its heartbeat interval. */
+/**
+ * How long a response may wait for a new assignment, in ms. The broker waits at most for its heartbeat
+ * interval.
+ */
 export const MAX_HEARTBEAT_WAIT_MS = 5_000;
 
 export interface ShareHeartbeatsOptions {

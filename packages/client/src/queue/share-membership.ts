@@ -1,6 +1,8 @@
-// A member of a share group (KIP-932): sends heartbeats and reports the partitions that the coordinator has assigned.
+// A member of a share group (KIP-932): sends heartbeats and reports the partitions that the coordinator has
+// assigned.
 //
-// Contract: a member that the coordinator has removed joins again with a new ID. Its records may already belong to others.
+// Contract: a member that the coordinator has removed joins again with a new ID. Its records may already
+// belong to others.
 import { Backoff, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
@@ -32,7 +34,10 @@ export interface ShareMembershipOptions {
   readonly random: () => number;
   /** Called with each new assignment, and without partitions when the group has removed the member. */
   readonly onAssigned: (memberId: string, partitions: readonly AssignedPartition[]) => void;
-  /** If set, the member also subscribes to the topics to which its group is bound. Called when they have changed. */
+  /**
+   * If set, the member also subscribes to the topics to which its group is bound. Called when they have
+   * changed.
+   */
   readonly onBoundTopics?: ((bound: BoundTopicsOutput) => void) | undefined;
   /** Called for each assigned partition when the assignment changes. A recreated topic has another ID. */
   readonly onTopic?: ((topic: string, topicId: string) => void) | undefined;

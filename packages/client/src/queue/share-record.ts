@@ -109,7 +109,10 @@ export class ShareRecord<K, V> {
    * abort reason.
    */
   #abortedBy: TidemarkError | undefined;
-  /** Set if the job was cancelled. Its lock is still renewed, so that the next job with its key waits for the handler. */
+  /**
+   * Set if the job was cancelled. Its lock is still renewed, so that the next job with its key waits for the
+   * handler.
+   */
   #cancelledBy: TidemarkError | undefined;
   /** Fires when the next renewal is due. During a renewal, it fires shortly before the lock expires. */
   #timer: Timer | undefined;
@@ -188,12 +191,18 @@ export class ShareRecord<K, V> {
     return this.#locked;
   }
 
-  /** Resolves when the result of an acknowledged job is stored, or else with the reason why it had no effect. @internal */
+  /**
+   * Resolves when the result of an acknowledged job is stored, or else with the reason why it had no
+   * effect. @internal
+   */
   async outcome(): Promise<TidemarkError | undefined> {
     return (await (this.#stored ?? this.#abortedBy)) ?? this.#cancelledBy;
   }
 
-  /** Whether `accept`, `fail`, `release` or `reject` was called. The broker may not have stored the result yet. */
+  /**
+   * Whether `accept`, `fail`, `release` or `reject` was called. The broker may not have stored the result
+   * yet.
+   */
   get isAcknowledged(): boolean {
     return this.#result !== undefined;
   }
@@ -262,9 +271,10 @@ export class ShareRecord<K, V> {
   }
 
   /**
-   * The attempt has failed. The record is delivered again after a delay, or becomes a dead letter if this was the last attempt. If a shutdown
-   * or a failed broker has aborted `signal`, the job is released instead, and the call resolves with false. Throws
-   * INVALID_REQUEST unless `delayMs` is a whole number of milliseconds from 0 to 7 days.
+   * The attempt has failed. The record is delivered again after a delay, or becomes a dead letter if this was
+   * the last attempt. If a shutdown or a failed broker has aborted `signal`, the job is released instead, and
+   * the call resolves with false. Throws INVALID_REQUEST unless `delayMs` is a whole number of milliseconds
+   * from 0 to 7 days.
    */
   fail(options: FailOptions = {}): Promise<boolean> {
     requireKnownProperties('fail', failOptions, options);
@@ -292,14 +302,17 @@ export class ShareRecord<K, V> {
     return this.#end('reject', options);
   }
 
-  /** Like `reject`, but without a dead letter, because the caller of the job gets the reason from its events. @internal */
+  /**
+   * Like `reject`, but without a dead letter, because the caller of the job gets the reason from its
+   * events. @internal
+   */
   discard(reason: string): Promise<boolean> {
     return this.#end('accept', { reason });
   }
 
   /**
-   * Renews the lock and allows another `maxProcessingMs`. Only needed for jobs that take longer, because the client renews locks itself.
-   * Resolves with false if the lock is lost.
+   * Renews the lock and allows another `maxProcessingMs`. Only needed for jobs that take longer, because the
+   * client renews locks itself. Resolves with false if the lock is lost.
    */
   async renew(): Promise<boolean> {
     const { clock, maxProcessingMs } = this.#context;
@@ -330,7 +343,10 @@ export class ShareRecord<K, V> {
     this.#releaseInterrupted();
   }
 
-  /** Renews the lock for the last time, and sends nothing afterwards. Another member continues the attempt. @internal */
+  /**
+   * Renews the lock for the last time, and sends nothing afterwards. Another member continues the
+   * attempt. @internal
+   */
   suspend({ lockMs, mayHaveCrashed }: SuspendOptions): void {
     if (this.#locked.hasResult === true) return;
     const { acknowledger } = this.#context;
@@ -500,8 +516,8 @@ function requireDelay(delayMs: number | undefined): void {
 }
 
 /**
- * Controls the AbortSignal of a job. While the event loop is blocked, no timer can abort it, so reading its state also calls `check`,
- * which aborts the controller if the lock has ended.
+ * Controls the AbortSignal of a job. While the event loop is blocked, no timer can abort it, so reading its
+ * state also calls `check`, which aborts the controller if the lock has ended.
  */
 function lockController(check: () => void): AbortController {
   const controller = new AbortController();

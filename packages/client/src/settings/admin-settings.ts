@@ -23,7 +23,10 @@ export function adminSettings(options: AdminConfigOptions | undefined): AdminSet
   };
 }
 
-/** How long the broker may wait for the quorum, in ms: 80 % of the client's timeout, so that the broker's response arrives in time. */
+/**
+ * How long the broker may wait for the quorum, in ms: 80 % of the client's timeout, so that the broker's
+ * response arrives in time.
+ */
 export function quorumWaitMs(
   { requestTimeoutMs, apiTimeoutMs }: AdminSettings,
   timeoutMs = apiTimeoutMs,

@@ -6,7 +6,10 @@ import { createPropertyCheck } from './option-checks.ts';
 
 const setting = (name: string): string => `use config: { '${name}': ... }`;
 
-/** The properties of all client classes. `test/settings/config-types.test.ts` makes the compiler compare them with the option types. */
+/**
+ * The properties of all client classes. `test/settings/config-types.test.ts` makes the compiler compare them
+ * with the option types.
+ */
 const properties = {
   brokers: true,
   namespace: true,

@@ -17,15 +17,16 @@ export interface ClientOptions extends MisplacedSettings {
   /** Bootstrap addresses as `host:port`, tried in turn. List at least two to tolerate a failed broker. */
   readonly brokers: readonly string[];
   /**
-   * Adds this name and a dot to all topics, groups and transactional IDs, and removes them from results. Lists contain only what is in the namespace.
-   * Error messages, ACLs and record headers have the full names.
+   * Adds this name and a dot to all topics, groups and transactional IDs, and removes them from results.
+   * Lists contain only what is in the namespace. Error messages, ACLs and record headers have the full names.
    */
   readonly namespace?: string | undefined;
   /** Settings by their Kafka names, e.g. `{ 'request.timeout.ms': 10_000 }`. */
   readonly config?: ClientConfigOptions | undefined;
   /**
-   * Returns a JWT for `sasl.mechanism=OAUTHBEARER`. It is called again after 80% of the token's lifetime, and when a
-   * broker rejects the token. If it throws or takes more than 10 s, the client tries again, as during an outage.
+   * Returns a JWT for `sasl.mechanism=OAUTHBEARER`. It is called again after 80% of the token's lifetime, and
+   * when a broker rejects the token. If it throws or takes more than 10 s, the client tries again, as during
+   * an outage.
    */
   readonly tokenProvider?: (() => string | Promise<string>) | undefined;
   /** Source of time. Default: the system clock. */
@@ -57,7 +58,9 @@ export interface Wiring {
   readonly metadata: ClusterMetadata;
 }
 
-/** Returns the address if it is `host:port`, otherwise throws INVALID_CONFIG. IPv6 addresses need brackets. */
+/**
+ * Returns the address if it is `host:port`, otherwise throws INVALID_CONFIG. IPv6 addresses need brackets.
+ */
 function checkedAddress(address: string): string {
   if (/^(\[[0-9a-fA-F:.]+\]|[^\s:/]+):\d{1,5}$/.test(address)) return address;
   throw new TidemarkError('INVALID_CONFIG', `brokers: "${address}" is not host:port, e.g. localhost:9290`);
@@ -65,7 +68,10 @@ function checkedAddress(address: string): string {
 
 export const clockOf = ({ clock }: Pick<ClientOptions, 'clock'>): Clock => clock ?? nodeClock;
 
-/** The options with which a client creates another one. Settings that only one kind of client has are left out. */
+/**
+ * The options with which a client creates another one. Settings that only one kind of client has are left
+ * out.
+ */
 export function sharedOptions(options: ClientOptions): ClientOptions {
   const { brokers, namespace, tokenProvider, clock, random, channel, transport, skipTopicCreation } = options;
   const config = Object.entries(options.config ?? {}).filter(([name]) => name in clientConfigs.specs);

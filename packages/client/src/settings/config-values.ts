@@ -15,12 +15,18 @@ export type ConfigNumber = number | `${number}${string}`;
 /** One or more names, as an array or a comma-separated string. */
 export type ConfigList<Name extends string> = Name | `${Name},${string}` | readonly Name[];
 
-/** The type of an unknown setting. No value is assignable to it, and the compiler's error message shows `Hint`. */
+/**
+ * The type of an unknown setting. No value is assignable to it, and the compiler's error message shows
+ * `Hint`.
+ */
 export interface UnknownSetting<Hint extends string> {
   readonly hint: Hint;
 }
 
-/** Settings whose names are only known at run time, e.g. from a file. Unknown names are rejected with a suggestion. */
+/**
+ * Settings whose names are only known at run time, e.g. from a file. Unknown names are rejected with a
+ * suggestion.
+ */
 export type ConfigOptions = Readonly<Record<string, ConfigValue | undefined>>;
 
 /** Resolves the settings. Throws INVALID_CONFIG with all problems and their fixes. */

@@ -43,7 +43,10 @@ export interface GroupSettings {
   readonly maxPollIntervalMs: number;
   /** In order of preference. */
   readonly assignors: readonly string[];
-  /** `eager` revokes all partitions in each rebalance. `cooperative` revokes only partitions that move (KIP-429). */
+  /**
+   * `eager` revokes all partitions in each rebalance. `cooperative` revokes only partitions that move
+   * (KIP-429).
+   */
   readonly rebalancing: 'eager' | 'cooperative';
   readonly autoCommit: boolean;
   readonly autoCommitIntervalMs: number;
@@ -55,7 +58,10 @@ export interface GroupSettings {
 /** Prefetching more than this does not improve throughput. A lower fetch.max.bytes takes precedence. */
 const ENOUGH_AHEAD_BYTES = 8 * 1024 * 1024;
 
-/** Throws INVALID_CONFIG if a setting is unknown or invalid. `group` is the `groupId` option, an alternative to `group.id`. */
+/**
+ * Throws INVALID_CONFIG if a setting is unknown or invalid. `group` is the `groupId` option, an alternative
+ * to `group.id`.
+ */
 export function consumerSettings(
   options: ConsumerConfigOptions | undefined,
   group?: string,

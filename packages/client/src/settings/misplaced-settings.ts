@@ -1,5 +1,5 @@
-// Settings that are often passed next to `config` instead of inside it. They would have no effect, so the compiler and the client reject
-// them.
+// Settings that are often passed next to `config` instead of inside it. They would have no effect, so the
+// compiler and the client reject them.
 import { TidemarkError } from '@tidemark/core';
 import type { UnknownSetting } from './config-values.ts';
 

@@ -1,12 +1,16 @@
-// Checks the options that the application passes: unknown properties, such as typos or those of another library, and lists. The
-// compiler finds these mistakes only in TypeScript, and unknown properties only in object literals.
+// Checks the options that the application passes: unknown properties, such as typos or those of another
+// library, and lists. The compiler finds these mistakes only in TypeScript, and unknown properties only in
+// object literals.
 import { nearestName } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 
 /** Returns the text of the error for the first unknown property that has a value. */
 export type PropertyCheck = (given: object) => string | undefined;
 
-/** `known` lists every property of `T`. `hints` says what to do instead of using a property of another library. */
+/**
+ * `known` lists every property of `T`. `hints` says what to do instead of using a property of another
+ * library.
+ */
 export function createPropertyCheck<T>(
   known: Readonly<Record<keyof T, true>>,
   hints: Readonly<Record<string, string>> = {},
@@ -37,7 +41,10 @@ export function requireKnownProperties(call: string, check: PropertyCheck, optio
   if (problem !== undefined) throw new TidemarkError('INVALID_REQUEST', `${call}: ${problem}`);
 }
 
-/** Throws INVALID_CONFIG if `list` is text. JavaScript callers may pass a single name, whose characters would count as names. */
+/**
+ * Throws INVALID_CONFIG if `list` is text. JavaScript callers may pass a single name, whose characters would
+ * count as names.
+ */
 export function rejectStringAsList(option: string, list: unknown): void {
   if (typeof list !== 'string') return;
   const example = JSON.stringify(list.split(','));

@@ -70,7 +70,10 @@ export class CheckBackResponder {
     if (options.settings.transactionalIdPrefix !== '') void this.#repeat(() => this.#respondToOthers());
   }
 
-  /** Ends the prepared transaction of an earlier producer with this transactional ID. Rejects if its outcome is unknown. */
+  /**
+   * Ends the prepared transaction of an earlier producer with this transactional ID. Rejects if its outcome
+   * is unknown.
+   */
   async endEarlier(): Promise<void> {
     const { transactionalId } = this.#options.settings;
     const token = await this.#endEarlier();

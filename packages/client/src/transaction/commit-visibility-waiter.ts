@@ -1,5 +1,6 @@
-// Waits until consumers with `isolation.level=read_committed` can read the records of a committed transaction. The coordinator confirms a
-// commit before the partitions know about it. An open transaction of another producer may also delay these consumers.
+// Waits until consumers with `isolation.level=read_committed` can read the records of a committed
+// transaction. The coordinator confirms a commit before the partitions know about it. An open transaction of
+// another producer may also delay these consumers.
 import { retryOnThrow } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { TopicPartition } from '../metadata/cluster-info.ts';

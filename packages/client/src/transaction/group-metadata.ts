@@ -1,5 +1,5 @@
-// Adds the offsets of a consumer group to a transaction, for callers that know only the metadata of the group and its member. The
-// coordinator of the group rejects members of an earlier generation.
+// Adds the offsets of a consumer group to a transaction, for callers that know only the metadata of the group
+// and its member. The coordinator of the group rejects members of an earlier generation.
 import { TidemarkError } from '@tidemark/core';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import { OffsetCommits, type OffsetToCommit } from '../group/offset-commits.ts';
@@ -10,7 +10,10 @@ import type { Wiring } from '../settings/client-settings.ts';
 /** Identifies a group and its member, as returned by `consumer.groupMetadata()`. */
 export interface GroupMetadata {
   readonly groupId: string;
-  /** Absent or empty if the partitions were assigned manually. The group then accepts the offsets of any producer. */
+  /**
+   * Absent or empty if the partitions were assigned manually. The group then accepts the offsets of any
+   * producer.
+   */
   readonly memberId?: string | undefined;
   /** Absent or -1 if there is no member. */
   readonly generationId?: number | undefined;
@@ -21,8 +24,8 @@ export interface GroupMetadata {
 /** A consumer that sends its positions itself, because it knows whether it still owns the partitions. */
 export interface OffsetSource {
   /**
-   * Resolves with undefined if there are no new offsets, otherwise with a function to call if the transaction is not committed. Rejects with
-   * `CommitFailed` if the group has reassigned some of the partitions.
+   * Resolves with undefined if there are no new offsets, otherwise with a function to call if the transaction
+   * is not committed. Rejects with `CommitFailed` if the group has reassigned some of the partitions.
    */
   commitInTransaction(
     producer: TransactionalProducer,

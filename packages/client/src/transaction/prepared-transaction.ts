@@ -1,4 +1,5 @@
-// A transaction that waits for the decision of the application (KIP-939), and what its producer and others know about it.
+// A transaction that waits for the decision of the application (KIP-939), and what its producer and others
+// know about it.
 import type { ProducerId } from '../producer/producer-identity.ts';
 import type { CommitTransactionOptions } from './transaction.ts';
 
@@ -18,16 +19,18 @@ export interface UndecidedTransaction {
 }
 
 /**
- * Returns how a prepared transaction must end. Must return `abort` only if the application can no longer commit its part: for example,
- * after storing the token as aborted in a table in which it must be unique. A result after more than `max.block.ms` is ignored, and the
- * callback is called again later. It runs for up to 10 transactions at the same time.
+ * Returns how a prepared transaction must end. Must return `abort` only if the application can no longer
+ * commit its part: for example, after storing the token as aborted in a table in which it must be unique. A
+ * result after more than `max.block.ms` is ignored, and the callback is called again later. It runs for up to
+ * 10 transactions at the same time.
  */
 export type OutcomeCallback = (
   transaction: UndecidedTransaction,
 ) => PreparedOutcome | Promise<PreparedOutcome>;
 
 /**
- * A transaction whose records are stored, and which waits for the application to commit or abort it (KIP-939).
+ * A transaction whose records are stored, and which waits for the application to commit or abort it
+ * (KIP-939).
  *
  * @example
  * const prepared = await producer.prepareTransaction((transaction) => transaction.send({ topic: 'orders', value: 'tea' }));
@@ -48,16 +51,18 @@ export class PreparedTransaction {
   }
 
   /**
-   * Call this after the commit of the database. Rejects with `PreparedTransactionEnded` if the transaction was aborted in the meantime. After
-   * REQUEST_TIMED_OUT, call it again, or leave the rest to `onPreparedTransaction`.
+   * Call this after the commit of the database. Rejects with `PreparedTransactionEnded` if the transaction
+   * was aborted in the meantime. After REQUEST_TIMED_OUT, call it again, or leave the rest to
+   * `onPreparedTransaction`.
    */
   commit(options: CommitTransactionOptions = {}): Promise<void> {
     return this.#end(true, options);
   }
 
   /**
-   * Aborts the transaction. Call this only if the database has rolled back, not after an error that leaves its outcome unknown, such as a lost
-   * connection. Rejects with `PreparedTransactionEnded` if the transaction was committed in the meantime. After REQUEST_TIMED_OUT, call it again.
+   * Aborts the transaction. Call this only if the database has rolled back, not after an error that leaves
+   * its outcome unknown, such as a lost connection. Rejects with `PreparedTransactionEnded` if the
+   * transaction was committed in the meantime. After REQUEST_TIMED_OUT, call it again.
    */
   abort(): Promise<void> {
     return this.#end(false, {});

@@ -1,4 +1,5 @@
-// Requests of a transactional producer to the coordinator of its transactional ID. Retriable errors are retried until the deadline.
+// Requests of a transactional producer to the coordinator of its transactional ID. Retriable errors are
+// retried until the deadline.
 import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, logService, throwFromDetail, transactionService } from '@tidemark/grpc';
 import {
@@ -68,9 +69,9 @@ export class TransactionCoordinatorClient {
   }
 
   /**
-   * Fences earlier producers of the transactional ID and waits until their open transaction is aborted. `current` is the ID of a producer
-   * that continues after an error. Rejects with PRODUCER_FENCED if another producer has replaced it, and with INVALID_TXN_STATE if there is
-   * a prepared transaction.
+   * Fences earlier producers of the transactional ID and waits until their open transaction is aborted.
+   * `current` is the ID of a producer that continues after an error. Rejects with PRODUCER_FENCED if another
+   * producer has replaced it, and with INVALID_TXN_STATE if there is a prepared transaction.
    */
   async init(current: ProducerId | undefined): Promise<ProducerId> {
     const {
@@ -91,7 +92,10 @@ export class TransactionCoordinatorClient {
     return { producerId: response.producerId, producerEpoch: response.producerEpoch };
   }
 
-  /** Resolves with the time of the preparation. After a retriable error at the deadline, the transaction may be prepared. */
+  /**
+   * Resolves with the time of the preparation. After a retriable error at the deadline, the transaction may
+   * be prepared.
+   */
   async prepare(current: ProducerId): Promise<number> {
     const request = { transactionalId: this.#settings.transactionalId, ...current };
     const response = await this.#calls.call(transactionService.PrepareTxn, () => request, this.#callOptions);

@@ -7,7 +7,10 @@ const FENCED: ReadonlySet<ErrorName> = new Set<ErrorName>(['INVALID_PRODUCER_EPO
 
 export const isFenced = ({ error }: TidemarkError): boolean => FENCED.has(error);
 
-/** Errors of records and commits whose transaction the coordinator has already aborted, unless the producer is fenced. */
+/**
+ * Errors of records and commits whose transaction the coordinator has already aborted, unless the producer is
+ * fenced.
+ */
 export const isAbortedByCoordinator = ({ error }: TidemarkError): boolean =>
   FENCED.has(error) || error === 'INVALID_TXN_STATE';
 
@@ -22,8 +25,9 @@ const TRANSACTION_LOST: ReadonlySet<ErrorName> = new Set<ErrorName>([
 ]);
 
 /**
- * Returns whether the error means that the transaction cannot continue, for example because it has timed out or another producer has
- * taken over its transactional ID. A new transaction with a new producer epoch may still commit the same records.
+ * Returns whether the error means that the transaction cannot continue, for example because it has timed out
+ * or another producer has taken over its transactional ID. A new transaction with a new producer epoch may
+ * still commit the same records.
  */
 export const isTransactionLost = ({ error }: TidemarkError): boolean => TRANSACTION_LOST.has(error);
 
@@ -73,7 +77,10 @@ export function transactionAbortedError(cause: TidemarkError | undefined): Tidem
  */
 export class TransactionOutcomeUnknown extends TidemarkError {}
 
-/** The error for a commit or abort without a confirmed outcome. The same request can be repeated to find out the outcome. */
+/**
+ * The error for a commit or abort without a confirmed outcome. The same request can be repeated to find out
+ * the outcome.
+ */
 export function outcomeUnconfirmedError(
   commit: boolean,
   maxBlockMs: number,

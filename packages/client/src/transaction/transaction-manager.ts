@@ -1,8 +1,10 @@
-// The state of a transactional producer: at most one open transaction, and the producer ID and epoch of its records. Each transaction has
-// an epoch of its own, which the coordinator returns at the end of the previous one (KIP-890). Partitions join with their first batch.
+// The state of a transactional producer: at most one open transaction, and the producer ID and epoch of its
+// records. Each transaction has an epoch of its own, which the coordinator returns at the end of the previous
+// one (KIP-890). Partitions join with their first batch.
 //
-// Contract: a transaction is committed only if all of its records are stored. After a failed record it can only be aborted. If the
-// response to a commit or abort is lost, the same request is repeated until the outcome is known.
+// Contract: a transaction is committed only if all of its records are stored. After a failed record it can
+// only be aborted. If the response to a commit or abort is lost, the same request is repeated until the
+// outcome is known.
 import { invariant, TidemarkError, type ErrorName } from '@tidemark/core';
 import type { ProducerId, ProducerIdSource, TransactionalProducer } from '../producer/producer-identity.ts';
 import { preparedTransactionToken, type PreparedIdentity } from './prepared-transaction.ts';
@@ -53,7 +55,10 @@ type State =
   /** The producer cannot be used any more. */
   | { readonly name: 'fenced'; readonly error: TidemarkError };
 
-/** Errors of EndTxn for a prepared transaction that has ended with the other outcome, or so long ago that its ID has expired. */
+/**
+ * Errors of EndTxn for a prepared transaction that has ended with the other outcome, or so long ago that its
+ * ID has expired.
+ */
 const HAS_ENDED: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'INVALID_PRODUCER_ID_MAPPING',
   'INVALID_TXN_STATE',
@@ -149,7 +154,10 @@ export class TransactionManager implements ProducerIdSource {
     return new TidemarkError('INVALID_TXN_STATE', text);
   }
 
-  /** Gets the producer ID. Fences earlier producers with the same transactional ID and aborts their open transaction. */
+  /**
+   * Gets the producer ID. Fences earlier producers with the same transactional ID and aborts their open
+   * transaction.
+   */
   init(): Promise<void> {
     return this.#track(this.#init('initTransactions'));
   }
@@ -172,7 +180,10 @@ export class TransactionManager implements ProducerIdSource {
     return this.#track(this.#prepare());
   }
 
-  /** Rejects with INVALID_TXN_STATE if this is not the current transaction, or if it has already ended with the other outcome. */
+  /**
+   * Rejects with INVALID_TXN_STATE if this is not the current transaction, or if it has already ended with
+   * the other outcome.
+   */
   endPrepared(prepared: PreparedIdentity, commit: boolean): Promise<void> {
     return this.#track(this.#endPrepared(prepared, commit));
   }
@@ -223,8 +234,8 @@ export class TransactionManager implements ProducerIdSource {
   }
 
   /**
-   * Sends offsets as part of the transaction. If that fails, it can only be aborted. `send` returns undefined if there were none, otherwise a
-   * function that is called if the transaction is not committed.
+   * Sends offsets as part of the transaction. If that fails, it can only be aborted. `send` returns undefined
+   * if there were none, otherwise a function that is called if the transaction is not committed.
    */
   addOffsets(send: (producer: TransactionalProducer) => Promise<(() => void) | undefined>): Promise<void> {
     const error = this.rejection();
@@ -383,7 +394,10 @@ export class TransactionManager implements ProducerIdSource {
     throw error;
   }
 
-  /** The coordinator has no such transaction, e.g. because the transactional ID has expired. The next one needs a new producer ID. */
+  /**
+   * The coordinator has no such transaction, e.g. because the transactional ID has expired. The next one
+   * needs a new producer ID.
+   */
   #abortedBefore(error: TidemarkError): void {
     this.#forgetTransaction();
     if (error.error !== 'INVALID_PRODUCER_ID_MAPPING') throw error;

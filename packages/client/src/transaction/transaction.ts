@@ -24,8 +24,8 @@ export interface TransactionOwner<K, V> {
 }
 
 /**
- * An open transaction, as passed to the callback of `Producer.transaction`. Its methods reject with INVALID_TXN_STATE after the callback has
- * finished.
+ * An open transaction, as passed to the callback of `Producer.transaction`. Its methods reject with
+ * INVALID_TXN_STATE after the callback has finished.
  *
  * @example
  * await producer.transaction(async (transaction) => {
@@ -42,16 +42,17 @@ export class Transaction<K, V> {
   }
 
   /**
-   * Sends a record. There is no need to await it: the transaction is committed only after all of its records are stored. Rejects like
-   * `Producer.send`, and with TRANSACTION_ABORTABLE if another record has failed.
+   * Sends a record. There is no need to await it: the transaction is committed only after all of its records
+   * are stored. Rejects like `Producer.send`, and with TRANSACTION_ABORTABLE if another record has failed.
    */
   send(record: ProducerRecord<K, V>): Promise<Receipt> {
     return this.#hasEnded ? late() : this.#owner.send(record);
   }
 
   /**
-   * Commits the positions of a consumer together with the records. Without `offsets`, these are the positions after all records that the
-   * consumer has returned. Rejects with `CommitFailed` if the group has reassigned a partition whose records are being processed.
+   * Commits the positions of a consumer together with the records. Without `offsets`, these are the positions
+   * after all records that the consumer has returned. Rejects with `CommitFailed` if the group has reassigned
+   * a partition whose records are being processed.
    */
   sendOffsets(consumer: OffsetSource | GroupMetadata, offsets?: readonly OffsetToCommit[]): Promise<void> {
     return this.#hasEnded ? late() : this.#owner.sendOffsetsToTransaction(consumer, offsets);

@@ -1,5 +1,5 @@
-// The transactions of a producer: connects the state of the transaction with the producer's records, the coordinators and the consumer
-// groups whose offsets belong to it.
+// The transactions of a producer: connects the state of the transaction with the producer's records, the
+// coordinators and the consumer groups whose offsets belong to it.
 import { TidemarkError } from '@tidemark/core';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
 import type { ProducerBatch } from '../producer/producer-batch.ts';
@@ -64,9 +64,9 @@ export class Transactions {
   }
 
   /**
-   * Requests the producer ID before the first call needs it. This aborts the open transaction of an earlier producer, whose offsets would
-   * otherwise delay the consumer that the application reads from first. The first call gets the result. If the request has failed by then,
-   * that call repeats it.
+   * Requests the producer ID before the first call needs it. This aborts the open transaction of an earlier
+   * producer, whose offsets would otherwise delay the consumer that the application reads from first. The
+   * first call gets the result. If the request has failed by then, that call repeats it.
    */
   start(): void {
     const early = this.#init(undefined);

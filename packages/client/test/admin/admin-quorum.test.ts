@@ -1,5 +1,5 @@
-// Tests the admin client against nodes with scripted responses: redirects to the controller, which requests are retried, and how responses
-// are converted.
+// Tests the admin client against nodes with scripted responses: redirects to the controller, which requests
+// are retried, and how responses are converted.
 import { Server, ServerCredentials, status, type UntypedServiceImplementation } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { Admin } from '@tidemark/client/admin';

@@ -192,7 +192,10 @@ describe('a client that cannot reach any broker', () => {
 describe('first contact with a cluster', () => {
   const rejected = new TidemarkError('NETWORK_EXCEPTION', 'refused');
 
-  /** A client with one address that calls repeatedly. `states` are the results of its probes; the last one repeats. */
+  /**
+   * A client with one address that calls repeatedly. `states` are the results of its probes; the last one
+   * repeats.
+   */
   function begin(timeoutMs: number, ...states: AddressState[]) {
     const clock = new TestClock(-1);
     const found: (BrokersUnreachable | undefined)[] = [];

@@ -1,4 +1,5 @@
-// Consumers that each read all partitions of some topics without a group, including partitions created later. Runs on a fake cluster.
+// Consumers that each read all partitions of some topics without a group, including partitions created later.
+// Runs on a fake cluster.
 import { expect } from 'chai';
 import {
   stringDeserializer,

@@ -1,4 +1,5 @@
-// Consumer behavior during failures: records are neither skipped nor repeated, and errors that need a decision are reported.
+// Consumer behavior during failures: records are neither skipped nor repeated, and errors that need a
+// decision are reported.
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { stringDeserializer, type Consumer, type ResumedTruncation } from '@tidemark/client';

@@ -1,4 +1,5 @@
-// Calls that name a partition created after the client's last metadata refresh. Each call waits for it, up to its own timeout.
+// Calls that name a partition created after the client's last metadata refresh. Each call waits for it, up to
+// its own timeout.
 import { expect } from 'chai';
 import { stringDeserializer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';

@@ -1,6 +1,7 @@
-// A fake cluster with in-memory partitions. Each broker is a grpc-js server with LogService and ClusterService on its own port. It
-// validates and stores batches like a leader (offsets, producer sequences, the last five batches). Tests inject faults, e.g. with
-// `onProduce` for each batch or `broker.sever()` for connections.
+// A fake cluster with in-memory partitions. Each broker is a grpc-js server with LogService and
+// ClusterService on its own port. It validates and stores batches like a leader (offsets, producer sequences,
+// the last five batches). Tests inject faults, e.g. with `onProduce` for each batch or `broker.sever()` for
+// connections.
 import type { Writable } from 'node:stream';
 import {
   Server,
@@ -600,8 +601,8 @@ function batchesIn(bytes: Uint8Array): readonly Uint8Array[] {
 
 /** Fails the call like a broken transport, with an error and without a response. */
 function cut(call: Pick<Writable, 'emit' | 'write'>): void {
-  // The status follows the messages that are still buffered. A write in the meantime, such as the response to a late request, would
-  // destroy the stream without a status, and the client would wait forever.
+  // The status follows the messages that are still buffered. A write in the meantime, such as the response to
+  // a late request, would destroy the stream without a status, and the client would wait forever.
   call.write = () => false;
   call.emit('error', Object.assign(new Error('cut'), { code: 14, details: 'cut' }));
 }

@@ -1,5 +1,6 @@
-// A fake group coordinator: the state machine of `group` with an in-memory log, behind the wire messages. Writes are committed at once.
-// Tests can move it to another broker, make it load, and reject or drop requests. `requests` records all requests.
+// A fake group coordinator: the state machine of `group` with an in-memory log, behind the wire messages.
+// Writes are committed at once. Tests can move it to another broker, make it load, and reject or drop
+// requests. `requests` records all requests.
 import {
   invariant,
   type Clock,
@@ -91,7 +92,10 @@ export class FakeCoordinator {
   brokerId = 1;
   /** The response to FindCoordinator. Default: the current coordinator. */
   locate: () => { readonly nodeId: number; readonly host: string; readonly port: number };
-  /** Called before each request except FindCoordinator. Returns an error to send instead, or 'lose' to send no response. */
+  /**
+   * Called before each request except FindCoordinator. Returns an error to send instead, or 'lose' to send no
+   * response.
+   */
   onRequest: (requested: PendingRequest) => ErrorName | 'lose' | undefined = () => undefined;
   /** The topics of the cluster, for groups with the consumer protocol. */
   topics: () => Iterable<{ readonly name: string; readonly id: TopicId; readonly partitionCount: number }> =

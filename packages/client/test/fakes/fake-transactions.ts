@@ -1,5 +1,6 @@
-// A transaction coordinator in memory with Kafka's rules for epochs (KIP-890): every end of a transaction raises the epoch, so a request
-// with the epoch before repeats an earlier one. Partitions join with their first batch.
+// A transaction coordinator in memory with Kafka's rules for epochs (KIP-890): every end of a transaction
+// raises the epoch, so a request with the epoch before repeats an earlier one. Partitions join with their
+// first batch.
 import { nodeCodecs } from '@tidemark/compression';
 import { errorTable, type ErrorName } from '@tidemark/core';
 import type {
@@ -30,8 +31,8 @@ export class FakeTransactions {
   /** `init`, `prepare`, `commit`, `abort` and `offsets`, in order of arrival. */
   readonly requests: string[] = [];
   /**
-   * An error to return instead, or `lose` to carry out the request without a response. Commits and aborts are also carried out before the
-   * error `afterwards`.
+   * An error to return instead, or `lose` to carry out the request without a response. Commits and aborts are
+   * also carried out before the error `afterwards`.
    */
   onRequest: (name: string) => Fault | undefined = () => undefined;
   /** Whether the coordinator can describe transactions. Called for each request. */

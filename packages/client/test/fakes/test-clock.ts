@@ -1,5 +1,6 @@
-// A clock for tests over real sockets. Short timers (linger, backoff) fire in the next event loop turn and advance the time accordingly.
-// Long timers (timeouts, silence) fire only when a test advances the time. Tests therefore never wait.
+// A clock for tests over real sockets. Short timers (linger, backoff) fire in the next event loop turn and
+// advance the time accordingly. Long timers (timeouts, silence) fire only when a test advances the time.
+// Tests therefore never wait.
 import type { Clock, Timer } from '@tidemark/core';
 
 interface Entry {

@@ -1,5 +1,5 @@
-// Records that are deleted by retention or DeleteRecords before a consumer has read them. It resumes at the log start offset and reports
-// the gap.
+// Records that are deleted by retention or DeleteRecords before a consumer has read them. It resumes at the
+// log start offset and reports the gap.
 import { expect } from 'chai';
 import { stringDeserializer, type UnreadDeletion } from '@tidemark/client';
 import { batchOf } from '../batches.ts';

@@ -1,5 +1,5 @@
-// One partition cannot be read. The others are still read, the application gets the error once, and reading starts when the cause is
-// fixed.
+// One partition cannot be read. The others are still read, the application gets the error once, and reading
+// starts when the cause is fixed.
 import { expect } from 'chai';
 import { stringDeserializer, type Consumer } from '@tidemark/client';
 import { batchOf } from '../batches.ts';

@@ -1,4 +1,5 @@
-// Property: automatic commits never exceed the records that the application has finished processing, and never move backwards.
+// Property: automatic commits never exceed the records that the application has finished processing, and
+// never move backwards.
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { itRepeatedly } from '../../../../test/repeated.ts';

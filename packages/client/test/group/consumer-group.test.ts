@@ -1,5 +1,5 @@
-// Consumer groups over real sockets: the coordinator runs the state machine of `group`, the brokers are fakes, and the test controls
-// time.
+// Consumer groups over real sockets: the coordinator runs the state machine of `group`, the brokers are
+// fakes, and the test controls time.
 import { expect } from 'chai';
 import { CommitFailed } from '@tidemark/client';
 import { batchOf } from '../batches.ts';

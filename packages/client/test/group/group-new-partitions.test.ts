@@ -1,5 +1,5 @@
-// Partitions that are created while a group is reading are read from their start, even with auto.offset.reset=latest, regardless of which
-// member gets them and when. Earlier records stay unread.
+// Partitions that are created while a group is reading are read from their start, even with
+// auto.offset.reset=latest, regardless of which member gets them and when. Earlier records stay unread.
 import { expect } from 'chai';
 import { NewPartitionTracker } from '../../src/group/new-partition-tracker.ts';
 import { Subscription } from '../../src/group/subscription.ts';
@@ -177,7 +177,8 @@ describe('a group with auto.offset.reset=latest @extended', () => {
 
   for (const when of ['after', 'before'] as const) {
     it(`reads a recreated topic from the start if its new owner gets the old offset ${when} the new metadata`, async () => {
-      // The first member ID gets the partition. This member joins late and last looked for the topic before it existed.
+      // The first member ID gets the partition. This member joins late and last looked for the topic before
+      // it existed.
       const owner = scenario.member({ ...latest, 'client.id': 'a' });
       let mayJoin = false;
       let mayFetch = when === 'before';

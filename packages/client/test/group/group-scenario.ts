@@ -1,5 +1,5 @@
-// Common parts of the group tests: members of the group `billing` on a fake cluster. Time advances in heartbeat intervals, so that
-// members learn about rebalances.
+// Common parts of the group tests: members of the group `billing` on a fake cluster. Time advances in
+// heartbeat intervals, so that members learn about rebalances.
 import {
   stringDeserializer,
   type Consumer,

@@ -1,5 +1,6 @@
-// Transcripts of group members: each block has commands, `----` and the output. Only `after` advances the time. The coordinator is the
-// state machine of `group`, and requests and responses pass through their codecs. Partitions and the application are simulated.
+// Transcripts of group members: each block has commands, `----` and the output. Only `after` advances the
+// time. The coordinator is the state machine of `group`, and requests and responses pass through their
+// codecs. Partitions and the application are simulated.
 //
 //   topic NAME COUNT|none              sets the number of partitions
 //   member NAME topics=A,B|pattern=RE [strategy=A,B] [instance=ID] [poll=MS]

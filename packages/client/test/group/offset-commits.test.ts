@@ -128,7 +128,8 @@ describe('a pending commit of a member that loses its partitions', () => {
     const { requested, committer, commits } = slow();
     const failed = rejection(commits.commit([{ ...at, offset: 100 }]));
     while (requested.length === 0) await Promise.resolve();
-    // The member's session expired, another member read up to offset 500, and this member has now rejoined and owns the partition again.
+    // The member's session expired, another member read up to offset 500, and this member has now rejoined
+    // and owns the partition again.
     committer.identity = { memberId: 'two', generation: 7 };
     committer.owned = {};
     requested[0]!.fail();

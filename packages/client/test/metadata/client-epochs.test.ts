@@ -1,5 +1,5 @@
-// Leader epochs in clients (KIP-320): requests carry the known leader epoch, responses under another epoch are rejected, and truncations
-// are reported.
+// Leader epochs in clients (KIP-320): requests carry the known leader epoch, responses under another epoch
+// are rejected, and truncations are reported.
 import { expect } from 'chai';
 import {
   LogTruncationError,
@@ -26,7 +26,9 @@ describe('leader epochs in clients (rule 3, KIP-320)', () => {
     for (const value of values) log.place(batchOf([value]));
     fixture.cluster.pumpAll();
   };
-  /** All ten records are from epoch 1. The new leader has only the first three and no entry for that epoch. */
+  /**
+   * All ten records are from epoch 1. The new leader has only the first three and no entry for that epoch.
+   */
   const forgetEpoch1 = (): void => {
     log.batches.length = 3;
     log.electLeader(2);

@@ -1,5 +1,5 @@
-// How quickly clients switch to a new leader. The test controls time, so any time that passes after the leader is known is unnecessary
-// delay.
+// How quickly clients switch to a new leader. The test controls time, so any time that passes after the
+// leader is known is unnecessary delay.
 import { expect } from 'chai';
 import type { Producer, Receipt } from '@tidemark/client';
 import type { FakePartition } from '../fakes/fake-cluster.ts';
@@ -32,7 +32,9 @@ describe('client failover', () => {
     return fixture.clock.monotonicMs();
   };
 
-  /** Broker 1 has rejected the batch many times, the client watches for a new leader, and time has stopped. */
+  /**
+   * Broker 1 has rejected the batch many times, the client watches for a new leader, and time has stopped.
+   */
   const attemptInVain = async (
     producer: Producer<string, string>,
   ): Promise<{ readonly sent: Promise<Receipt>; readonly stoppedMs: number }> => {
@@ -108,7 +110,8 @@ describe('client failover', () => {
     const sent = send(producer);
     await until(() => fixture.cluster.heldResponses.length === 1);
     fixture.cluster.holdResponses = false;
-    // The response names broker 2 and its third epoch, and arrives after the client has learned about the new topic.
+    // The response names broker 2 and its third epoch, and arrives after the client has learned about the new
+    // topic.
     const remade = fixture.cluster.remakeTopic('orders').partitions[0]!;
     fixture.clock.advance(1_500);
     await until(() => fixture.cluster.brokers.some(({ watches }) => watches.size > 0));

@@ -1,4 +1,5 @@
-// Topics that do not exist. A mistyped name is reported early, but a topic that is created or recreated later is still used.
+// Topics that do not exist. A mistyped name is reported early, but a topic that is created or recreated later
+// is still used.
 import { expect } from 'chai';
 import { stringDeserializer } from '@tidemark/client';
 import { batchOf } from '../batches.ts';

@@ -1,4 +1,5 @@
-// The order of batches in a partition. The leader checks sequences like Kafka, and responses are lost, late or out of order.
+// The order of batches in a partition. The leader checks sequences like Kafka, and responses are lost, late
+// or out of order.
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { BatchBuilder } from '@tidemark/record';
@@ -188,7 +189,8 @@ describe('PartitionQueue', () => {
     const queue = opened(4);
     const [first, second] = [take(queue), take(queue)];
     const { identity: before } = first;
-    // The leader rejects the second batch permanently. Then the connection fails, so the outcome of the first batch is unknown.
+    // The leader rejects the second batch permanently. Then the connection fails, so the outcome of the first
+    // batch is unknown.
     expect(queue.abandonSequence(second)).to.equal(true);
     queue.discard(second);
     queue.reenqueue(first);

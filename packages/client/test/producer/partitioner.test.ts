@@ -16,7 +16,8 @@ describe('partitioner', () => {
     fixture.cluster.topics.get('orders')!.partitions.map(({ endOffset }) => endOffset);
 
   it('maps keys like Kafka: toPositive(murmur2(key)) % partitions', () => {
-    // Hashes from org.apache.kafka.common.utils.UtilsTest.testMurmur2, converted to positive numbers manually.
+    // Hashes from org.apache.kafka.common.utils.UtilsTest.testMurmur2, converted to positive numbers
+    // manually.
     const hashes: [string, number][] = [
       ['21', -973932308],
       ['foobar', -790332482],
@@ -117,7 +118,10 @@ describe('adaptive partitioning (KIP-794)', () => {
   const stored = (partitions: readonly number[]): number =>
     partitions.reduce((sum, at) => sum + fixture.cluster.partition('orders', at).batches.length, 0);
 
-  /** Sends records while broker 1 rejects everything, then lets it continue. Returns the share of batches sent to broker 1. */
+  /**
+   * Sends records while broker 1 rejects everything, then lets it continue. Returns the share of batches sent
+   * to broker 1.
+   */
   const shareOfSlow = async (config: Record<string, string | number>): Promise<number> => {
     const producer = fixture.producer({ config: { ...small, ...config } });
     await producer.partitionsFor('orders');

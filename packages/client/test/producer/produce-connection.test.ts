@@ -1,4 +1,5 @@
-// The pool overwrites released frames, so a release that comes too early changes the bytes that the server receives.
+// The pool overwrites released frames, so a release that comes too early changes the bytes that the server
+// receives.
 import { EventEmitter, once } from 'node:events';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { expect } from 'chai';

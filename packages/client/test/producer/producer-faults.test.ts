@@ -174,7 +174,8 @@ describe('producer fault handling', () => {
     fixture.clock.advance(20_001);
     await until(() => fixture.cluster.metadataRequests > requested);
     await quiet();
-    // The leader does not know about its election when the first batch arrives, but would when the second one does.
+    // The leader does not know about its election when the first batch arrives, but would when the second one
+    // does.
     fixture.cluster.onProduce = ({ attempt }) => (attempt === 2 ? 'UNKNOWN_TOPIC_ID' : 'store');
     fixture.cluster.holdResponses = true;
     const sent = [producer.send({ topic: 'orders', value: 'a' })];
@@ -466,7 +467,8 @@ describe('producer fault handling', () => {
   it('stores the batches behind an expired one exactly once', async () => {
     const producer = fixture.producer({ config: { ...oneByOne, 'linger.ms': 0 } });
     await producer.send({ topic: 'orders', value: 'first' });
-    // The leader appends the batch, but cannot confirm that it was replicated. No responses arrive for more than two minutes.
+    // The leader appends the batch, but cannot confirm that it was replicated. No responses arrive for more
+    // than two minutes.
     fixture.cluster.onProduce = () => 'lose-answer';
     const early = rejection(producer.send({ topic: 'orders', value: 'early' }));
     await until(() => log().endOffset === 2);

@@ -563,7 +563,8 @@ describe('a producer without free buffer.memory', () => {
       if (!producer.sendBytes('spread', count % 3, null, new Uint8Array(80))) await producer.ready();
     }
     await producer.flush();
-    // Eleven records fit in a batch, so the minimum is 28. Closing all batches whenever memory runs out would result in 38.
+    // Eleven records fit in a batch, so the minimum is 28. Closing all batches whenever memory runs out would
+    // result in 38.
     expect(producer.metrics.batchesSent).to.be.below(34);
   });
 

@@ -1,4 +1,5 @@
-// The types of settings. The compiler checks this file (`make verify`): an `@ts-expect-error` fails when its error disappears.
+// The types of settings. The compiler checks this file (`make verify`): an `@ts-expect-error` fails when its
+// error disappears.
 import { expect } from 'chai';
 import {
   Consumer,

@@ -202,7 +202,10 @@ describe('a transactional producer', () => {
   });
 
   describe('does not claim that a transaction was aborted that may be committed,', () => {
-    /** Commits a record. The first attempt succeeds without saying so. `change` happens before the second one, which returns `second`. */
+    /**
+     * Commits a record. The first attempt succeeds without saying so. `change` happens before the second one,
+     * which returns `second`.
+     */
     const commit = (first: ErrorName | 'lose', change: () => void, second?: ErrorName): Promise<unknown> => {
       const { transactions } = fixture.cluster;
       let attempts = 0;

@@ -1,5 +1,6 @@
-// Names of the fields of requests and responses, checked by the compiler, and access to a field by such a name. TypeScript cannot derive the
-// type of a field from a filtered key of a generic message, so the functions here assert what the types of the names guarantee.
+// Names of the fields of requests and responses, checked by the compiler, and access to a field by such a
+// name. TypeScript cannot derive the type of a field from a filtered key of a generic message, so the
+// functions here assert what the types of the names guarantee.
 
 import type { ResponseError } from '@tidemark/messages';
 

@@ -13,7 +13,10 @@ export interface MessageStream<Received, Sent> {
   readonly isBehind: boolean;
   /** True if the client sends only the request with which it has opened the stream. */
   readonly hasSingleRequest?: boolean;
-  /** Calls `listener` for each message, in order. Must be set when the stream is opened. A thrown error fails the stream. */
+  /**
+   * Calls `listener` for each message, in order. Must be set when the stream is opened. A thrown error fails
+   * the stream.
+   */
   onMessage(listener: (message: Received) => void): void;
   /** Calls `listener` when the client sends no more messages. Everything it sent has been received. */
   onHalfClose(listener: () => void): void;
@@ -27,7 +30,10 @@ export interface MessageStream<Received, Sent> {
   resume(): void;
   /** `taken` is called when the transport has accepted the message, but not after the end of the stream. */
   send(message: Sent, taken?: () => void): void;
-  /** Resolves when the transport has accepted the message or the stream has ended. Only one call may be pending. */
+  /**
+   * Resolves when the transport has accepted the message or the stream has ended. Only one call may be
+   * pending.
+   */
   sent(message: Sent): Promise<void>;
   /**
    * Called when a request fails whose client expects no response (`acks=0`). Kafka clients learn of the
@@ -63,7 +69,10 @@ export interface StreamDefinition<Context, Received, Sent> {
   open(context: Context, stream: MessageStream<Received, Sent>, onDenied?: OnDenied): StreamHandler;
 }
 
-/** Declares a request that opens a stream. The handler checks the permissions itself, because they can change while the stream is open. */
+/**
+ * Declares a request that opens a stream. The handler checks the permissions itself, because they can change
+ * while the stream is open.
+ */
 export const defineStream = <Context, Received, Sent>(
   definition: StreamDefinition<Context, Received, Sent>,
 ): StreamDefinition<Context, Received, Sent> => definition;

@@ -1,5 +1,5 @@
-// What request handlers know of their node: its running parts, and the ports through which they log and measure. Handlers use no
-// module-level state. The protocol adapters add a listener name for each listener.
+// What request handlers know of their node: its running parts, and the ports through which they log and
+// measure. Handlers use no module-level state. The protocol adapters add a listener name for each listener.
 
 import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { BrokerId, Clock } from '@tidemark/core';
@@ -21,7 +21,10 @@ import type { TrafficMeter } from './traffic/traffic-meter.ts';
 export interface NodeContext {
   /** `node.id`. On a broker this is also the broker id. */
   readonly self: BrokerId;
-  /** The listener on which the request arrived. Responses contain each broker's address for the listener of this name. */
+  /**
+   * The listener on which the request arrived. Responses contain each broker's address for the listener of
+   * this name.
+   */
   readonly listenerName: string;
   readonly listenerKind: ListenerKind;
   readonly clusterId: string;
@@ -52,7 +55,10 @@ export interface NodeContext {
   readonly listenerInspector?: ListenerInspector;
   /** Collects the health reports of all nodes. */
   readonly surveyCluster?: (timeoutMs: number) => Promise<ClusterSurvey>;
-  /** Returns the address in the notation in which callers' addresses are compared with ACLs, or undefined if it is no IP address. */
+  /**
+   * Returns the address in the notation in which callers' addresses are compared with ACLs, or undefined if
+   * it is no IP address.
+   */
   readonly canonicalAddress: (address: string) => string | undefined;
   readonly metrics: RequestMetrics;
   readonly tracing: RequestTracing;

@@ -36,9 +36,14 @@ export interface RequestSpan {
   end(attributes: Readonly<Record<string, string | number>>, failure?: string): void;
 }
 
-/** Returns undefined for requests that are not traced. `traceParent` is the W3C trace context that the client sent. */
+/**
+ * Returns undefined for requests that are not traced. `traceParent` is the W3C trace context that the client
+ * sent.
+ */
 export interface RequestTracing {
-  /** `receivedMs` is on the monotonic clock, so that the span includes the time the request waited for memory. */
+  /**
+   * `receivedMs` is on the monotonic clock, so that the span includes the time the request waited for memory.
+   */
   produce(traceParent: string | undefined, receivedMs: number): (RequestSpan & ProduceTrace) | undefined;
   /** Starts the span of a read. `name` is `fetch` for a long poll, or `push` for one message of a stream. */
   fetch(name: 'fetch' | 'push', traceParent: string | undefined): RequestSpan | undefined;

@@ -14,13 +14,16 @@ const byRpc = new Map<string, unknown>(
 );
 
 /**
- * The only place where a request loses its types. The caller must pass it messages of this RPC and a context of the right role; the gRPC
- * adapter has the compiler check both for every RPC.
+ * The only place where a request loses its types. The caller must pass it messages of this RPC and a context
+ * of the right role; the gRPC adapter has the compiler check both for every RPC.
  */
 export const requestOfRpc = (name: string): AnyRequest | undefined =>
   byRpc.get(name) as AnyRequest | undefined;
 
-/** Responds to requests that other nodes forward while this node is the active controller. They have been authorized there. */
+/**
+ * Responds to requests that other nodes forward while this node is the active controller. They have been
+ * authorized there.
+ */
 export function forwardedRequests(
   context: NodeContext,
 ): (name: string, request: Uint8Array) => Promise<Uint8Array> {

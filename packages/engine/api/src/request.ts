@@ -1,5 +1,5 @@
-// How a request is declared: one object with its name, the permissions it needs and its handler. `runRequest` applies authorization, quotas
-// and metrics in the same way for every protocol.
+// How a request is declared: one object with its name, the permissions it needs and its handler. `runRequest`
+// applies authorization, quotas and metrics in the same way for every protocol.
 
 import type { AccessRule, PerItemAccessRule } from './access/access-rule.ts';
 import type { Caller } from './access/caller.ts';
@@ -19,8 +19,8 @@ export interface ApiCall {
   /** Calls `listener` once, when the response has been sent or the client has disconnected. */
   onEnd(listener: () => void): void;
   /**
-   * Calls `listener` when the client has sent its next request, which waits for this response. Undefined for protocols in which requests do
-   * not wait for each other.
+   * Calls `listener` when the client has sent its next request, which waits for this response. Undefined for
+   * protocols in which requests do not wait for each other.
    */
   readonly onNextRequest?: (listener: () => void) => void;
   /**
@@ -46,13 +46,16 @@ export interface RequestDefinition<Context, Request, Response> {
   /** The name of the RPC. Also used in metrics and in the log. */
   readonly name: string;
   readonly allow: AccessRule<Request, Response>;
-  /** Number of partitions that the request creates or deletes. Counts against the quota `controller_mutation_rate` (KIP-599). */
+  /**
+   * Number of partitions that the request creates or deletes. Counts against the quota
+   * `controller_mutation_rate` (KIP-599).
+   */
   readonly mutations?: (request: Request, context: Context) => number;
   /** Size of the records in the request, in bytes. Limits the memory of requests that wait for a quota. */
   readonly recordBytes?: (request: Request) => number;
   /**
-   * Whether the request only keeps a lock, a membership or a transaction alive. A delay would make the client lose
-   * its work, so a limited number of such requests does not wait for `request_percentage`.
+   * Whether the request only keeps a lock, a membership or a transaction alive. A delay would make the client
+   * lose its work, so a limited number of such requests does not wait for `request_percentage`.
    */
   readonly isKeepAlive?: (request: Request) => boolean;
   /**
@@ -60,7 +63,10 @@ export interface RequestDefinition<Context, Request, Response> {
    * request when the client cannot be redirected to the controller.
    */
   readonly forwarded?: ForwardingFields<Request, Response>;
-  /** Throws `MalformedRequest` or `TidemarkError` if the request fails as a whole. Any other error is a bug and ends the process. */
+  /**
+   * Throws `MalformedRequest` or `TidemarkError` if the request fails as a whole. Any other error is a bug
+   * and ends the process.
+   */
   readonly handle: (context: Context, request: Request, call: ApiCall) => Promise<Response> | Response;
 }
 

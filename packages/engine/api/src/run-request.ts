@@ -1,5 +1,5 @@
-// Runs a request for a protocol adapter: authorization, quotas, the handler, forwarding to the active controller, and metrics. The order and
-// the rules are the same for every protocol.
+// Runs a request for a protocol adapter: authorization, quotas, the handler, forwarding to the active
+// controller, and metrics. The order and the rules are the same for every protocol.
 
 import { decodeUtf8, encodeUtf8, errorTable, isFailure, TidemarkError } from '@tidemark/core';
 import { Authorization } from './access/authorization.ts';
@@ -16,7 +16,8 @@ import { requestTimeoutOf } from './requests/request-timeout.ts';
 export type OnDenied = (name: string, caller: Caller) => void;
 
 /**
- * Returns the response. Throws what the handler throws, CLUSTER_AUTHORIZATION_FAILED, and NETWORK_EXCEPTION while the node is withdrawn.
+ * Returns the response. Throws what the handler throws, CLUSTER_AUTHORIZATION_FAILED, and NETWORK_EXCEPTION
+ * while the node is withdrawn.
  */
 export async function runRequest<Context extends NodeContext, Request, Response extends object>(
   context: Context,
@@ -98,9 +99,10 @@ function hasError(response: object): boolean {
 
 const hasOwnError = (message: object): boolean => 'error' in message && message.error != null;
 
-// Some requests can only be served by the active controller. If clients can reach it, they are redirected. If it has no client listener,
-// because it is not a broker, this node forwards the request over the PEER listener (like KIP-590's envelope). As in Kafka, clients therefore
-// never need to connect to a dedicated controller.
+// Some requests can only be served by the active controller. If clients can reach it, they are redirected. If
+// it has no client listener, because it is not a broker, this node forwards the request over the PEER
+// listener (like KIP-590's envelope). As in Kafka, clients therefore never need to connect to a dedicated
+// controller.
 
 const NOT_CONTROLLER = errorTable.NOT_CONTROLLER.code;
 
@@ -117,7 +119,8 @@ async function orForwarded<Request, Response>(
   const bytes = encodeUtf8(JSON.stringify(request));
   const timeoutMs = requestTimeoutOf({ timeoutMs: fieldOf<Request, number>(request, fields.timeout) });
   const forwarded = await context.metadata.forward(name, bytes, timeoutMs, fields.attemptMs);
-  // A controller that is still starting serves no forwarded requests. The client retries after NOT_CONTROLLER.
+  // A controller that is still starting serves no forwarded requests. The client retries after
+  // NOT_CONTROLLER.
   if (isFailure(forwarded) && forwarded.error === 'UNSUPPORTED_VERSION') return response;
   if (isFailure(forwarded)) return errorResponse(fields.error, quorumError(context, forwarded));
   return JSON.parse(decodeUtf8(forwarded.response)) as Response;

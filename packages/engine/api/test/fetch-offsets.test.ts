@@ -1,4 +1,5 @@
-// A broker that has not heard yet that it is no longer the coordinator must not return outdated offsets to consumers that use transactions.
+// A broker that has not heard yet that it is no longer the coordinator must not return outdated offsets to
+// consumers that use transactions.
 
 import { expect } from 'chai';
 import { failure, type Failure } from '@tidemark/core';

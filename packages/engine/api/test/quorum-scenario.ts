@@ -1,5 +1,5 @@
-// A small simulated cluster for handler tests: a metadata image built from records, and a quorum node that returns what the test defines
-// and records the calls.
+// A small simulated cluster for handler tests: a metadata image built from records, and a quorum node that
+// returns what the test defines and records the calls.
 
 import { brokerConfigs, resolveConfig, listenerKind, type ListenerKind } from '@tidemark/config';
 import {

@@ -8,7 +8,10 @@ import { allowAllAuthorizer, type BrokerContext, type ApiCall } from '@tidemark/
 import { cancelScheduledRecords } from '../src/requests/schedule/cancel-scheduled-records.ts';
 import { listScheduledRecords } from '../src/requests/schedule/list-scheduled-records.ts';
 
-/** A broker with a scheduled record of `sizeBytes` in each partition. With `isReplaced`, it does not know yet that there is another leader. */
+/**
+ * A broker with a scheduled record of `sizeBytes` in each partition. With `isReplaced`, it does not know yet
+ * that there is another leader.
+ */
 function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
   const payload = encodePayload({ key: null, value: new Uint8Array(sizeBytes), headers: [] });
   const responses = {

@@ -1,4 +1,5 @@
-// The steps of a change of bindings, against a real controller. The test decides what the leaders and the group report.
+// The steps of a change of bindings, against a real controller. The test decides what the leaders and the
+// group report.
 import { expect } from 'chai';
 import { encodeMetadataRecord, type ControllerCommand } from '@tidemark/controller';
 import { BindingCoordinator } from '@tidemark/coordinators';

@@ -1,5 +1,6 @@
-// The smallest useful shard: counters that expire. A node with a coordinator for them shows that `runtime/coordinator` needs only a shard and
-// a topic. Replica 2 exists only in the metadata, so the test controls when the high watermark advances.
+// The smallest useful shard: counters that expire. A node with a coordinator for them shows that
+// `runtime/coordinator` needs only a shard and a topic. Replica 2 exists only in the metadata, so the test
+// controls when the high watermark advances.
 
 import { CoordinatedPartition, Coordinator, defaultCoordinatorLimits } from '@tidemark/coordinators';
 import {

@@ -8,7 +8,9 @@ const imageWith = (...ids: string[]) =>
   ({ topicById: (id: string) => (ids.includes(id) ? {} : undefined) }) as unknown as MetadataImage;
 
 describe('DeletedTopicCleaner', () => {
-  /** What is left of the stored topics after three cleanings, while the local image has only the topic `old`. */
+  /**
+   * What is left of the stored topics after three cleanings, while the local image has only the topic `old`.
+   */
   async function leftWith(
     currentImage: (stored: Set<string>) => MetadataImage | undefined,
   ): Promise<string[]> {

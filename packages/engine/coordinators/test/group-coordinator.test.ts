@@ -334,7 +334,8 @@ describe('a broker that becomes group coordinator', () => {
     expect(waiting.of).to.equal('NOT_COORDINATOR');
     expect(await node.clock.settle(joining)).to.deep.include({ error: 'NOT_COORDINATOR' });
     expect(node.committed('g')).to.equal('NOT_COORDINATOR');
-    // This broker leads again. The unacknowledged commit is still in the log and is committed in the new epoch.
+    // This broker leads again. The unacknowledged commit is still in the log and is committed in the new
+    // epoch.
     node.decide({ leader: 1 });
     await node.clock.advance(10);
     expect(node.committed('g')).to.equal('COORDINATOR_LOAD_IN_PROGRESS');

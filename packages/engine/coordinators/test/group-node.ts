@@ -1,5 +1,5 @@
-// A node with a group coordinator and a single `__consumer_offsets` partition for all groups. Replica 2 exists only in the metadata, so the
-// test controls when the high watermark advances.
+// A node with a group coordinator and a single `__consumer_offsets` partition for all groups. Replica 2
+// exists only in the metadata, so the test controls when the high watermark advances.
 
 import {
   defaultCoordinatorLimits,

@@ -1,5 +1,5 @@
-// Offset handling of a coordinator outside the group state machine: recreated topics, groups and commits of any size, and consumers without
-// membership.
+// Offset handling of a coordinator outside the group state machine: recreated topics, groups and commits of
+// any size, and consumers without membership.
 import type { Offset, PartitionIndex, TopicId } from '@tidemark/core';
 import { encodeGroupRecord, NO_GENERATION, NO_MEMBER_ID, type GroupId } from '@tidemark/group';
 import { BatchBuilder, validateBatches, type Codecs } from '@tidemark/record';

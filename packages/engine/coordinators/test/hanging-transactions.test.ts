@@ -16,7 +16,10 @@ import { SimClock } from '@tidemark/simulation';
 const SELF = 1 as BrokerId;
 const OPEN = { currentTxnFirstOffset: 10, epoch: 3 };
 
-/** Aborts the transaction of producer 7 in orders-0. Broker 1 leads it and coordinates one partition, `other` coordinates the second one. */
+/**
+ * Aborts the transaction of producer 7 in orders-0. Broker 1 leads it and coordinates one partition, `other`
+ * coordinates the second one.
+ */
 async function abort(other: number, released: Failure | undefined): Promise<readonly [string, number]> {
   const clock = new SimClock();
   const markers: TransactionMarker[] = [];

@@ -1,4 +1,5 @@
-// Tombstones and transaction markers stay until every replica has them. A replica that has missed one copies the partition again.
+// Tombstones and transaction markers stay until every replica has them. A replica that has missed one copies
+// the partition again.
 
 import { expect } from 'chai';
 import { NO_LIMIT } from '@tidemark/config';

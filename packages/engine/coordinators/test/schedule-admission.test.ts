@@ -173,7 +173,10 @@ describe('a scheduled record', () => {
   });
 
   describe('in an open transaction', () => {
-    /** Offset 0 is accepted. The control record at 1 is below the last stable offset, and stands for the record at 2. */
+    /**
+     * Offset 0 is accepted. The control record at 1 is below the last stable offset, and stands for the
+     * record at 2.
+     */
     beforeEach(async () => {
       node.coordinatorError = UNAVAILABLE;
       await send(records('S'));

@@ -1,4 +1,5 @@
-// Share groups at their coordinator: share states exist before members get partitions, and are deleted with the group. And where groups start.
+// Share groups at their coordinator: share states exist before members get partitions, and are deleted with
+// the group. And where groups start.
 
 import { expect } from 'chai';
 import type { OffsetReset } from '@tidemark/config';
@@ -176,7 +177,10 @@ describe('a share group starts in a partition', () => {
   let requested: string[];
   let handler: PeerRequestHandler;
 
-  /** Broker 1 sends the requests, and `leader` leads the partition, which has 100 records. One of them is at or after each time. */
+  /**
+   * Broker 1 sends the requests, and `leader` leads the partition, which has 100 records. One of them is at
+   * or after each time.
+   */
   function starts(leader: number): ShareStartOffsetResolver {
     const clock = new ManualClock();
     Object.defineProperty(clock, 'wallMs', { value: () => NOW });

@@ -1,5 +1,5 @@
-// A node with a partition that share groups consume, and a single partition of `__share_group_state`. Replica 2 of the latter exists only in
-// the metadata, so the test controls when changes are stored.
+// A node with a partition that share groups consume, and a single partition of `__share_group_state`. Replica
+// 2 of the latter exists only in the metadata, so the test controls when changes are stored.
 
 import { defaultCoordinatorLimits, ShareStateCoordinator, ShareStateClient } from '@tidemark/coordinators';
 import {

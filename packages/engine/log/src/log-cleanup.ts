@@ -1,5 +1,6 @@
-// Decides which part of a log retention, DeleteRecords and compaction may work on, and rolls an idle segment for them. Contract: retention and
-// compaction stop at the last stable offset, DeleteRecords at the acknowledgeable end. `PartitionLog` documents the methods.
+// Decides which part of a log retention, DeleteRecords and compaction may work on, and rolls an idle segment
+// for them. Contract: retention and compaction stop at the last stable offset, DeleteRecords at the
+// acknowledgeable end. `PartitionLog` documents the methods.
 
 import { failure, type Failure, type Offset } from '@tidemark/core';
 import type { LogWriter } from './append/log-writer.ts';

@@ -1,5 +1,5 @@
-// Configuration of a partition's log, with Kafka's defaults (TopicConfig and LogConfig). Contract: a plain value.
-// `PartitionLog.updateConfig` accepts a new one at any time and applies it from the next append on.
+// Configuration of a partition's log, with Kafka's defaults (TopicConfig and LogConfig). Contract: a plain
+// value. `PartitionLog.updateConfig` accepts a new one at any time and applies it from the next append on.
 
 import { NO_LIMIT } from '@tidemark/config';
 
@@ -7,9 +7,15 @@ import { NO_LIMIT } from '@tidemark/config';
 export interface LogConfig {
   /** `segment.bytes`: maximum size of a segment. A batch that would exceed it starts a new one. */
   readonly segmentBytes: number;
-  /** `segment.ms`: maximum difference between the timestamps of the first batch and a new one. A later batch starts a new segment. */
+  /**
+   * `segment.ms`: maximum difference between the timestamps of the first batch and a new one. A later batch
+   * starts a new segment.
+   */
   readonly segmentMs: number;
-  /** `segment.index.bytes`: maximum size of the offset index and of the time index. A full index starts a new segment. */
+  /**
+   * `segment.index.bytes`: maximum size of the offset index and of the time index. A full index starts a new
+   * segment.
+   */
   readonly segmentIndexBytes: number;
   /** `index.interval.bytes`: approximate number of log bytes per index entry. */
   readonly indexIntervalBytes: number;
@@ -39,7 +45,9 @@ export interface LogConfig {
   readonly producerIdExpirationMs: number;
   /** `cleanup.policy`. Default: `delete`. */
   readonly cleanupPolicy?: CleanupPolicy | undefined;
-  /** `min.cleanable.dirty.ratio`: fraction of the log that must be dirty before it is cleaned. Default: 0.5. */
+  /**
+   * `min.cleanable.dirty.ratio`: fraction of the log that must be dirty before it is cleaned. Default: 0.5.
+   */
   readonly minCleanableDirtyRatio?: number | undefined;
   /** `delete.retention.ms`: how long a tombstone is kept after its first cleaning. Default: one day. */
   readonly deleteRetentionMs?: number | undefined;
@@ -47,7 +55,10 @@ export interface LogConfig {
   readonly minCompactionLagMs?: number | undefined;
   /** `record.id.window.ms`: records with IDs are not compacted for this long. Default: 0. */
   readonly recordIdWindowMs?: number;
-  /** `max.compaction.lag.ms`: a log with older dirty records is cleaned regardless of the ratio. Default: no limit. */
+  /**
+   * `max.compaction.lag.ms`: a log with older dirty records is cleaned regardless of the ratio. Default: no
+   * limit.
+   */
   readonly maxCompactionLagMs?: number | undefined;
   /** `message.timestamp.type`. Default: `CreateTime`. */
   readonly messageTimestampType?: 'CreateTime' | 'LogAppendTime' | undefined;
@@ -63,7 +74,9 @@ export const isCompacted = ({ cleanupPolicy }: LogConfig): boolean =>
 /** Whether retention by time and size applies. */
 export const hasRetention = ({ cleanupPolicy }: LogConfig): boolean => cleanupPolicy !== 'compact';
 
-/** Segments of a compacted log roll early enough to be cleaned within `max.compaction.lag.ms`, as in Kafka. */
+/**
+ * Segments of a compacted log roll early enough to be cleaned within `max.compaction.lag.ms`, as in Kafka.
+ */
 export function maxSegmentMs(config: LogConfig): number {
   return isCompacted(config)
     ? Math.min(config.segmentMs, config.maxCompactionLagMs ?? NO_LIMIT)

@@ -26,8 +26,8 @@ export interface IndexCache {
   /** Loads the indexes of an inactive segment from memory or its files, or rebuilds them from the log. */
   load(segment: Segment, endOffset: number): Promise<SegmentIndexes>;
   /**
-   * Call this when the segment was removed or keeps its indexes in memory from now on. Once it resolves, no index file of the segment will
-   * be written.
+   * Call this when the segment was removed or keeps its indexes in memory from now on. Once it resolves, no
+   * index file of the segment will be written.
    */
   retire(segment: Segment): Promise<void>;
 }
@@ -67,13 +67,14 @@ export interface LogContext {
   goOffline(cause: unknown): void;
   warn(message: string, cause?: unknown): void;
   /**
-   * Decides what a failed disk operation means for the folder. `full`: the folder continues and the caller must revert its operation.
-   * `offline`: the folder goes offline, if it is not yet. Rethrows errors that do not come from the disk, because they are bugs.
+   * Decides what a failed disk operation means for the folder. `full`: the folder continues and the caller
+   * must revert its operation. `offline`: the folder goes offline, if it is not yet. Rethrows errors that do
+   * not come from the disk, because they are bugs.
    */
   handleDiskError(error: unknown): 'full' | 'offline';
   /**
-   * Durably lowers the checkpoints before a truncation: nothing at or above `offset` counts as synced, and nothing at or above `end` as
-   * committed.
+   * Durably lowers the checkpoints before a truncation: nothing at or above `offset` counts as synced, and
+   * nothing at or above `end` as committed.
    */
   lowerRecoveryPoint(name: string, offset: number, end: number): Promise<void>;
   /** Records up to where the partition is synced and indexed. Persisted with the next checkpoint. */
@@ -99,7 +100,10 @@ export interface LogContext {
   raiseOffloadedEnd(name: string, offset: number): Promise<void>;
   /** Resets the log's `offloadedEnd` to 0. The change is persisted with the next checkpoint. */
   clearOffloadedEnd(name: string): void;
-  /** Durably saves the partition's log start offset. Rejects if the disk is full; the next successful checkpoint then includes it. */
+  /**
+   * Durably saves the partition's log start offset. Rejects if the disk is full; the next successful
+   * checkpoint then includes it.
+   */
   saveLogStart(name: string, offset: number): Promise<void>;
   /** Sets the partition's log start offset in memory. It is persisted with the next checkpoint. */
   setLogStart(name: string, offset: number): void;

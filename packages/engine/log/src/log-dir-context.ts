@@ -1,6 +1,6 @@
-// The shared `LogContext` of all partitions in a log folder. Also decides what happens when the disk fails. Contract: the folder goes
-// offline once and permanently, and all partitions and the owner are notified. Errors that do not come from the disk are bugs and are
-// rethrown.
+// The shared `LogContext` of all partitions in a log folder. Also decides what happens when the disk fails.
+// Contract: the folder goes offline once and permanently, and all partitions and the owner are notified.
+// Errors that do not come from the disk are bugs and are rethrown.
 
 import { brokerConfigs } from '@tidemark/config';
 import {
@@ -30,7 +30,10 @@ const MIB = 1024 * 1024;
 const MAX_IDLE_FILES = 256;
 
 export interface LogDirSettings {
-  /** Codecs for `offsetForTimestamp` in compressed batches. Without them the result is the first offset of the batch. */
+  /**
+   * Codecs for `offsetForTimestamp` in compressed batches. Without them the result is the first offset of the
+   * batch.
+   */
   readonly codecs?: Codecs | undefined;
   /** The buffer pool for reads and for the tail cache. Default: a new pool for this folder. */
   readonly buffers?: BufferPool | undefined;
@@ -38,7 +41,10 @@ export interface LogDirSettings {
    * Compacts large batches outside the event loop. Without a worker, they are compacted on the event loop.
    */
   readonly batchWorker?: BatchWorker | undefined;
-  /** Memory for recently appended batches of all partitions, in bytes. Default: that of `log.tail.bytes`. 0 disables the cache. */
+  /**
+   * Memory for recently appended batches of all partitions, in bytes. Default: that of `log.tail.bytes`. 0
+   * disables the cache.
+   */
   readonly tailBytes?: number | undefined;
   /** Size at which a gathered write is closed, in bytes. Default: 8 MiB. */
   readonly maxWriteBytes?: number | undefined;
@@ -50,13 +56,16 @@ export interface LogDirSettings {
   readonly indexCacheBytes?: number | undefined;
   /** Memory for search indexes, in bytes. Nothing is used before the first search. Default: 64 MiB. */
   readonly searchIndexCacheBytes?: number | undefined;
-  /** Maximum number of file descriptors, at least 4. Beyond it, the least recently used file is synced and closed. Default: 2,048. */
+  /**
+   * Maximum number of file descriptors, at least 4. Beyond it, the least recently used file is synced and
+   * closed. Default: 2,048.
+   */
   readonly maxOpenFiles?: number | undefined;
   /** The partition whose disk operations do not queue behind those of the others. */
   readonly urgentPartition?: string | undefined;
   /**
-   * A checkpoint saves the indexes, epochs and producer state of a log only if it has grown by this many bytes since they were saved. Otherwise
-   * opening the log reads these bytes again. Default: 64 KiB.
+   * A checkpoint saves the indexes, epochs and producer state of a log only if it has grown by this many
+   * bytes since they were saved. Otherwise opening the log reads these bytes again. Default: 64 KiB.
    */
   readonly checkpointBytes?: number | undefined;
   /**
@@ -79,7 +88,9 @@ export interface LogDirEvents {
   onOffline(cause: unknown): void;
   /** Called for problems that were repaired or do not stop the log. */
   onWarning?: ((message: string, cause?: unknown) => void) | undefined;
-  /** Called whenever a write fails because the disk is full. `hasSpace` shows whether there is space again. */
+  /**
+   * Called whenever a write fails because the disk is full. `hasSpace` shows whether there is space again.
+   */
   onDiskFull?: (() => void) | undefined;
 }
 
@@ -257,7 +268,10 @@ export class LogDirContext implements LogContext {
     this.checkpoints.logStarts.set(name, offset);
   }
 
-  /** Saves checkpoints. If the disk is full, reports it and keeps the old files. Any other error takes the folder offline. */
+  /**
+   * Saves checkpoints. If the disk is full, reports it and keeps the old files. Any other error takes the
+   * folder offline.
+   */
   async attempt(what: string, save: () => Promise<void>): Promise<boolean> {
     if (this.#offline !== undefined) return false;
     try {
@@ -270,7 +284,10 @@ export class LogDirContext implements LogContext {
     }
   }
 
-  /** Rejects if the disk is full; the caller decides what to do. Any other error also takes the folder offline. */
+  /**
+   * Rejects if the disk is full; the caller decides what to do. Any other error also takes the folder
+   * offline.
+   */
   async #save(checkpoint: OffsetCheckpoint): Promise<void> {
     if (this.#offline !== undefined) throw TidemarkError.from(this.#offline);
     try {

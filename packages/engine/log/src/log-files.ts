@@ -1,5 +1,6 @@
-// Writes the partition's files besides the log itself in the background: leader epochs, indexes, producer snapshots and the manifest. Contract:
-// `checkpoint` persists everything that recovery needs to start at the given offset: log, indexes, epochs and producer state.
+// Writes the partition's files besides the log itself in the background: leader epochs, indexes, producer
+// snapshots and the manifest. Contract: `checkpoint` persists everything that recovery needs to start at the
+// given offset: log, indexes, epochs and producer state.
 
 import { invariant, TidemarkError } from '@tidemark/core';
 import type { RollSnapshot } from './append/commit-queue.ts';
@@ -34,7 +35,8 @@ export class LogFiles {
   readonly #context: LogContext;
   readonly #state: LogState;
   /**
-   * Snapshots captured when a segment rolled, written once the log below them is synced. Limited by the number of rolls between two syncs.
+   * Snapshots captured when a segment rolled, written once the log below them is synced. Limited by the
+   * number of rolls between two syncs.
    */
   #rollSnapshots: RollSnapshot[] = [];
   #snapshotOffset = -1;
@@ -70,13 +72,19 @@ export class LogFiles {
     if (this.#snapshotOffset > offset) this.#snapshotOffset = -1;
   }
 
-  /** Writes the indexes and snapshots of rolled and synced segments, then releases their memory and file handles. */
+  /**
+   * Writes the indexes and snapshots of rolled and synced segments, then releases their memory and file
+   * handles.
+   */
   async finishRolled(): Promise<void> {
     await this.#finishRolled();
     await this.#state.manifest.save(this.#state);
   }
 
-  /** Call this after the log start offset has moved, or the manifest was withdrawn. On a full disk, the next checkpoint saves it. */
+  /**
+   * Call this after the log start offset has moved, or the manifest was withdrawn. On a full disk, the next
+   * checkpoint saves it.
+   */
   async saveManifest(): Promise<void> {
     await this.attempt('The manifest', () => this.#state.manifest.save(this.#state));
   }
@@ -125,7 +133,10 @@ export class LogFiles {
     this.#saved = position;
   }
 
-  /** Persists the producer state that an empty log starts with. Creates the segment's file, without which recovery ignores snapshots. */
+  /**
+   * Persists the producer state that an empty log starts with. Creates the segment's file, without which
+   * recovery ignores snapshots.
+   */
   async saveInitialProducers(): Promise<void> {
     const { segments, producers, directory, nextOffset } = this.#state;
     if (producers.size === 0 && !producers.forgottenAt(nextOffset).ranges?.length) return;
@@ -191,7 +202,10 @@ export class LogFiles {
     };
   }
 
-  /** Call this after producers have expired. Without a new snapshot, recovery would find them again in the end of the log. */
+  /**
+   * Call this after producers have expired. Without a new snapshot, recovery would find them again in the end
+   * of the log.
+   */
   outdateProducers(): void {
     this.#saved = undefined;
     this.#snapshotOffset = -1;
@@ -228,7 +242,10 @@ export class LogFiles {
     }
   }
 
-  /** Runs work that can be postponed. Reports errors and returns false if the disk is full. Other disk errors take the folder offline. */
+  /**
+   * Runs work that can be postponed. Reports errors and returns false if the disk is full. Other disk errors
+   * take the folder offline.
+   */
   async attempt(what: string, work: () => Promise<void>): Promise<boolean> {
     try {
       await work();

@@ -1,5 +1,6 @@
-// The operations on the files of a log besides appends and reads: checkpoints, truncation and closing. Contract: they run one at a time, also
-// with those that other parts pass to `run`. A closed log no longer touches its directory.
+// The operations on the files of a log besides appends and reads: checkpoints, truncation and closing.
+// Contract: they run one at a time, also with those that other parts pass to `run`. A closed log no longer
+// touches its directory.
 
 import { Mutex } from '@tidemark/async';
 import { DiskError, type Offset, type ProducerId, TidemarkError } from '@tidemark/core';
@@ -214,7 +215,10 @@ export class LogMaintenance {
     if (this.#context.offline !== undefined) throw TidemarkError.from(this.#context.offline);
   }
 
-  /** Runs a truncation without concurrent operations. Appends are rejected while it waits for its turn, because the log end will change. */
+  /**
+   * Runs a truncation without concurrent operations. Appends are rejected while it waits for its turn,
+   * because the log end will change.
+   */
   #exclusively(work: () => Promise<void>): Promise<Offset> {
     this.#writer.admission.truncations += 1;
     return this.run(async () => {

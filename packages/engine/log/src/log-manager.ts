@@ -1,6 +1,7 @@
-// The log folder of one node: locks the directory, opens and deletes partition logs, and holds their shared state (checkpoints, memory
-// budget of the tail caches, disk state). Contract: the folder counts as cleanly closed only if `close` succeeds. The broker calls
-// `checkpoint`, `saveHighWatermarks` and `runRetention` periodically. The only timers here are for delayed file removals.
+// The log folder of one node: locks the directory, opens and deletes partition logs, and holds their shared
+// state (checkpoints, memory budget of the tail caches, disk state). Contract: the folder counts as cleanly
+// closed only if `close` succeeds. The broker calls `checkpoint`, `saveHighWatermarks` and `runRetention`
+// periodically. The only timers here are for delayed file removals.
 
 import { Semaphore } from '@tidemark/async';
 import {
@@ -33,7 +34,10 @@ import { takeCleanShutdown, writeCleanShutdown, type CleanShutdown } from './rec
 import { recoverLog } from './recovery/recovery.ts';
 import { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 
-/** Number of logs that are opened or closed concurrently. Each has a few open files and a buffer of up to 1 MiB. */
+/**
+ * Number of logs that are opened or closed concurrently. Each has a few open files and a buffer of up to 1
+ * MiB.
+ */
 const LOGS_AT_ONCE = 32;
 const DEFAULT_MAX_OPEN_FILES = 2_048;
 
@@ -65,8 +69,8 @@ export class LogManager {
   readonly #logs = new Map<string, Promise<PartitionLog>>();
   readonly #open = new Map<string, PartitionLog>();
   /**
-   * Partitions found at the start that were not opened since. Their files are unchanged since the last shutdown, which may have been
-   * unclean.
+   * Partitions found at the start that were not opened since. Their files are unchanged since the last
+   * shutdown, which may have been unclean.
    */
   readonly #untouched = new Set<string>();
   readonly #semaphore = new Semaphore(LOGS_AT_ONCE);
@@ -193,7 +197,10 @@ export class LogManager {
     }
   }
 
-  /** Whether 1 MiB can be written. Tests this with a temporary file. Any error other than a full disk takes the folder offline. */
+  /**
+   * Whether 1 MiB can be written. Tests this with a temporary file. Any error other than a full disk takes
+   * the folder offline.
+   */
   hasSpace(): Promise<boolean> {
     this.#probe ??= this.#probeFreeSpace().finally(() => {
       this.#probe = undefined;
@@ -231,7 +238,9 @@ export class LogManager {
     return this.#directories.existing();
   }
 
-  /** The partitions whose directory has disappeared. They cannot be opened until `deletePartition` is called. */
+  /**
+   * The partitions whose directory has disappeared. They cannot be opened until `deletePartition` is called.
+   */
   listMissingPartitions(): readonly HostedPartition[] {
     return this.#directories.missing();
   }
@@ -247,12 +256,14 @@ export class LogManager {
   }
 
   /**
-   * Opens the log of `<topic>-<partition>` and creates it if necessary. Concurrent callers get the same log. Rejects with:
+   * Opens the log of `<topic>-<partition>` and creates it if necessary. Concurrent callers get the same log.
+   * Rejects with:
    * - INVALID_TOPIC_EXCEPTION if the name is invalid
    * - INCONSISTENT_TOPIC_ID if the directory belongs to another topic
-   * - CORRUPT_MESSAGE if the log has lost synced records, or its whole directory. The call can be repeated after a repair.
-   * - KAFKA_STORAGE_ERROR for disk errors. A failed disk takes the folder offline. A full disk and missing permissions
-   *   do not, and the call can be repeated.
+   * - CORRUPT_MESSAGE if the log has lost synced records, or its whole directory. The call can be repeated
+   *   after a repair.
+   * - KAFKA_STORAGE_ERROR for disk errors. A failed disk takes the folder offline. A full disk and missing
+   *   permissions do not, and the call can be repeated.
    */
   openPartition(name: string, topicId: TopicId, config: LogConfig): Promise<PartitionLog> {
     const known = this.#logs.get(name);
@@ -264,9 +275,9 @@ export class LogManager {
   }
 
   /**
-   * Closes the log and renames its directory, which is removed after `file.delete.delay.ms`. The name can be reused once this resolves. If
-   * it rejects, the partition is closed but its data still exists. Resolves with false, and leaves the directory alone, if this folder has
-   * not created it.
+   * Closes the log and renames its directory, which is removed after `file.delete.delay.ms`. The name can be
+   * reused once this resolves. If it rejects, the partition is closed but its data still exists. Resolves
+   * with false, and leaves the directory alone, if this folder has not created it.
    */
   async deletePartition(name: string): Promise<boolean> {
     // Wait for an open that is in progress. Its error is ignored here, because the caller of `openPartition`
@@ -287,8 +298,8 @@ export class LogManager {
   }
 
   /**
-   * Renames the directory of a log that is not open to `<name>.<id>-stray`, which is never deleted. If it was the partition's own directory,
-   * the partition is missing afterwards.
+   * Renames the directory of a log that is not open to `<name>.<id>-stray`, which is never deleted. If it was
+   * the partition's own directory, the partition is missing afterwards.
    */
   async setAside(name: string): Promise<void> {
     invariant(!this.#logs.has(name), 'a directory that is set aside is not open', { name });
@@ -304,8 +315,8 @@ export class LogManager {
   }
 
   /**
-   * Writes `replication-offset-checkpoint`. Keeps the saved values of partitions that are not in the map. Takes the folder offline if one of
-   * these logs appends to a file that was removed.
+   * Writes `replication-offset-checkpoint`. Keeps the saved values of partitions that are not in the map.
+   * Takes the folder offline if one of these logs appends to a file that was removed.
    */
   async saveHighWatermarks(highWatermarks: ReadonlyMap<string, Offset>): Promise<void> {
     const saved = this.#context.checkpoints.highWatermarks;
@@ -337,8 +348,9 @@ export class LogManager {
   }
 
   /**
-   * Syncs every log, saves the indexes and producer state of those that have grown by `checkpointBytes`, and then the recovery points, so that a recovery has little to check. Does not
-   * reject if the disk is full or has failed. A full disk is reported, and the next checkpoint tries again.
+   * Syncs every log, saves the indexes and producer state of those that have grown by `checkpointBytes`, and
+   * then the recovery points, so that a recovery has little to check. Does not reject if the disk is full or
+   * has failed. A full disk is reported, and the next checkpoint tries again.
    */
   async checkpoint(): Promise<void> {
     for (const log of [...this.#open.values()]) {
@@ -351,8 +363,8 @@ export class LogManager {
   }
 
   /**
-   * Runs retention in every open log and returns the number of removed segments. `highWatermarkOf` defaults to each log's acknowledgeable
-   * end.
+   * Runs retention in every open log and returns the number of removed segments. `highWatermarkOf` defaults
+   * to each log's acknowledgeable end.
    */
   async runRetention(nowMs: number, highWatermarkOf?: (name: string) => Offset | undefined): Promise<number> {
     let removed = 0;
@@ -364,9 +376,10 @@ export class LogManager {
   }
 
   /**
-   * Cleans the log with the highest dirty ratio among the logs that are due. Returns the report, or undefined if none was due. Call it
-   * sequentially: again immediately after a cleaning, otherwise after `log.cleaner.backoff.ms`. Rejects with KAFKA_STORAGE_ERROR if the
-   * disk fails. A log that cannot be cleaned because of its contents is reported and skipped.
+   * Cleans the log with the highest dirty ratio among the logs that are due. Returns the report, or undefined
+   * if none was due. Call it sequentially: again immediately after a cleaning, otherwise after
+   * `log.cleaner.backoff.ms`. Rejects with KAFKA_STORAGE_ERROR if the disk fails. A log that cannot be
+   * cleaned because of its contents is reported and skipped.
    */
   async cleanNext(
     nowMs: number,
@@ -383,7 +396,10 @@ export class LogManager {
     return dirtiest?.log.clean(dirtiest.part, nowMs);
   }
 
-  /** Permanently stops cleaning, checkpoints and checks of segments, also running ones. Call this before waiting for them and closing the folder. */
+  /**
+   * Permanently stops cleaning, checkpoints and checks of segments, also running ones. Call this before
+   * waiting for them and closing the folder.
+   */
   stopBackgroundWork(): void {
     this.#context.isStopping = true;
   }
@@ -398,9 +414,10 @@ export class LogManager {
   }
 
   /**
-   * Closes every log and saves the checkpoints. If that succeeds, writes the clean shutdown marker with the broker's epoch. The marker is
-   * omitted if a log from an earlier unclean shutdown was never opened, because the next run would trust its indexes, epochs and producer
-   * state. Always releases the lock of the folder. Rejects if the shutdown was not clean.
+   * Closes every log and saves the checkpoints. If that succeeds, writes the clean shutdown marker with the
+   * broker's epoch. The marker is omitted if a log from an earlier unclean shutdown was never opened, because
+   * the next run would trust its indexes, epochs and producer state. Always releases the lock of the folder.
+   * Rejects if the shutdown was not clean.
    */
   async close(options: { readonly brokerEpoch?: BrokerEpoch | undefined } = {}): Promise<void> {
     if (this.#isClosed) return;
@@ -474,7 +491,8 @@ export class LogManager {
     } catch (error) {
       // Drop the cached file handles, because an operator may replace the files before the next attempt.
       await this.#context.files.forgetIn(directory);
-      // Nothing was acknowledged based on this log yet, so an error that affects only this log does not take the folder offline.
+      // Nothing was acknowledged based on this log yet, so an error that affects only this log does not take
+      // the folder offline.
       if (error instanceof DiskError && classifyDiskError(error) !== 'refused')
         this.#context.handleDiskError(error);
       throw storageError(error);

@@ -1,5 +1,6 @@
-// The state that the parts of one log share. Contract: each offset has a single writer. logStart <= flushed <= written <= next, where written
-// is the log end offset for readers and next is the offset of the next append.
+// The state that the parts of one log share. Contract: each offset has a single writer. logStart <= flushed
+// <= written <= next, where written is the log end offset for readers and next is the offset of the next
+// append.
 
 import type { Offset } from '@tidemark/core';
 import type { PurgeTracker } from './compaction/purge-tracker.ts';
@@ -43,7 +44,10 @@ export interface LogState {
   isDamageSuspected: boolean;
   /** Incremented by every truncation, swap of cleaned segments and close, so that concurrent reads notice. */
   truncations: number;
-  /** Set while the files are being truncated. Data read in the meantime may be inconsistent. Settles when the truncation has ended. */
+  /**
+   * Set while the files are being truncated. Data read in the meantime may be inconsistent. Settles when the
+   * truncation has ended.
+   */
   truncation: Promise<void> | undefined;
   /** The log is closed and no longer uses its files. The folder may contain another log of the same name. */
   isReleased: boolean;

@@ -210,8 +210,9 @@ export class PartitionDirectories {
   }
 
   /**
-   * Removes a directory that was renamed for deletion. If it is a symbolic link, `removeTree` removes only the link. The files of the log are
-   * therefore removed first. The target directory, and other files in it, were not created by this folder and stay.
+   * Removes a directory that was renamed for deletion. If it is a symbolic link, `removeTree` removes only
+   * the link. The files of the log are therefore removed first. The target directory, and other files in it,
+   * were not created by this folder and stay.
    */
   async remove(path: string): Promise<void> {
     for (const { name, kind } of await this.#disk.list(path)) {
@@ -258,8 +259,8 @@ const hosted = (name: string, topicId: TopicId | undefined): HostedPartition => 
 });
 
 /**
- * `partition.metadata` in Kafka's text format: the topic id of a partition directory. Contract: written before the first append and never
- * changed. A directory with another topic id is not opened.
+ * `partition.metadata` in Kafka's text format: the topic id of a partition directory. Contract: written
+ * before the first append and never changed. A directory with another topic id is not opened.
  */
 const METADATA = /^version: 0\ntopic_id: ([A-Za-z0-9_-]{22})\n?$/;
 

@@ -1,6 +1,7 @@
-// The log of one partition and the public interface of this package for a single partition. Contract: `append` is synchronous and preserves
-// call order. `logStartOffset <= flushedOffset <= logEndOffset <= nextOffset`. Readers see all written data, but the acknowledgeable end
-// depends on `flush.policy`. All other operations on the files (checkpoint, truncation, retention, close) run one at a time.
+// The log of one partition and the public interface of this package for a single partition. Contract:
+// `append` is synchronous and preserves call order. `logStartOffset <= flushedOffset <= logEndOffset <=
+// nextOffset`. Readers see all written data, but the acknowledgeable end depends on `flush.policy`. All other
+// operations on the files (checkpoint, truncation, retention, close) run one at a time.
 
 import {
   type Failure,
@@ -112,7 +113,10 @@ export class PartitionLog {
     return this.#state.flushedOffset as Offset;
   }
 
-  /** Everything below this offset counts as replicated on this broker: synced with `flush.policy=ack`, written with `os`. */
+  /**
+   * Everything below this offset counts as replicated on this broker: synced with `flush.policy=ack`, written
+   * with `os`.
+   */
   get acknowledgeableEndOffset(): Offset {
     return this.#writer.acknowledgeable as Offset;
   }
@@ -169,7 +173,10 @@ export class PartitionLog {
     return this.#writer.onAcknowledgeable(listener);
   }
 
-  /** Calls the listener whenever `logEndOffset` advances, before the acknowledgeable end does. Returns an unsubscribe function. */
+  /**
+   * Calls the listener whenever `logEndOffset` advances, before the acknowledgeable end does. Returns an
+   * unsubscribe function.
+   */
   onWritten(listener: (endOffset: Offset) => void): () => void {
     return this.#writer.onWritten(listener);
   }
@@ -190,16 +197,16 @@ export class PartitionLog {
   }
 
   /**
-   * Returns synchronously if the offset is in the tail cache, otherwise a promise. Errors: OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE,
-   * KAFKA_STORAGE_ERROR.
+   * Returns synchronously if the offset is in the tail cache, otherwise a promise. Errors:
+   * OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR.
    */
   read(offset: Offset, options: ReadOptions): ReadResult | Promise<ReadResult> {
     return this.#reader.read(offset, options);
   }
 
   /**
-   * Like `read`, with the aborted transactions whose records are in the result. `upTo` must not be above the last stable offset. Errors:
-   * those of `read`.
+   * Like `read`, with the aborted transactions whose records are in the result. `upTo` must not be above the
+   * last stable offset. Errors: those of `read`.
    */
   readCommitted(offset: Offset, options: ReadOptions): CommittedResult | Promise<CommittedResult> {
     return this.#committedReader.read(offset, options);
@@ -213,12 +220,18 @@ export class PartitionLog {
     return this.#state.damage;
   }
 
-  /** Whether recovery, the cleaner or a lookup has found an invalid batch. `verify` decides whether readers are affected. */
+  /**
+   * Whether recovery, the cleaner or a lookup has found an invalid batch. `verify` decides whether readers
+   * are affected.
+   */
   get isDamageSuspected(): boolean {
     return this.#state.isDamageSuspected;
   }
 
-  /** Reads the whole log from the disk, 1 MiB at a time. Resolves with the first error of `read`, if there is one. */
+  /**
+   * Reads the whole log from the disk, 1 MiB at a time. Resolves with the first error of `read`, if there is
+   * one.
+   */
   verify(): Promise<Failure | undefined> {
     return this.#reader.verify();
   }
@@ -229,9 +242,9 @@ export class PartitionLog {
   }
 
   /**
-   * Everything below this offset is committed and belongs to transactions that have ended (KIP-98): the high watermark, or the first offset
-   * of a transaction that is open or whose marker is not committed yet. At least the log start offset, because DeleteRecords
-   * does not wait for transactions.
+   * Everything below this offset is committed and belongs to transactions that have ended (KIP-98): the high
+   * watermark, or the first offset of a transaction that is open or whose marker is not committed yet. At
+   * least the log start offset, because DeleteRecords does not wait for transactions.
    */
   lastStableOffset(highWatermark: Offset): Offset {
     return lastStableOffset(this.#state, highWatermark);
@@ -243,8 +256,8 @@ export class PartitionLog {
   }
 
   /**
-   * The aborted transactions with records below `upTo` and a marker at or above `from`. Their first offset can be below `from`. Rejects with
-   * KAFKA_STORAGE_ERROR or CORRUPT_MESSAGE.
+   * The aborted transactions with records below `upTo` and a marker at or above `from`. Their first offset
+   * can be below `from`. Rejects with KAFKA_STORAGE_ERROR or CORRUPT_MESSAGE.
    */
   async abortedTransactions(from: Offset, upTo: Offset): Promise<readonly AbortedTransaction[]> {
     try {
@@ -274,7 +287,10 @@ export class PartitionLog {
     return this.#times.maximum(upTo, from);
   }
 
-  /** The largest epoch at or below the requested one, with its end offset (KIP-101, KIP-320); undefined if unknown. */
+  /**
+   * The largest epoch at or below the requested one, with its end offset (KIP-101, KIP-320); undefined if
+   * unknown.
+   */
   endOffsetForEpoch(
     epoch: LeaderEpoch,
   ): { readonly epoch: LeaderEpoch; readonly endOffset: Offset } | undefined {
@@ -314,24 +330,25 @@ export class PartitionLog {
   }
 
   /**
-   * Removes everything at and above `offset`, including the whole batch that contains it. An offset below the log start resets the log to
-   * start at `offset`. Also removes the epochs that begin at or above `offset`. Rejects appends from the call on. Resolves with the new log
-   * end offset.
+   * Removes everything at and above `offset`, including the whole batch that contains it. An offset below the
+   * log start resets the log to start at `offset`. Also removes the epochs that begin at or above `offset`.
+   * Rejects appends from the call on. Resolves with the new log end offset.
    */
   truncateTo(offset: Offset): Promise<Offset> {
     return this.#maintenance.truncateTo(offset);
   }
 
   /**
-   * Removes everything and restarts the log at `offset`. Used by a follower whose log end is below its leader's log start offset.
+   * Removes everything and restarts the log at `offset`. Used by a follower whose log end is below its
+   * leader's log start offset.
    */
   truncateFullyAndStartAt(offset: Offset, start: LogStart = {}): Promise<Offset> {
     return this.#maintenance.truncateFullyAndStartAt(offset, start);
   }
 
   /**
-   * Durably advances the log start offset to `offset` and removes the segments below it (DeleteRecords). Fails with OFFSET_OUT_OF_RANGE
-   * above the acknowledgeable end. The caller must check the high watermark.
+   * Durably advances the log start offset to `offset` and removes the segments below it (DeleteRecords).
+   * Fails with OFFSET_OUT_OF_RANGE above the acknowledgeable end. The caller must check the high watermark.
    */
   deleteRecordsBefore(
     offset: Offset,
@@ -349,7 +366,10 @@ export class PartitionLog {
     return this.#cleanup.runRetention(nowMs, highWatermark, keptFrom);
   }
 
-  /** The segments below `endOffset` that exceed the retention time or size. See `LogRetention.expiredSegments` for `limits`. */
+  /**
+   * The segments below `endOffset` that exceed the retention time or size. See `LogRetention.expiredSegments`
+   * for `limits`.
+   */
   expiredSegments(nowMs: number, endOffset: Offset, limits?: RetentionLimits): Promise<ExpiredSegments> {
     return this.#cleanup.expiredSegments(nowMs, endOffset, limits);
   }
@@ -382,7 +402,9 @@ export class PartitionLog {
     return this.#state.truncations;
   }
 
-  /** The latest `version` with which a segment with offsets in [`from`, `upTo`) was rewritten; 0 if none was. */
+  /**
+   * The latest `version` with which a segment with offsets in [`from`, `upTo`) was rewritten; 0 if none was.
+   */
   lastRewrite(from: number, upTo: number): number {
     const { segments } = this.#state;
     const touched = segments
@@ -391,7 +413,10 @@ export class PartitionLog {
     return touched.reduce((latest, { rewriteVersion }) => Math.max(latest, rewriteVersion), 0);
   }
 
-  /** Compaction has removed no tombstone and no transaction marker at or above this offset. A gap below it may have contained one. */
+  /**
+   * Compaction has removed no tombstone and no transaction marker at or above this offset. A gap below it may
+   * have contained one.
+   */
   get purgeOffset(): Offset {
     return this.#state.purges.offset as Offset;
   }
@@ -401,12 +426,18 @@ export class PartitionLog {
     return this.#state.purges.count;
   }
 
-  /** Number of batches with expired tombstones or markers that the latest cleaning has kept because of `delayPurges`. */
+  /**
+   * Number of batches with expired tombstones or markers that the latest cleaning has kept because of
+   * `delayPurges`.
+   */
   get delayedPurges(): number {
     return this.#state.purges.delayedBatches;
   }
 
-  /** From now on, tombstones and transaction markers stay for `delayMs()` after `delete.retention.ms`. `NO_LIMIT` keeps them. */
+  /**
+   * From now on, tombstones and transaction markers stay for `delayMs()` after `delete.retention.ms`.
+   * `NO_LIMIT` keeps them.
+   */
   delayPurges(delayMs: () => number): void {
     this.#state.purges.delayMs = delayMs;
   }
@@ -424,32 +455,41 @@ export class PartitionLog {
     return this.#cleanup.compaction.uncleanable;
   }
 
-  /** The part below the last stable offset that can be cleaned; undefined if there is none or the log is not compacted. */
+  /**
+   * The part below the last stable offset that can be cleaned; undefined if there is none or the log is not
+   * compacted.
+   */
   cleanablePart(nowMs: number, highWatermark: Offset): Promise<CleanableRange | undefined> {
     return this.#cleanup.cleanablePart(nowMs, highWatermark);
   }
 
   /**
-   * Cleans the part returned by `findCleanableRange`, concurrently with other operations. A truncation, a removal of these segments or a close
-   * interrupts it. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
+   * Cleans the part returned by `findCleanableRange`, concurrently with other operations. A truncation, a
+   * removal of these segments or a close interrupts it. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
    */
   clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
     return this.#cleanup.compaction.clean(part, nowMs);
   }
 
-  /** Takes the folder offline if another program has removed the active segment. Writes to its open file would still succeed, and be lost. */
+  /**
+   * Takes the folder offline if another program has removed the active segment. Writes to its open file would
+   * still succeed, and be lost.
+   */
   checkActiveSegment(): Promise<void> {
     return this.#maintenance.checkActiveSegment();
   }
 
-  /** Syncs the log. Unless it has grown only a little, also persists everything that recovery needs to start at the current log end. */
+  /**
+   * Syncs the log. Unless it has grown only a little, also persists everything that recovery needs to start
+   * at the current log end.
+   */
   checkpoint(): Promise<void> {
     return this.#maintenance.checkpoint();
   }
 
   /**
-   * Rejects further appends, writes and syncs pending data, and saves a checkpoint, so that reopening has little to read. Rejects with
-   * KAFKA_STORAGE_ERROR if that fails; the log is closed in any case.
+   * Rejects further appends, writes and syncs pending data, and saves a checkpoint, so that reopening has
+   * little to read. Rejects with KAFKA_STORAGE_ERROR if that fails; the log is closed in any case.
    */
   close(): Promise<void> {
     return this.#maintenance.close(this.#cleanup);

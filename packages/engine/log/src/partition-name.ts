@@ -1,5 +1,5 @@
-// `<topic>-<partition>`, the name of a partition directory. Contract: a valid name is a single path component that cannot leave its parent
-// directory, and identifies exactly one topic and partition.
+// `<topic>-<partition>`, the name of a partition directory. Contract: a valid name is a single path component
+// that cannot leave its parent directory, and identifies exactly one topic and partition.
 
 import { isTopicName, type PartitionIndex, type TopicName } from '@tidemark/core';
 
@@ -27,7 +27,10 @@ export function parsePartitionName(name: string): PartitionName | undefined {
 const KEPT_NAME_BYTES = 200;
 const DELETED_DIRECTORY = /^(.{1,200})\.[0-9a-z]{5,}-delete$/;
 
-/** The new name of a directory, with Kafka's suffixes: `delete` if it is about to be removed, `stray` if it is kept. */
+/**
+ * The new name of a directory, with Kafka's suffixes: `delete` if it is about to be removed, `stray` if it is
+ * kept.
+ */
 export function renamedDirectoryName(name: string, id: string, kind: 'delete' | 'stray'): string {
   return `${name.slice(0, KEPT_NAME_BYTES)}.${id.padStart(5, '0')}-${kind}`;
 }

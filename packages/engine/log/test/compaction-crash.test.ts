@@ -1,4 +1,5 @@
-// Crashes a compacted log at every disk operation of a scenario, in every crash mode. The mutants prove that the test detects errors.
+// Crashes a compacted log at every disk operation of a scenario, in every crash mode. The mutants prove that
+// the test detects errors.
 import { expect } from 'chai';
 import type { Disk } from '@tidemark/core';
 import {

@@ -1,4 +1,5 @@
-// Shared by the compaction tests: keyed batches, a compacted log with small segments, and reading its records.
+// Shared by the compaction tests: keyed batches, a compacted log with small segments, and reading its
+// records.
 
 import {
   defaultCleanerSettings,

@@ -64,7 +64,8 @@ describe('compaction', () => {
     await cleanAll(world, 10_000);
     const left = await recordsOf(log);
     expect(left.some(({ value }) => value === 'secret')).to.equal(false);
-    // The batch with the largest timestamp still exists, but it is empty and only keeps its producer's sequence.
+    // The batch with the largest timestamp still exists, but it is empty and only keeps its producer's
+    // sequence.
     expect(await log.maxTimestamp()).to.include({ offset: left[0]!.offset, timestampMs: 1_000 });
     await world.logManager.close();
     const again = await openCompacted(world.disk);

@@ -1,5 +1,6 @@
-// Every file of a log folder is missing, empty, truncated or zeroed, after a clean and after an unclean shutdown. The log then shows exactly
-// what it showed before. Only a log that has lost records is not opened, and the error says which.
+// Every file of a log folder is missing, empty, truncated or zeroed, after a clean and after an unclean
+// shutdown. The log then shows exactly what it showed before. Only a log that has lost records is not opened,
+// and the error says which.
 
 import { expect } from 'chai';
 import { NO_LIMIT } from '@tidemark/config';
@@ -33,7 +34,10 @@ const configs = {
   compact: { ...smallSegments, indexIntervalBytes: 100, cleanupPolicy: 'compact', minCleanableDirtyRatio: 0 },
 } satisfies Record<string, LogConfig>;
 
-/** Writes transactions that cross segments, three leader epochs, and an open transaction. Deletes records within the first segment. */
+/**
+ * Writes transactions that cross segments, three leader epochs, and an open transaction. Deletes records
+ * within the first segment.
+ */
 async function fill(world: World, config: LogConfig): Promise<PartitionLog> {
   const log = await openLog(world, config);
   for (const leaderEpoch of [0, 0, 0, 0, 1])

@@ -1,4 +1,5 @@
-// The CRC of a batch does not cover its base offset. A reader must not take a damaged one for a gap, and skip records or wait forever.
+// The CRC of a batch does not cover its base offset. A reader must not take a damaged one for a gap, and skip
+// records or wait forever.
 
 import { expect } from 'chai';
 import {

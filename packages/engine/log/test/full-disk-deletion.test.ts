@@ -1,4 +1,5 @@
-// Deleting records on a full disk must not lose their producers, or a retry after a crash would be stored again.
+// Deleting records on a full disk must not lose their producers, or a retry after a crash would be stored
+// again.
 
 import { expect } from 'chai';
 import { SimDisk, SimPrng } from '@tidemark/simulation';

@@ -291,7 +291,10 @@ describe('a producer snapshot file', () => {
 });
 
 describe('a replica that starts after deleted records', () => {
-  /** Producer 9 has only deleted records, at 0 to 3. Producer 8 has sequence 0 at offset 4, and 1 and 2 in a batch at 5. */
+  /**
+   * Producer 9 has only deleted records, at 0 to 3. Producer 8 has sequence 0 at offset 4, and 1 and 2 in a
+   * batch at 5.
+   */
   async function started(logStartOffset: number, firstBatchOffset = logStartOffset) {
     const leaderWorld = await openLogManager();
     const leader = await openLog(leaderWorld);

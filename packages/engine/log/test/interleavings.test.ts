@@ -22,7 +22,10 @@ import {
 const numbers = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, index) => String(from + index));
 
-/** Runs `work` and calls `act` before the disk operation with the given number, if there is one. Returns the number of disk operations. */
+/**
+ * Runs `work` and calls `act` before the disk operation with the given number, if there is one. Returns the
+ * number of disk operations.
+ */
 async function during(
   world: World,
   number: number,

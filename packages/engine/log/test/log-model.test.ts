@@ -1,5 +1,5 @@
-// Compares the log with an array of batches. Both must stay equal through appends, truncations, deletions, checkpoints, restarts and power
-// failures.
+// Compares the log with an array of batches. Both must stay equal through appends, truncations, deletions,
+// checkpoints, restarts and power failures.
 
 import { expect } from 'chai';
 import fc from 'fast-check';
@@ -155,7 +155,8 @@ const readStep = fc
       return fits;
     });
     const bases = headersOf(concat(result.parts)).map(({ baseOffset }) => baseOffset as number);
-    // A disk read can stop at the end of a segment, so it may return only the first of the expected batches, but at least one.
+    // A disk read can stop at the end of a segment, so it may return only the first of the expected batches,
+    // but at least one.
     expect(expected.map(({ base }) => base).slice(0, bases.length)).to.deep.equal(bases);
     expect(bases.length === 0).to.equal(expected.length === 0);
   });

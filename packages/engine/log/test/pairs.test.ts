@@ -1,5 +1,6 @@
-// Runs every pair of log operations, starting the second one at each disk operation of the first. In all cases, flushed data must survive a
-// power failure, reads must return what was appended, searches must not skip it, all promises must settle, and the folder must not go offline.
+// Runs every pair of log operations, starting the second one at each disk operation of the first. In all
+// cases, flushed data must survive a power failure, reads must return what was appended, searches must not
+// skip it, all promises must settle, and the folder must not go offline.
 
 import { expect } from 'chai';
 import { NO_LIMIT } from '@tidemark/config';
@@ -197,8 +198,8 @@ async function settled(name: string, reported: Expected, mayFail: boolean): Prom
 }
 
 /**
- * Starts the second operation before the given disk operation of the first. Simulates a power failure a few disk operations later on a copy
- * of the disk.
+ * Starts the second operation before the given disk operation of the first. Simulates a power failure a few
+ * disk operations later on a copy of the disk.
  */
 async function meet(
   base: { readonly disk: SimDisk; readonly values: ReadonlyMap<number, string> },
@@ -280,16 +281,16 @@ async function baseDisk(): Promise<{ readonly disk: SimDisk; readonly values: Re
 }
 
 /**
- * EVERY_STEP=1 tests all disk operations, which takes half an hour. By default only a few per pair are tested, more of them at the
- * beginning.
+ * EVERY_STEP=1 tests all disk operations, which takes half an hour. By default only a few per pair are
+ * tested, more of them at the beginning.
  */
 const isThorough = process.env['EVERY_STEP'] !== undefined;
 const names = Object.keys(operations);
 const policies = ['ack', 'os'] as const;
 
 /**
- * Excludes closing or deleting twice. Also excludes delete with a full disk, whose failed writes would affect the log created after the
- * deletion.
+ * Excludes closing or deleting twice. Also excludes delete with a full disk, whose failed writes would affect
+ * the log created after the deletion.
  */
 function isPair(first: string, second: string): boolean {
   const ends = (name: string): boolean => name === 'close' || name === 'delete';

@@ -21,7 +21,9 @@ const FIRST = `data/${NAME}/00000000000000000000.log`;
 const MANIFEST = `data/${NAME}/manifest`;
 const SIZE = batchOf({ text: '0' }).length;
 
-/** A disk after a power failure with `total` records, the first `checked` of them below the recovery point. */
+/**
+ * A disk after a power failure with `total` records, the first `checked` of them below the recovery point.
+ */
 async function crashed(checked: number, total = 30): Promise<SimDisk> {
   const world = await openLogManager();
   const log = await openLog(world, smallSegments);
@@ -117,7 +119,8 @@ describe('recovery after an unclean shutdown', () => {
   it('scans the log only from the recovery point', async () => {
     const disk = await crashed(28);
     const { world, log } = await reopened(disk);
-    // The scan starts at the last index entry below the recovery point: at most one index interval and one batch earlier.
+    // The scan starts at the last index entry below the recovery point: at most one index interval and one
+    // batch earlier.
     expect(log.recovery.scannedBytes).to.be.lessThan(2 * SIZE + smallSegments.indexIntervalBytes + 2 * SIZE);
     await world.logManager.close();
   });

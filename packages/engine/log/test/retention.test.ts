@@ -44,7 +44,8 @@ describe('retention', () => {
     const world = await openLogManager();
     const log = await openLog(world, { ...config, retentionBytes: 9 * SIZE });
     await filled(log, 18);
-    // 18 batches in segments of four: 10 remain without the first two segments, and 6 would remain without three.
+    // 18 batches in segments of four: 10 remain without the first two segments, and 6 would remain without
+    // three.
     expect(await log.runRetention(0, log.logEndOffset)).to.equal(2);
     expect(log.logStartOffset).to.equal(8);
     expect(log.sizeBytes).to.equal(10 * SIZE);

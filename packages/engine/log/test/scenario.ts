@@ -1,4 +1,5 @@
-// Shared by the log tests: a folder on a simulated disk, creating and appending batches, and reading them back.
+// Shared by the log tests: a folder on a simulated disk, creating and appending batches, and reading them
+// back.
 
 import {
   topicIdFromBytes,

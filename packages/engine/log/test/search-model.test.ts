@@ -1,5 +1,5 @@
-// Compares search indexes with the log after random operations, some of them while an index is being built. A search must never skip a
-// record that has the terms.
+// Compares search indexes with the log after random operations, some of them while an index is being built. A
+// search must never skip a record that has the terms.
 
 import { expect } from 'chai';
 import fc from 'fast-check';

@@ -1,4 +1,5 @@
-// Shared by the tests of search indexes: indexing all closed segments, and comparing what searches skip with the records of the log.
+// Shared by the tests of search indexes: indexing all closed segments, and comparing what searches skip with
+// the records of the log.
 
 import { encodeUtf8 } from '@tidemark/core';
 import type { IndexingOptions, PartitionLog, SearchPlan } from '@tidemark/log';
@@ -28,7 +29,10 @@ export async function indexSegments(log: PartitionLog, codecs = NO_CODECS): Prom
   return bases.size;
 }
 
-/** Reads the whole log, and returns the offsets of records that a search for their key or headers would skip. There must be none. */
+/**
+ * Reads the whole log, and returns the offsets of records that a search for their key or headers would skip.
+ * There must be none.
+ */
 export async function hiddenRecords(log: PartitionLog, codecs = NO_CODECS): Promise<readonly number[]> {
   const hidden: number[] = [];
   for (const { offset, terms } of await termsOfRecords(log, codecs)) {

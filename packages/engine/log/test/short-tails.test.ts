@@ -1,4 +1,5 @@
-// A log that has grown only a little is synced, but its other files are not written. Opening it reads that tail again.
+// A log that has grown only a little is synced, but its other files are not written. Opening it reads that
+// tail again.
 
 import { expect } from 'chai';
 import type { ProducerId } from '@tidemark/core';

@@ -26,7 +26,10 @@ const compacted: LogConfig = {
   fileDeleteDelayMs: 0,
 };
 
-/** Fills the active segment, so that everything before it can be cleaned, and cleans until nothing is left to clean. */
+/**
+ * Fills the active segment, so that everything before it can be cleaned, and cleans until nothing is left to
+ * clean.
+ */
 async function clean(world: World, log: PartitionLog): Promise<void> {
   for (let index = 0; index < 12; index++)
     await appended(log, { key: 'filler', text: 'filler', valueBytes: 100 });

@@ -1,4 +1,5 @@
-// Shared by the tests of transactions: producers that write and end transactions, and what a reader of committed data sees.
+// Shared by the tests of transactions: producers that write and end transactions, and what a reader of
+// committed data sees.
 
 import type { Offset, ProducerEpoch, ProducerId } from '@tidemark/core';
 import type { AppendResult, PartitionLog } from '@tidemark/log';

@@ -1,5 +1,5 @@
-// Recovery uses the recovery points and the cleaner's checkpoint to distinguish gaps left by compaction from torn segments. Corrupt
-// checkpoint files must not cause data loss.
+// Recovery uses the recovery points and the cleaner's checkpoint to distinguish gaps left by compaction from
+// torn segments. Corrupt checkpoint files must not cause data loss.
 
 import { expect } from 'chai';
 import { SimPrng, type SimDisk } from '@tidemark/simulation';

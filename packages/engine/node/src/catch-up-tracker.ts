@@ -107,7 +107,10 @@ export class CatchUpTracker {
     });
   }
 
-  /** Forgets replicas that are in sync or gone, and returns the names of those that this node can bring in sync now. */
+  /**
+   * Forgets replicas that are in sync or gone, and returns the names of those that this node can bring in
+   * sync now.
+   */
   #lagging(image: MetadataImage, broker: BrokerId): readonly string[] {
     const awaited: Replica[] = [];
     const names: string[] = [];

@@ -70,7 +70,9 @@ export class DiskHealth implements DiskStatus {
     return watchedStore(store, METADATA_STORE_NAME, this.#watchdog);
   }
 
-  /** Starts probes and failover once the node is in the quorum. See `DiskFailoverOptions` for the callbacks. */
+  /**
+   * Starts probes and failover once the node is in the quorum. See `DiskFailoverOptions` for the callbacks.
+   */
   start(
     metadata: MetadataNode,
     { isFull, onChange }: Pick<DiskFailoverOptions, 'isFull' | 'onChange'>,
@@ -110,7 +112,10 @@ export class DiskHealth implements DiskStatus {
     this.#watchdog.close();
   }
 
-  /** Settles like `shutdown`, or rejects with KAFKA_STORAGE_ERROR if the disk hangs. The process must end then. */
+  /**
+   * Settles like `shutdown`, or rejects with KAFKA_STORAGE_ERROR if the disk hangs. The process must end
+   * then.
+   */
   unlessHanging(shutdown: Promise<void>): Promise<void> {
     const watchdog = this.#watchdog;
     const limitMs = this.isWithdrawn ? 0 : watchdog.timeoutMs * SHUTDOWN_TIMEOUTS;

@@ -24,12 +24,16 @@ const PROGRESS_EVERY_MS = 1_000;
 
 export interface LogDirectoryInfo {
   readonly meta: MetaProperties;
-  /** True if the directory contains its identity but no metadata log or store, which means that the node's votes and records are lost. */
+  /**
+   * True if the directory contains its identity but no metadata log or store, which means that the node's
+   * votes and records are lost.
+   */
   readonly isEmptied: boolean;
 }
 
 /**
- * Checks the directory without locking or changing it. Returns undefined for a new one. Throws `StartupError` if the node must not use it.
+ * Checks the directory without locking or changing it. Returns undefined for a new one. Throws `StartupError`
+ * if the node must not use it.
  */
 export async function checkDirectory(
   { disk, directory }: NodePorts,
@@ -56,7 +60,8 @@ export async function checkDirectory(
       LOST_METADATA_REMEDY,
     );
   }
-  // Without a configured cluster.id, each node would generate its own, and the nodes could not form a cluster.
+  // Without a configured cluster.id, each node would generate its own, and the nodes could not form a
+  // cluster.
   if (initialClusterId(config) === '' && hasOtherNodes(config)) {
     throw new StartupError(
       'cluster.id is not set, but controller.quorum.voters lists other nodes',

@@ -1,5 +1,6 @@
-// `meta.properties` in the log folder identifies the cluster, the node and the folder. The process refuses to start if the file contradicts
-// the configuration, because serving one cluster's data in another cluster would corrupt both.
+// `meta.properties` in the log folder identifies the cluster, the node and the folder. The process refuses to
+// start if the file contradicts the configuration, because serving one cluster's data in another cluster
+// would corrupt both.
 
 import type { BrokerConfig } from '@tidemark/config';
 import {
@@ -95,8 +96,8 @@ export async function readMetaProperties(disk: Disk, folder: string): Promise<Me
 }
 
 /**
- * Reads the file and compares it with the configuration. Returns undefined if the folder has no such file. Throws `StartupError` on a
- * mismatch. Changes nothing, so it can run before the folder is locked.
+ * Reads the file and compares it with the configuration. Returns undefined if the folder has no such file.
+ * Throws `StartupError` on a mismatch. Changes nothing, so it can run before the folder is locked.
  */
 export async function checkMetaProperties(
   disk: Disk,
@@ -122,7 +123,10 @@ export async function checkMetaProperties(
   return found;
 }
 
-/** Creates the file in a new folder. An empty cluster ID is replaced with a random one. The caller must hold the folder's lock. */
+/**
+ * Creates the file in a new folder. An empty cluster ID is replaced with a random one. The caller must hold
+ * the folder's lock.
+ */
 export async function createMetaProperties(
   { disk, prng, newDirectoryId }: NodePorts,
   clusterId: string,

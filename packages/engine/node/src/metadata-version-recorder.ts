@@ -1,5 +1,6 @@
-// Keeps the level of `metadata.version` in `meta.properties` up to date. A version that does not support the level then rejects the
-// directory before it reads or repairs anything, instead of taking newer files for damaged ones.
+// Keeps the level of `metadata.version` in `meta.properties` up to date. A version that does not support the
+// level then rejects the directory before it reads or repairs anything, instead of taking newer files for
+// damaged ones.
 
 import { DiskError, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import type { MetadataNode } from '@tidemark/quorum';

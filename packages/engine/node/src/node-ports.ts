@@ -1,4 +1,5 @@
-// What a node needs from its process. The server process implements this with files, sockets and LevelDB, the simulator with simulated ports.
+// What a node needs from its process. The server process implements this with files, sockets and LevelDB, the
+// simulator with simulated ports.
 
 import type { Listener } from '@tidemark/config';
 import type { GroupCoordinator } from '@tidemark/coordinators';
@@ -38,7 +39,10 @@ export interface NodePorts {
    * Validates and compacts large batches off the event loop. If undefined, that work runs on the event loop.
    */
   readonly batchWorker?: BatchWorker | undefined;
-  /** The bucket for tiered storage. The node closes it. Undefined unless `remote.log.storage.system.enable` is set. */
+  /**
+   * The bucket for tiered storage. The node closes it. Undefined unless `remote.log.storage.system.enable` is
+   * set.
+   */
   readonly objectStore?: ObjectStore | undefined;
   /** Encrypts the credentials in backups. Without a cipher, backups omit the credentials. */
   readonly backupCipher?: Cipher | undefined;
@@ -47,8 +51,8 @@ export interface NodePorts {
   /** Opens the network between the nodes and starts to accept messages from them. */
   readonly openNetwork: (peers: PeerDirectory) => Network;
   /**
-   * Resolves with the ID of the node whose PEER listener has this address, or with the reason why it is unknown. Needed only for
-   * `controller.quorum.bootstrap.servers`.
+   * Resolves with the ID of the node whose PEER listener has this address, or with the reason why it is
+   * unknown. Needed only for `controller.quorum.bootstrap.servers`.
    */
   readonly identifyPeer?: ((endpoint: PeerEndpoint) => Promise<NodeId | string>) | undefined;
   /** The listeners of this node with the addresses that clients and other nodes use. */
@@ -69,7 +73,10 @@ export interface NodeLogger {
 
 /** Ends the process after a fatal failure, such as a bug or a failed disk. */
 export interface FatalErrorHandler {
-  /** Whether `raise` was called. The node then does not hand over leadership, because its state cannot be trusted. */
+  /**
+   * Whether `raise` was called. The node then does not hand over leadership, because its state cannot be
+   * trusted.
+   */
   readonly isRaised: boolean;
   raise(cause: unknown, what: string): void;
 }
@@ -83,7 +90,10 @@ export interface DiskStatus {
    * of `disk.hang.timeout.ms`.
    */
   readonly stalledMs: number;
-  /** The node has relinquished its partitions and the controller role, because its disk hangs and other nodes can take over. */
+  /**
+   * The node has relinquished its partitions and the controller role, because its disk hangs and other nodes
+   * can take over.
+   */
   readonly isWithdrawn: boolean;
   /**
    * The nodes, possibly including this one, whose disk has a `problem`. The list is complete only on voters.
@@ -95,7 +105,10 @@ export interface DiskStatus {
 export interface NodeObserver {
   readonly raft?: RaftObserver | undefined;
   readonly replicas?: ReplicaObserver | undefined;
-  /** Called before the first disk operation, and whenever `problem` or `isWithdrawn` may have changed. Always with the same object. */
+  /**
+   * Called before the first disk operation, and whenever `problem` or `isWithdrawn` may have changed. Always
+   * with the same object.
+   */
   readonly onDisk?: ((status: DiskStatus) => void) | undefined;
   /** Called with a description of the current startup stage. */
   readonly onStage?: ((stage: string) => void) | undefined;

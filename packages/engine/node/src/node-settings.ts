@@ -1,5 +1,6 @@
-// The settings of a node's parts, derived from its configuration. The simulator replaces some of them with values below the limits of the
-// configuration, so that a few seconds include segment rolls, snapshots and elections.
+// The settings of a node's parts, derived from its configuration. The simulator replaces some of them with
+// values below the limits of the configuration, so that a few seconds include segment rolls, snapshots and
+// elections.
 
 import {
   brokerConfigWith,

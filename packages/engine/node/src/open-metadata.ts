@@ -1,5 +1,5 @@
-// Opens the node's metadata replica: its log, its connections to peers, and the quorum. During a cluster's first start this waits for the
-// other voters.
+// Opens the node's metadata replica: its log, its connections to peers, and the quorum. During a cluster's
+// first start this waits for the other voters.
 
 import { nodeRole } from '@tidemark/config';
 import { Controller } from '@tidemark/controller';

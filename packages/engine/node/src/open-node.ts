@@ -1,11 +1,13 @@
-// Assembles a node: starts its parts in the order of their dependencies and closes them. The server process and the simulator both use this.
+// Assembles a node: starts its parts in the order of their dependencies and closes them. The server process
+// and the simulator both use this.
 //
-// Startup: check the log directory -> lock and recover it -> accept messages from other nodes -> join the quorum and replay the metadata
-// -> on a broker: register (fenced) -> open the partitions -> send heartbeats until the controller unfences the broker, so that it becomes
-// leader only of partitions with open logs.
+// Startup: check the log directory -> lock and recover it -> accept messages from other nodes -> join the
+// quorum and replay the metadata -> on a broker: register (fenced) -> open the partitions -> send heartbeats
+// until the controller unfences the broker, so that it becomes leader only of partitions with open logs.
 //
-// Shutdown: transfer leaderships -> reject new requests -> respond to pending requests -> transfer the quorum's leadership -> close partitions
-// -> close metadata -> close the log directory, which writes the clean-shutdown marker last.
+// Shutdown: transfer leaderships -> reject new requests -> respond to pending requests -> transfer the
+// quorum's leadership -> close partitions -> close metadata -> close the log directory, which writes the
+// clean-shutdown marker last.
 
 import { nodeRole } from '@tidemark/config';
 import type { BrokerEpoch, BrokerId, KeyValueStore, Network } from '@tidemark/core';
@@ -62,7 +64,9 @@ export interface OpenNode {
   readonly disk: DiskStatus;
   /** Undefined on a node without the broker role. */
   readonly broker: OpenBroker | undefined;
-  /** Shuts the node down. Call once. Rejects if the logs could not be closed cleanly, or if the disk hangs. */
+  /**
+   * Shuts the node down. Call once. Rejects if the logs could not be closed cleanly, or if the disk hangs.
+   */
   close(clients: ClientFacingServer): Promise<void>;
 }
 
@@ -70,8 +74,8 @@ export interface OpenNode {
 const TRANSFER_MS = 1_000;
 
 /**
- * Resolves when the node can serve clients, which may take until other nodes run. Rejects with `StartupError` if the node must not start.
- * All parts are then closed.
+ * Resolves when the node can serve clients, which may take until other nodes run. Rejects with `StartupError`
+ * if the node must not start. All parts are then closed.
  */
 export async function openNode(ports: NodePorts, settings: NodeSettings): Promise<OpenNode> {
   const diskHealth = new DiskHealth(ports, settings.diskHangTimeoutMs);
@@ -204,7 +208,8 @@ async function shutDown(
   epoch?: BrokerEpoch,
 ): Promise<void> {
   const { lifecycle, replicas, metadata } = parts;
-  // After a fatal failure the node must not request a controlled shutdown, because its state cannot be trusted.
+  // After a fatal failure the node must not request a controlled shutdown, because its state cannot be
+  // trusted.
   if (lifecycle !== undefined && controlledShutdownMs !== undefined && !failure.isRaised) {
     const isControlled = await lifecycle.shutDown(controlledShutdownMs);
     if (!isControlled) log.warn({}, 'leadership was not transferred within controlled.shutdown.timeout.ms');

@@ -1,4 +1,5 @@
-// The reason why a broker refuses to start, with a suggested fix. The process prints it as one line and exits with code 1.
+// The reason why a broker refuses to start, with a suggested fix. The process prints it as one line and exits
+// with code 1.
 
 /** The remedy for lost metadata. */
 export const LOST_METADATA_REMEDY =

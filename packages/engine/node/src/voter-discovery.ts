@@ -28,7 +28,10 @@ export interface VoterDiscovery {
   readonly log: NodeLogger;
 }
 
-/** Stays pending until enough servers have responded. Throws `StartupError` if the addresses do not name one node each. */
+/**
+ * Stays pending until enough servers have responded. Throws `StartupError` if the addresses do not name one
+ * node each.
+ */
 export async function discoverVoters(options: VoterDiscovery): Promise<readonly VoterAddress[]> {
   const { self, servers, needs, identify, log } = options;
   const sleeper = new Sleeper(options.clock);

@@ -1,5 +1,5 @@
-// Lets callers wait until this node has applied all metadata below an offset. Contract: each wait settles exactly once: when the offset is
-// reached, on timeout, or when the barriers are closed.
+// Lets callers wait until this node has applied all metadata below an offset. Contract: each wait settles
+// exactly once: when the offset is reached, on timeout, or when the barriers are closed.
 
 import { type Clock, MAX_TIMER_MS, type Offset, type Timer } from '@tidemark/core';
 
@@ -20,7 +20,10 @@ export class AppliedOffsetWaiters {
     this.#appliedOffset = appliedOffset;
   }
 
-  /** Resolves with true once everything below `offset` is applied, or with false after `timeoutMs` milliseconds or on `close`. */
+  /**
+   * Resolves with true once everything below `offset` is applied, or with false after `timeoutMs`
+   * milliseconds or on `close`.
+   */
   reach(offset: Offset, timeoutMs: number): Promise<boolean> {
     if (this.#appliedOffset() >= offset) return Promise.resolve(true);
     if (this.#isClosed) return Promise.resolve(false);

@@ -1,5 +1,6 @@
-// Encodes metadata records as record batches: one batch per proposal and one record per metadata record, with a null key and the encoded
-// metadata record as the value, uncompressed. Kafka's tools can list such a log but not decode its values.
+// Encodes metadata records as record batches: one batch per proposal and one record per metadata record, with
+// a null key and the encoded metadata record as the value, uncompressed. Kafka's tools can list such a log
+// but not decode its values.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '@tidemark/controller';
@@ -35,7 +36,10 @@ export interface MetadataRecords {
   readonly records: readonly MetadataRecord[];
 }
 
-/** The metadata log is always flushed before it is acknowledged. Retention is disabled because the log's owner removes old segments. */
+/**
+ * The metadata log is always flushed before it is acknowledged. Retention is disabled because the log's owner
+ * removes old segments.
+ */
 export const metadataLogConfig: LogConfig = {
   ...defaultLogConfig,
   retentionMs: NO_LIMIT,
@@ -64,8 +68,9 @@ export function encodeMetadataBatch(
 }
 
 /**
- * Decodes the records of complete batches starting at `fromOffset`. Fails with CORRUPT_MESSAGE or UNSUPPORTED_VERSION, including the
- * offset, at the first unreadable record: later records would be applied to a wrong image.
+ * Decodes the records of complete batches starting at `fromOffset`. Fails with CORRUPT_MESSAGE or
+ * UNSUPPORTED_VERSION, including the offset, at the first unreadable record: later records would be applied
+ * to a wrong image.
  */
 export function decodeMetadataBatches(
   bytes: Uint8Array,

@@ -1,5 +1,5 @@
-// Stores the image durably and removes old metadata log: after `everyBytes` of metadata, every `everyMs`, and on request. Contract: one run
-// at a time, and log is removed only below a durable image.
+// Stores the image durably and removes old metadata log: after `everyBytes` of metadata, every `everyMs`, and
+// on request. Contract: one run at a time, and log is removed only below a durable image.
 
 import type { Clock, Timer } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';

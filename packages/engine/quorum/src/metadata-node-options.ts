@@ -27,7 +27,10 @@ export interface MetadataNodeOptions {
   /** The broker in this process, if it has the broker role. */
   readonly broker: BrokerId | undefined;
   readonly clusterId: string;
-  /** `controller.quorum.voters`. A controller in this list can take part in the initial formation of the quorum. */
+  /**
+   * `controller.quorum.voters`. A controller in this list can take part in the initial formation of the
+   * quorum.
+   */
   readonly configuredVoters: readonly VoterAddress[];
   /** Contains the configured voters and learns the addresses of other nodes. */
   readonly directory: PeerDirectory;
@@ -51,13 +54,18 @@ export interface MetadataNodeOptions {
   readonly retryBackoffMs: number;
   /** Maximum delay before applied metadata is written to the store, in ms. */
   readonly saveAfterMs: number;
-  /** The image is stored durably and old log removed after this many bytes of metadata, and at this interval (0: never). */
+  /**
+   * The image is stored durably and old log removed after this many bytes of metadata, and at this interval
+   * (0: never).
+   */
   readonly snapshotEveryBytes: number;
   readonly snapshotEveryMs: number;
   readonly observer?: RaftObserver | undefined;
   /** Called while the initial formation waits for these nodes. */
   readonly onWaiting: (missing: readonly NodeId[]) => void;
-  /** Called when this node has joined the quorum that an operator recovered at this wall-clock time, in ms. */
+  /**
+   * Called when this node has joined the quorum that an operator recovered at this wall-clock time, in ms.
+   */
   readonly onRecovered?: ((atMs: number) => void) | undefined;
   /** Called when this node becomes the active controller and when it stops being it. */
   readonly onActive?: ((isActive: boolean) => void) | undefined;
@@ -78,7 +86,8 @@ export interface MetadataNodeOptions {
    */
   readonly hasSpace?: (() => Promise<boolean>) | undefined;
   /**
-   * Called when a metadata write fails, or still fails, because the disk is full. The write waits, and a leader transfers its leadership.
+   * Called when a metadata write fails, or still fails, because the disk is full. The write waits, and a
+   * leader transfers its leadership.
    */
   readonly onDiskFull?: (() => void) | undefined;
 }

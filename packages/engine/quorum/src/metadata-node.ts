@@ -1,5 +1,6 @@
-// One node's metadata replica and its client for the active controller. The rest of the node uses it in the same way on voters, observers
-// and the leader: commands go to the active controller, and reads are served from the local image.
+// One node's metadata replica and its client for the active controller. The rest of the node uses it in the
+// same way on voters, observers and the leader: commands go to the active controller, and reads are served
+// from the local image.
 
 import { dueTasks, type ControllerCommand, type MetadataImage, type ResponseTo } from '@tidemark/controller';
 import {
@@ -96,7 +97,8 @@ export class MetadataNode {
     this.#router = router;
     this.#parts = parts;
     const { clock, prng } = options;
-    // A fatal error stops the replica first, so that it sends nothing more and pending requests are abandoned.
+    // A fatal error stops the replica first, so that it sends nothing more and pending requests are
+    // abandoned.
     const onFatal = (cause: unknown): void => this.#quorum.fail(cause);
     this.#quorum = new RaftQuorum({
       raft: this.#raftOptions(opened),
@@ -200,8 +202,9 @@ export class MetadataNode {
   }
 
   /**
-   * Opens the replica and joins the quorum. Stays pending while an initial formation waits for other nodes. Rejects with TidemarkError when
-   * the data on disk is unreadable, inconsistent or belongs to another quorum.
+   * Opens the replica and joins the quorum. Stays pending while an initial formation waits for other nodes.
+   * Rejects with TidemarkError when the data on disk is unreadable, inconsistent or belongs to another
+   * quorum.
    */
   static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
     /** Contains the node once it is constructed. */
@@ -285,16 +288,20 @@ export class MetadataNode {
     return this.#directory.addressOf(node);
   }
 
-  /** Submits a command to the controller on this node, without forwarding. For the active controller's own periodic tasks. */
+  /**
+   * Submits a command to the controller on this node, without forwarding. For the active controller's own
+   * periodic tasks.
+   */
   submitHere<C extends ControllerCommand>(command: C): Promise<ResponseTo<C> | Failure> {
     return this.#active.submit(command);
   }
 
   /**
-   * Submits a command to the active controller on any node and resolves once it is committed. If the controller changes, the command is
-   * sent to the next one if it was certainly not executed or is idempotent. Besides the command's own errors: NOT_CONTROLLER,
-   * NETWORK_EXCEPTION and THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the outcome is unknown). The command is not sent
-   * again once `origin` is over.
+   * Submits a command to the active controller on any node and resolves once it is committed. If the
+   * controller changes, the command is sent to the next one if it was certainly not executed or is
+   * idempotent. Besides the command's own errors: NOT_CONTROLLER, NETWORK_EXCEPTION and
+   * THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the outcome is unknown). The command is
+   * not sent again once `origin` is over.
    */
   submit<C extends ControllerCommand>(
     command: C,
@@ -305,16 +312,16 @@ export class MetadataNode {
   }
 
   /**
-   * Resolves once `image` contains everything that was committed in the quorum at the time of the call. Same errors as `submit`, and safe
-   * to retry.
+   * Resolves once `image` contains everything that was committed in the quorum at the time of the call. Same
+   * errors as `submit`, and safe to retry.
    */
   readBarrier(timeoutMs: number): Promise<ReadBarrier | Failure> {
     return this.#toController.readBarrier(timeoutMs);
   }
 
   /**
-   * Adds or removes one voter and resolves once the change is committed. Fails with INVALID_REQUEST or REPLICA_NOT_AVAILABLE if the change
-   * is not possible. This node stops retrying once `origin` is over.
+   * Adds or removes one voter and resolves once the change is committed. Fails with INVALID_REQUEST or
+   * REPLICA_NOT_AVAILABLE if the change is not possible. This node stops retrying once `origin` is over.
    */
   changeVoters(
     change: VoterChange,
@@ -325,8 +332,8 @@ export class MetadataNode {
   }
 
   /**
-   * Resolves once another node leads, or fails after the timeout. `to` undefined selects the most up-to-date voter. This node stops
-   * retrying once `origin` is over.
+   * Resolves once another node leads, or fails after the timeout. `to` undefined selects the most up-to-date
+   * voter. This node stops retrying once `origin` is over.
    */
   transferLeadership(
     to: NodeId | undefined,
@@ -336,27 +343,36 @@ export class MetadataNode {
     return this.#toController.transferLeadership(to, timeoutMs, origin);
   }
 
-  /** Called repeatedly while this node's disk hangs. If the node leads the quorum, it hands over to `successor`, if there is one. */
+  /**
+   * Called repeatedly while this node's disk hangs. If the node leads the quorum, it hands over to
+   * `successor`, if there is one.
+   */
   diskHangs(successor: NodeId | undefined): void {
     this.#quorum.diskHangs(successor);
   }
 
-  /** If this node is the active controller, fences the broker now. Its heartbeats do not count for the next `forMs`. */
+  /**
+   * If this node is the active controller, fences the broker now. Its heartbeats do not count for the next
+   * `forMs`.
+   */
   brokerWithdrew(broker: BrokerId, forMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     this.reachability.exclude(broker, nowMs + forMs);
     if (this.isActive && this.sessions.end(broker, nowMs)) this.#periodicTasks.runSoon();
   }
 
-  /** Registers the handler for client requests that other nodes forward to this one while it leads. Call once. */
+  /**
+   * Registers the handler for client requests that other nodes forward to this one while it leads. Call once.
+   */
   serveForwarded(respond: ForwardedHandler): void {
     this.#handleForwarded = respond;
     serveForwardedRequests(this.#requests, respond);
   }
 
   /**
-   * Forwards a client request to the leader on any node (like Kafka's envelope, KIP-590). Only for reads, because it retries. Same errors
-   * as `submit`, all safe to retry, and UNSUPPORTED_VERSION if the leader does not know the method.
+   * Forwards a client request to the leader on any node (like Kafka's envelope, KIP-590). Only for reads,
+   * because it retries. Same errors as `submit`, all safe to retry, and UNSUPPORTED_VERSION if the leader
+   * does not know the method.
    */
   forward(
     method: string,
@@ -391,8 +407,9 @@ export class MetadataNode {
   }
 
   /**
-   * Stops deciding commands, responds to the ones already decided and leaves the quorum. Rejects when the image cannot be stored; nothing is lost
-   * then because the log contains it. The caller closes the store, log and network.
+   * Stops deciding commands, responds to the ones already decided and leaves the quorum. Rejects when the
+   * image cannot be stored; nothing is lost then because the log contains it. The caller closes the store,
+   * log and network.
    */
   async close(): Promise<void> {
     this.#parts.quorumBootstrap.close();
@@ -566,8 +583,8 @@ export class MetadataNode {
   }
 
   /**
-   * A peer refused a connection. The active controller applies this to the broker's session. Another voter only records it, because it may
-   * become the next active controller after the current one is lost.
+   * A peer refused a connection. The active controller applies this to the broker's session. Another voter
+   * only records it, because it may become the next active controller after the current one is lost.
    */
   #onConnectionRefused(peer: NodeId): void {
     const { clock, onRefused } = this.#options;
@@ -618,8 +635,8 @@ export class MetadataNode {
 }
 
 /**
- * Probes twice per `broker.refused.timeout.ms`, at brokers whose heartbeat is late by half an interval. Disabled if the network does not
- * report refused connections.
+ * Probes twice per `broker.refused.timeout.ms`, at brokers whose heartbeat is late by half an interval.
+ * Disabled if the network does not report refused connections.
  */
 function brokerProbeOf(
   { config, clock, network }: MetadataNodeOptions,

@@ -31,8 +31,9 @@ interface NodeLevel {
 const REPORT_TIMEOUT_MS = 5_000;
 
 /**
- * Runs on any node. Errors: INVALID_UPDATE_VERSION if the level is lower than the current one or a node does not support it,
- * FEATURE_UPDATE_FAILED if a node did not respond or has just restarted, and those of `MetadataNode.submit`.
+ * Runs on any node. Errors: INVALID_UPDATE_VERSION if the level is lower than the current one or a node does
+ * not support it, FEATURE_UPDATE_FAILED if a node did not respond or has just restarted, and those of
+ * `MetadataNode.submit`.
  */
 export async function upgradeMetadata(
   node: UpgradingNode,

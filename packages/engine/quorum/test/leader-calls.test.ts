@@ -1,5 +1,5 @@
-// Commands and reads that are forwarded to the leader while leaders fail, pause and return, and while the network loses, duplicates and
-// delays messages.
+// Commands and reads that are forwarded to the leader while leaders fail, pause and return, and while the
+// network loses, duplicates and delays messages.
 
 import { expect } from 'chai';
 import { topicIdFromBytes, type BrokerId, type NodeId, type Term } from '@tidemark/core';
@@ -71,7 +71,8 @@ describe('a controller command', () => {
     await group.leader();
     await group.same();
     expect(group.topics(follower!)).to.include('kept');
-    // The outcome was unknown to the client. Here the command had no effect, because the entry never reached another disk.
+    // The outcome was unknown to the client. Here the command had no effect, because the entry never reached
+    // another disk.
     expect(group.topics(follower!)).to.include('gone');
     expect(outcome(await group.submit(follower!, deletion('gone')))).to.equal('ok');
   });

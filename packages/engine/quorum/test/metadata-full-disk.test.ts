@@ -1,5 +1,5 @@
-// Metadata on a full disk: only persisted data is acknowledged, other nodes take over the leadership, and the node continues once there is
-// space.
+// Metadata on a full disk: only persisted data is acknowledged, other nodes take over the leadership, and the
+// node continues once there is space.
 
 import type { Failure } from '@tidemark/core';
 import { expect } from 'chai';

@@ -235,7 +235,8 @@ describe('the metadata of a single node', () => {
     await group.clock.settle(group.stop(1));
     const start = group.start(1);
     await group.clock.settle(start);
-    // An entry is committed only after it is on disk. The unreadable record is appended after all existing entries.
+    // An entry is committed only after it is on disk. The unreadable record is appended after all existing
+    // entries.
     await group.clock.settle(group.stop(1));
     group.fatal.length = 0;
     const end = await endWith(group, Uint8Array.of(1, 99, 0), term);

@@ -1,4 +1,5 @@
-// Nodes that move, and two processes with one node ID. The simulator's `HostReplacementTrial` runs whole nodes.
+// Nodes that move, and two processes with one node ID. The simulator's `HostReplacementTrial` runs whole
+// nodes.
 
 import { MetadataImage } from '@tidemark/controller';
 import type { NodeId, Offset } from '@tidemark/core';

@@ -286,7 +286,8 @@ describe('PeriodicTasks', () => {
         all.change({ type: 'brokerChange', brokerId, brokerEpoch, fenced: true });
       return { fenced: true };
     };
-    // The whole process was paused. All sessions have expired by the clock, and the brokers' heartbeats arrive only now.
+    // The whole process was paused. All sessions have expired by the clock, and the brokers' heartbeats
+    // arrive only now.
     await all.clock.advance(10_000);
     all.periodicTasks.activate(10_000);
     await all.clock.advance(1);

@@ -1,5 +1,5 @@
-// Initial formation of a quorum with lost, duplicated and delayed messages, disks lost halfway, existing nodes, and nodes of other
-// clusters.
+// Initial formation of a quorum with lost, duplicated and delayed messages, disks lost halfway, existing
+// nodes, and nodes of other clusters.
 
 import { expect } from 'chai';
 import { topicIdFromBytes, type NodeId } from '@tidemark/core';
@@ -37,7 +37,10 @@ class Forming {
     return directory;
   }
 
-  /** Simulates a process start: silent until the disk is read, then forms a quorum or announces the stored voters. */
+  /**
+   * Simulates a process start: silent until the disk is read, then forms a quorum or announces the stored
+   * voters.
+   */
   start(id: NodeId, as: { clusterId?: string; readMs?: number; storeMs?: number } = {}): void {
     const { clusterId = 'cluster', readMs = 5, storeMs = 5 } = as;
     const clock = new NodeSimClock(this.clock);

@@ -1,5 +1,5 @@
-// Crashes a single-node quorum at every step. Disk and store independently lose unsynced data. The next process must find all acknowledged
-// commands, complete and in order, and continue.
+// Crashes a single-node quorum at every step. Disk and store independently lose unsynced data. The next
+// process must find all acknowledged commands, complete and in order, and continue.
 
 import { crc32c } from '@tidemark/record';
 import {
@@ -27,8 +27,8 @@ interface CrashState {
 }
 
 /**
- * Runs the script once, with the last two commands submitted together. Records a crash state after every disk and store step, in every
- * crash mode.
+ * Runs the script once, with the last two commands submitted together. Records a crash state after every disk
+ * and store step, in every crash mode.
  */
 async function crashStates(): Promise<readonly CrashState[]> {
   const group = new QuorumGroup(options);

@@ -1,4 +1,5 @@
-// Several nodes of one cluster with metadata replicas on a simulated network. Production code, except for clock, disk, store and network.
+// Several nodes of one cluster with metadata replicas on a simulated network. Production code, except for
+// clock, disk, store and network.
 
 import { brokerConfigs, resolveConfig } from '@tidemark/config';
 import {

@@ -1,4 +1,5 @@
-// Snapshot transfer from the leader to a replica that was offline for too long, with concurrent changes and failures.
+// Snapshot transfer from the leader to a replica that was offline for too long, with concurrent changes and
+// failures.
 
 import { TidemarkError, type NodeId, type Offset } from '@tidemark/core';
 import {
@@ -215,7 +216,8 @@ describe('opening a replica', () => {
 
   it('resets a log that diverges from the stored image', async () => {
     const { group, id, endOffset } = await withStoreAhead();
-    // A log that is at least as long as the image but comes from another quorum. The image contains none of its entries.
+    // A log that is at least as long as the image but comes from another quorum. The image contains none of
+    // its entries.
     const other = await QuorumGroup.formed({ voters: 1, seed: 9 });
     while (other.node(1).quorum.term <= group.node((id % 3) + 1).quorum.term) {
       await other.clock.settle(other.stop(1));

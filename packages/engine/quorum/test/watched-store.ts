@@ -1,5 +1,5 @@
-// A store that counts open iterators and rejects invalid iterator use: concurrent reads, and reads after close. The simulated store allows
-// both, LevelDB does not.
+// A store that counts open iterators and rejects invalid iterator use: concurrent reads, and reads after
+// close. The simulated store allows both, LevelDB does not.
 
 import type {
   KeyValueEntry,

@@ -1,4 +1,5 @@
-// Enforces `access.mode`. It applies to the records of users, not to replication, markers, or what a broker reads for itself.
+// Enforces `access.mode`. It applies to the records of users, not to replication, markers, or what a broker
+// reads for itself.
 
 import { ACCESS_MODE_CONFIG, type AccessMode } from '@tidemark/config';
 import type { TopicImage } from '@tidemark/controller';
@@ -18,7 +19,10 @@ function rejection(topic: string, mode: AccessMode): Failure {
   return failure(mode === 'read-only' ? 'POLICY_VIOLATION' : 'TOPIC_AUTHORIZATION_FAILED', message);
 }
 
-/** Returns an error if the topic's access mode forbids the operation. The topic needs no replica on this broker. */
+/**
+ * Returns an error if the topic's access mode forbids the operation. The topic needs no replica on this
+ * broker.
+ */
 export function checkAccessMode(topic: TopicImage | undefined, operation: Operation): Failure | undefined {
   const forbidding = operation === 'read' ? 'write-only' : 'read-only';
   return topic?.configs.get(ACCESS_MODE_CONFIG)?.toLowerCase() === forbidding

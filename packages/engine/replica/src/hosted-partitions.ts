@@ -1,6 +1,7 @@
-// Follows the metadata image: opens the logs of the partitions assigned to this node, updates their settings, deletes the logs of deleted
-// or reassigned partitions, and looks up partitions for requests. Work on one directory runs sequentially, so that a topic that is deleted
-// and created again never uses the old topic's log. A log that is damaged or has lost records is copied again once other replicas have taken over.
+// Follows the metadata image: opens the logs of the partitions assigned to this node, updates their settings,
+// deletes the logs of deleted or reassigned partitions, and looks up partitions for requests. Work on one
+// directory runs sequentially, so that a topic that is deleted and created again never uses the old topic's
+// log. A log that is damaged or has lost records is copied again once other replicas have taken over.
 
 import {
   changedRemoteLogs,
@@ -84,7 +85,10 @@ export class HostedPartitions {
   readonly #options: HostedPartitionsOptions;
   readonly #topics = new Map<TopicId, HostedTopic>();
   readonly #steps = new Map<string, Promise<void>>();
-  /** Failures that are retried: when the disk has free space, or periodically if the operating system rejected the operation. */
+  /**
+   * Failures that are retried: when the disk has free space, or periodically if the operating system rejected
+   * the operation.
+   */
   readonly #openable = new Map<Failure, ReopenCondition>();
   /** The failures of logs that have lost records. */
   readonly #damaged = new WeakSet<Failure>();
@@ -154,7 +158,8 @@ export class HostedPartitions {
       this.#isApplied &&
       image.brokerConfigs('') === previous.brokerConfigs('') &&
       image.brokerConfigs(this.#self) === previous.brokerConfigs(this.#self);
-    // Broker configs apply to all topics. If they are unchanged, only changed topics are processed: usually one out of thousands.
+    // Broker configs apply to all topics. If they are unchanged, only changed topics are processed: usually
+    // one out of thousands.
     if (isConfigKnown) this.#applyTopics([...image.parts.topics.changedSince(previous.parts.topics)]);
     else this.#applyAllTopics(image);
     this.#isApplied = true;
@@ -210,8 +215,8 @@ export class HostedPartitions {
   }
 
   /**
-   * Whether a damaged replica can discard its log. It must not have fetched in the leader epoch of `image`. The leader could otherwise add it
-   * to the ISR on the basis of records that it no longer has.
+   * Whether a damaged replica can discard its log. It must not have fetched in the leader epoch of `image`.
+   * The leader could otherwise add it to the ISR on the basis of records that it no longer has.
    */
   #isRepairDue(open: Partition, image: PartitionImage): boolean {
     if (image.leaderEpoch <= open.leaderEpoch || !this.#isReplaceable(image)) return false;
@@ -260,7 +265,8 @@ export class HostedPartitions {
   }
 
   async #openLog(topic: HostedTopic, image: PartitionImage, opening: Opening): Promise<void> {
-    // The topic may have been deleted, the partition moved away or the node closed while this step waited for its turn or for the disk.
+    // The topic may have been deleted, the partition moved away or the node closed while this step waited for
+    // its turn or for the disk.
     const isWanted = (): boolean =>
       !this.#closed &&
       this.#topics.get(topic.id) === topic &&
@@ -314,7 +320,10 @@ export class HostedPartitions {
     return logManager.openPartition(name, topic.id, topic.settings.log);
   }
 
-  /** Sets a closed log aside, so that the replica starts empty. Resolves with false, and does nothing, if the cluster counts on its records. */
+  /**
+   * Sets a closed log aside, so that the replica starts empty. Resolves with false, and does nothing, if the
+   * cluster counts on its records.
+   */
   async #discard(topic: HostedTopic, index: PartitionIndex, reason: string): Promise<boolean> {
     const { logManager, onError } = this.#options;
     const name = partitionName(topic.name, index);
@@ -422,7 +431,8 @@ export class HostedPartitions {
   }
 
   /**
-   * For a follower's request in `leaderEpoch`: returns the leading replica, an error, or 'early' if this broker may soon become the leader.
+   * For a follower's request in `leaderEpoch`: returns the leading replica, an error, or 'early' if this
+   * broker may soon become the leader.
    */
   findLeading(
     topicId: TopicId,
@@ -437,7 +447,10 @@ export class HostedPartitions {
     return hosted ?? notLeading(image);
   }
 
-  /** Partition directories on disk that the image does not assign to this broker, e.g. of a topic deleted just before a crash. */
+  /**
+   * Partition directories on disk that the image does not assign to this broker, e.g. of a topic deleted just
+   * before a crash.
+   */
   strays(
     folders: Iterable<{ readonly name: string; readonly topicId: TopicId | undefined }>,
   ): readonly string[] {

@@ -1,4 +1,5 @@
-// Reports when a broker loses or regains contact with the controller. Isolation depends on the time, so it has to be polled.
+// Reports when a broker loses or regains contact with the controller. Isolation depends on the time, so it
+// has to be polled.
 
 export class IsolationMonitor {
   readonly #isIsolated: () => boolean;

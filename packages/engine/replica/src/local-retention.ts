@@ -1,5 +1,5 @@
-// Applies retention to the local log of a replica. Contract: a record of a tiered topic stays until the store is known to have it,
-// or until it is deleted from the topic.
+// Applies retention to the local log of a replica. Contract: a record of a tiered topic stays until the store
+// is known to have it, or until it is deleted from the topic.
 
 import type { Offset } from '@tidemark/core';
 import type { Partition } from './partition.ts';
@@ -38,7 +38,8 @@ function keptForUpload(
   storedEnd: number,
 ): number {
   if (tiering === undefined) return Infinity;
-  // Followers delete what their leader has deleted. Their own metadata may describe a remote log that no longer exists.
+  // Followers delete what their leader has deleted. Their own metadata may describe a remote log that no
+  // longer exists.
   if (!isLeader) return localLog.logStartOffset;
   // With uploads disabled, local retention applies the topic's total limits. It must wait until no remote
   // records are left, because records expire in offset order.

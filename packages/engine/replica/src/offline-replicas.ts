@@ -1,6 +1,7 @@
-// Reports replicas of this broker that are not open or are damaged to the controller, so that other brokers take over and operators see the cause.
-// Contract: reports once a second while another broker could take over a replica. Otherwise reports when the list changes, and every 10 s
-// for a new active controller. Sends an empty list when all replicas are healthy again.
+// Reports replicas of this broker that are not open or are damaged to the controller, so that other brokers
+// take over and operators see the cause. Contract: reports once a second while another broker could take over
+// a replica. Otherwise reports when the list changes, and every 10 s for a new active controller. Sends an
+// empty list when all replicas are healthy again.
 
 import type {
   DamagedReplica,

@@ -28,7 +28,10 @@ import type {
 import type { RetentionFloors } from './retention-floors.ts';
 import type { GroupRoutes } from './routing/group-routes.ts';
 
-/** How long DeleteRecords waits for the retention floor, in ms. Short, so that the client gets the reason before its own timeout. */
+/**
+ * How long DeleteRecords waits for the retention floor, in ms. Short, so that the client gets the reason
+ * before its own timeout.
+ */
 const FLOOR_WAIT_MS = 500;
 
 const named = ({ topic, topicId, index }: Partition): PartitionAddress => ({
@@ -80,10 +83,12 @@ async function findOffset(
   if (error !== undefined) return { ...named(partition), ...nothing, failure: error };
   const { query } = request;
   const isStart = query.kind === 'start' || query.kind === 'local-start';
-  // An isolated leader does not know what others have committed since. An outdated end offset would look like data loss.
+  // An isolated leader does not know what others have committed since. An outdated end offset would look like
+  // data loss.
   const isolation = isStart ? undefined : partition.isolation;
   if (isolation !== undefined) return { ...named(partition), ...nothing, failure: isolation };
-  // A new leader's high watermark can be lower than what consumers have read from the previous leader (KIP-207).
+  // A new leader's high watermark can be lower than what consumers have read from the previous leader
+  // (KIP-207).
   if (!isStart && partition.leading?.isHighWatermarkKnown === false) {
     return { ...named(partition), ...nothing, failure: highWatermarkUnknown(partition) };
   }
@@ -152,8 +157,9 @@ interface DeletionContext extends Pick<ReplicaManagerOptions, 'clock' | 'submit'
 }
 
 /**
- * Resolves when the records are deleted on every in-sync replica, with at least min.insync.replicas of them. Kafka instead waits for all
- * live replicas, in sync or not, without a minimum. Deletes nothing and returns OFFSET_NOT_AVAILABLE while the retention floor is lower.
+ * Resolves when the records are deleted on every in-sync replica, with at least min.insync.replicas of them.
+ * Kafka instead waits for all live replicas, in sync or not, without a minimum. Deletes nothing and returns
+ * OFFSET_NOT_AVAILABLE while the retention floor is lower.
  */
 export async function deleteRecords(
   partition: Partition | Failure,
@@ -226,7 +232,8 @@ async function deleteOnLeader(
     if (failed !== undefined) return failed;
   }
   const start = localLog.logStartOffset;
-  // Also call this if the log already starts above `before`: that start offset may not be persisted yet, e.g. because the disk was full.
+  // Also call this if the log already starts above `before`: that start offset may not be persisted yet, e.g.
+  // because the disk was full.
   const deleted = await localLog.deleteRecordsBefore(before).catch(asFailure);
   if (localLog.logStartOffset > start) partition.logStartMoved();
   // Delete from the remote tier again, because tiering may have been switched on during the local deletion.

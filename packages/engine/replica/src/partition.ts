@@ -1,15 +1,16 @@
-// A partition replica on this node: its log, its role according to the metadata (leader, follower, or temporarily none), and the requests
-// that wait for its high watermark.
+// A partition replica on this node: its log, its role according to the metadata (leader, follower, or
+// temporarily none), and the requests that wait for its high watermark.
 //
-// A new leader epoch ends the current role immediately. The next role begins once the log has no writes or truncation in progress, because
-// either could still change the log end offset at which the role starts.
+// A new leader epoch ends the current role immediately. The next role begins once the log has no writes or
+// truncation in progress, because either could still change the log end offset at which the role starts.
 //
-// An isolated leader is one whose controller has not responded to its broker for broker.session.timeout.ms. It may have been replaced without
-// knowing. It continues to serve reads below its high watermark, because that data is committed and the next leader has it. It rejects
-// everything else with NOT_LEADER_OR_FOLLOWER, which makes clients look for the leader: new records with any acks, pending commits (with an
-// unknown outcome), acks=1 for records written in the meantime, DeleteRecords, log end offset requests and long polls. The guarantee of
-// acks=all does not depend on this, since an isolated leader cannot advance its high watermark (rule 10). It makes clients switch earlier
-// and reduces data loss with acks=1.
+// An isolated leader is one whose controller has not responded to its broker for broker.session.timeout.ms.
+// It may have been replaced without knowing. It continues to serve reads below its high watermark, because
+// that data is committed and the next leader has it. It rejects everything else with NOT_LEADER_OR_FOLLOWER,
+// which makes clients look for the leader: new records with any acks, pending commits (with an unknown
+// outcome), acks=1 for records written in the meantime, DeleteRecords, log end offset requests and long
+// polls. The guarantee of acks=all does not depend on this, since an isolated leader cannot advance its high
+// watermark (rule 10). It makes clients switch earlier and reduces data loss with acks=1.
 
 import { isThrottledReplica, NO_LIMIT } from '@tidemark/config';
 import { restoredEndOffset, type PartitionImage, type RestoredCopy } from '@tidemark/controller';
@@ -48,13 +49,19 @@ export interface LeadershipListener {
   began(partition: Partition, leading: LeadingReplica): void;
   /** Nothing can be appended in this leadership anymore. */
   ended(partition: Partition, leading: LeadingReplica): void;
-  /** Called right after `count` scheduled or forwarded records were appended. Not for a repeated batch. The write may still fail. */
+  /**
+   * Called right after `count` scheduled or forwarded records were appended. Not for a repeated batch. The
+   * write may still fail.
+   */
   scheduled?(partition: Partition, range: AppendedRange, count: number, first: ValidatedBatch): void;
 }
 
 /** Brings the records of a restored partition back from a backup. `@tidemark/backup` implements it. */
 export interface LogRestorer {
-  /** Appends to the local log while `isWanted` returns true. Calls `done` at the end, or some time after a failure. */
+  /**
+   * Appends to the local log while `isWanted` returns true. Calls `done` at the end, or some time after a
+   * failure.
+   */
   download(partition: Partition, copy: RestoredCopy, isWanted: () => boolean, done: () => void): void;
 }
 
@@ -71,7 +78,9 @@ export interface PartitionOptions {
   readonly savedHighWatermark: Offset | undefined;
 }
 
-/** Called in the turn of each append as the leader, except for repeated batches. `bytes` have their offsets. */
+/**
+ * Called in the turn of each append as the leader, except for repeated batches. `bytes` have their offsets.
+ */
 export type AppendListener = (
   bytes: Uint8Array,
   batches: readonly ValidatedBatch[],
@@ -161,7 +170,9 @@ export class Partition implements WatchablePartition {
     return this.#readableBytes;
   }
 
-  /** Like `readableBytes`, for readers of committed data. Counts some bytes twice while transactions overlap. */
+  /**
+   * Like `readableBytes`, for readers of committed data. Counts some bytes twice while transactions overlap.
+   */
   get stableBytes(): number {
     return this.#stable.total;
   }
@@ -211,13 +222,19 @@ export class Partition implements WatchablePartition {
     return this.leading?.inSyncReplicas ?? this.#image.isr;
   }
 
-  /** The current leader and its epoch. Undefined if this broker is an isolated leader, because another one may lead by now. */
+  /**
+   * The current leader and its epoch. Undefined if this broker is an isolated leader, because another one may
+   * lead by now.
+   */
   get leaderHint(): LeaderHint | undefined {
     if (this.isolation !== undefined) return undefined;
     return { leaderId: this.#image.leader, leaderEpoch: this.#image.leaderEpoch };
   }
 
-  /** The error for new data while this leader is isolated, i.e. has lost the controller for a whole session timeout. */
+  /**
+   * The error for new data while this leader is isolated, i.e. has lost the controller for a whole session
+   * timeout.
+   */
   get isolation(): Failure | undefined {
     if (this.leading?.isIsolated !== true) return undefined;
     return failure(
@@ -259,13 +276,18 @@ export class Partition implements WatchablePartition {
       : failure('NOT_LEADER_OR_FOLLOWER', `the leader of ${name} is broker ${leader}`);
   }
 
-  /** Why records cannot be appended with these acks. The caller must have checked leadership in the same turn. */
+  /**
+   * Why records cannot be appended with these acks. The caller must have checked leadership in the same turn.
+   */
   checkAppend(acks: AcksLevel): Failure | undefined {
     const error = this.leading?.checkAppend(acks);
     return error === undefined ? undefined : this.#withName(error);
   }
 
-  /** Appends as the leader. The caller must have checked leadership in the same turn, and must not change `bytes` afterwards. */
+  /**
+   * Appends as the leader. The caller must have checked leadership in the same turn, and must not change
+   * `bytes` afterwards.
+   */
   append(
     bytes: Uint8Array,
     batches: readonly ValidatedBatch[],
@@ -294,8 +316,8 @@ export class Partition implements WatchablePartition {
   }
 
   /**
-   * Appends the marker that ends a transaction. The caller must have checked leadership in the same turn. Errors: those of `append`,
-   * INVALID_PRODUCER_EPOCH and TRANSACTION_COORDINATOR_FENCED.
+   * Appends the marker that ends a transaction. The caller must have checked leadership in the same turn.
+   * Errors: those of `append`, INVALID_PRODUCER_EPOCH and TRANSACTION_COORDINATOR_FENCED.
    */
   appendMarker({ committed, transactionVersion, ...marker }: TransactionMarker): SuccessfulAppend | Failure {
     const error = this.log.producers.checkMarker({ ...marker, isStrict: transactionVersion === 2 });
@@ -305,7 +327,10 @@ export class Partition implements WatchablePartition {
     return this.append(bytes, [{ at: 0, ...readBatchHeader(bytes) }]);
   }
 
-  /** Calls `done`, possibly at once, when everything below `endOffset` is committed, or with the reason why that is unknown. */
+  /**
+   * Calls `done`, possibly at once, when everything below `endOffset` is committed, or with the reason why
+   * that is unknown.
+   */
   onCommitted(endOffset: Offset, done: (failed: Failure | undefined) => void): void {
     if (this.#closedBy !== undefined) done(this.#closedBy);
     else if (this.highWatermark >= endOffset) done(this.#afterAppend());
@@ -369,7 +394,10 @@ export class Partition implements WatchablePartition {
     this.leading?.metadataChanged(this.#image, this.#leaderSettings);
   }
 
-  /** Called when the log start offset advanced. Wakes readers below it and tells followers to delete the same records. */
+  /**
+   * Called when the log start offset advanced. Wakes readers below it and tells followers to delete the same
+   * records.
+   */
   logStartMoved(): void {
     this.#role?.logStartMoved();
     this.#invalidate();
@@ -388,7 +416,9 @@ export class Partition implements WatchablePartition {
     this.log.remote = state && { topicId, partition, state };
   }
 
-  /** Stops serving because the topic is deleted or the node is closing. All waiting requests fail with `why`. */
+  /**
+   * Stops serving because the topic is deleted or the node is closing. All waiting requests fail with `why`.
+   */
   close(why: Failure): void {
     if (this.#closedBy !== undefined) return;
     this.#closedBy = why;
@@ -441,9 +471,10 @@ export class Partition implements WatchablePartition {
   }
 
   /**
-   * How long the cleaner keeps tombstones and transaction markers for other replicas. It only cleans committed records, which all in-sync
-   * replicas have. Followers wait, too, because they can become the leader. If the metadata is outdated or the time runs out, the replica that
-   * has missed them copies the partition again.
+   * How long the cleaner keeps tombstones and transaction markers for other replicas. It only cleans
+   * committed records, which all in-sync replicas have. Followers wait, too, because they can become the
+   * leader. If the metadata is outdated or the time runs out, the replica that has missed them copies the
+   * partition again.
    */
   get #purgeDelayMs(): number {
     const { inSyncReplicas } = this;
@@ -550,7 +581,10 @@ export class Partition implements WatchablePartition {
     }
   }
 
-  /** Completes the log from the backup, and then begins the role. Until then, the partition serves no requests. */
+  /**
+   * Completes the log from the backup, and then begins the role. Until then, the partition serves no
+   * requests.
+   */
   #download(copy: RestoredCopy): void {
     const { leaderEpoch } = this.#image;
     const isWanted = (): boolean => this.isToLead && this.#image.leaderEpoch === leaderEpoch;
@@ -632,7 +666,10 @@ export class Partition implements WatchablePartition {
     for (const watcher of [...this.#watchers]) watcher.onUnderMinIsr?.(why);
   }
 
-  /** The ISR may have shrunk below the minimum between append and commit. The outcome is then unknown (KIP-966 §minISR). */
+  /**
+   * The ISR may have shrunk below the minimum between append and commit. The outcome is then unknown (KIP-966
+   * §minISR).
+   */
   #afterAppend(): Failure | undefined {
     const failed = this.leading?.checkCommitted();
     return failed === undefined ? undefined : this.#withName(failed);

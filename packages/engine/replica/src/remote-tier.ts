@@ -23,11 +23,14 @@ export type DeferredResult = CommittedResult | PendingRead | PostponedRead;
 export interface UnifiedReadOptions extends ReadOptions {
   /** Return a `PendingRead` instead of waiting for the object store. */
   readonly mayDefer?: boolean | undefined;
-  /** With `mayDefer`: the number of downloads that the reader expects for other partitions. Above 0, the result can be a `PostponedRead`. */
+  /**
+   * With `mayDefer`: the number of downloads that the reader expects for other partitions. Above 0, the
+   * result can be a `PostponedRead`.
+   */
   readonly earlierDownloads?: number | undefined;
   /**
-   * The first offset from `offset` on that the reader needs, or Infinity. The result may lack other records, so an old
-   * job is read from a thinned disk instead of the store. It is called with offsets in any order.
+   * The first offset from `offset` on that the reader needs, or Infinity. The result may lack other records,
+   * so an old job is read from a thinned disk instead of the store. It is called with offsets in any order.
    */
   readonly nextNeeded?: ((offset: number) => number) | undefined;
 }
@@ -58,7 +61,10 @@ export interface RemoteTier {
   ): Promise<TimestampedOffset | undefined>;
   /** The largest timestamp below `upTo`, if it is at least `minMs`. */
   maxTimestamp(log: RemotePartition, minMs: number, upTo: number): Promise<number | undefined>;
-  /** Commits a new start offset, which needs the controller but not the store. Does nothing if the topic is not tiered. */
+  /**
+   * Commits a new start offset, which needs the controller but not the store. Does nothing if the topic is
+   * not tiered.
+   */
   deleteRecordsBefore(
     log: Omit<RemotePartition, 'state'>,
     leaderEpoch: LeaderEpoch,

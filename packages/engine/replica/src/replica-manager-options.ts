@@ -77,7 +77,10 @@ export interface ReplicaManagerOptions {
   /** Worker for large batches. If there is none, all batches are validated during the call of `produce`. */
   readonly batchWorker?: BatchWorker | undefined;
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
-  /** `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second; Infinity if unlimited. */
+  /**
+   * `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second;
+   * Infinity if unlimited.
+   */
   readonly throttle: (image: MetadataImage) => ReplicationThrottleRates;
   readonly limits: ReplicaLimits;
   readonly intervals: ReplicaIntervals;

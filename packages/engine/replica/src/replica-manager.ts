@@ -1,6 +1,6 @@
-// Entry point for the partitions on this node: the write path, fetch, offsets, DeleteRecords and descriptions. Follows the metadata image and
-// schedules retention, cleaning and checkpoints on the Clock port. The request paths are in their own files; this one connects them and
-// sets their limits.
+// Entry point for the partitions on this node: the write path, fetch, offsets, DeleteRecords and
+// descriptions. Follows the metadata image and schedules retention, cleaning and checkpoints on the Clock
+// port. The request paths are in their own files; this one connects them and sets their limits.
 
 import { ByteBudget, PeriodicTask, TokenBucket } from '@tidemark/async';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
@@ -71,7 +71,10 @@ import { RetentionFloors } from './retention-floors.ts';
 import { GroupRoutes } from './routing/group-routes.ts';
 import { GroupSelectors } from './routing/group-selectors.ts';
 
-/** Tick interval for time-based replication checks: `replica.lag.time.max.ms` divided by this number, within the bounds below. */
+/**
+ * Tick interval for time-based replication checks: `replica.lag.time.max.ms` divided by this number, within
+ * the bounds below.
+ */
 const TICKS_IN_LAG_TIME = 20;
 const MIN_TICK_MS = 10;
 const MAX_TICK_MS = 250;
@@ -220,7 +223,10 @@ export class ReplicaManager implements TransactionPartitions {
     );
   }
 
-  /** Opens the partitions in the current image, removes the other ones that this broker has created, and follows the image until `close`. */
+  /**
+   * Opens the partitions in the current image, removes the other ones that this broker has created, and
+   * follows the image until `close`.
+   */
   async start(): Promise<void> {
     const { clock, intervals, metadata, onError } = this.#options;
     await this.#removeStrays();
@@ -298,7 +304,10 @@ export class ReplicaManager implements TransactionPartitions {
     return byTopic.get(topic)!;
   }
 
-  /** The error with which Produce would reject the batches, also for a topic without a replica here. `addedBytes` do not count against `max.message.bytes`. */
+  /**
+   * The error with which Produce would reject the batches, also for a topic without a replica here.
+   * `addedBytes` do not count against `max.message.bytes`.
+   */
   validate(topic: TopicName, bytes: Uint8Array, addedBytes: number): Failure | undefined {
     const { clock, codecs, limits, metadata } = this.#options;
     const settings = this.#options.settings(metadata.image, topic);
@@ -409,7 +418,10 @@ export class ReplicaManager implements TransactionPartitions {
     return Promise.all(requests.map((each) => deleteRecords(this.#hosted.find(each.address), each, limit)));
   }
 
-  /** Whether the controller has not responded to this broker for a whole session timeout. The image may then be outdated. */
+  /**
+   * Whether the controller has not responded to this broker for a whole session timeout. The image may then
+   * be outdated.
+   */
   get isIsolated(): boolean {
     return this.#options.isIsolated();
   }
@@ -465,7 +477,10 @@ export class ReplicaManager implements TransactionPartitions {
     this.#hosted.openAgain('space-available');
   }
 
-  /** Calls the listener when leaderships begin and end. Call this before `start` to get all events. Returns an unsubscribe function. */
+  /**
+   * Calls the listener when leaderships begin and end. Call this before `start` to get all events. Returns an
+   * unsubscribe function.
+   */
   followLeaderships(listener: LeadershipListener): () => void {
     return this.#leaderships.follow(listener);
   }
@@ -485,7 +500,10 @@ export class ReplicaManager implements TransactionPartitions {
     return this.#purgatory.waitingCount;
   }
 
-  /** Ends all long polls and rejects requests that queue for memory, for a shutdown. Appends in progress continue. */
+  /**
+   * Ends all long polls and rejects requests that queue for memory, for a shutdown. Appends in progress
+   * continue.
+   */
   drain(): void {
     this.#purgatory.close();
     this.requestBudget.close();
@@ -500,7 +518,8 @@ export class ReplicaManager implements TransactionPartitions {
   }
 
   /**
-   * Fails all waiting requests and stops following the image. Can be called before `start` has finished. The caller closes the log folder.
+   * Fails all waiting requests and stops following the image. Can be called before `start` has finished. The
+   * caller closes the log folder.
    */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -567,7 +586,9 @@ export class ReplicaManager implements TransactionPartitions {
     this.thinning.start([...this.#hosted.all()]);
   }
 
-  /** Cleans until no log is left to clean. Logs whose cleaning was stopped or failed wait for the next run. */
+  /**
+   * Cleans until no log is left to clean. Logs whose cleaning was stopped or failed wait for the next run.
+   */
   async #clean(): Promise<void> {
     const { clock, logManager } = this.#options;
     this.#refreshFloors();
@@ -581,7 +602,8 @@ export class ReplicaManager implements TransactionPartitions {
       );
     for (let type: string | undefined = 'cleaned'; type === 'cleaned';) {
       const known = removableEnds();
-      // Logs that are not hosted here, i.e. the metadata log and partitions being removed, get offset 0 and are not cleaned.
+      // Logs that are not hosted here, i.e. the metadata log and partitions being removed, get offset 0 and
+      // are not cleaned.
       const report = await logManager.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
       type = report?.type;
     }
@@ -597,7 +619,10 @@ export class ReplicaManager implements TransactionPartitions {
     if (moved.size > 0) await logManager.saveHighWatermarks(moved);
   }
 
-  /** Removes directories of partitions that were deleted or moved while this broker was down. Other directories are reported and kept. */
+  /**
+   * Removes directories of partitions that were deleted or moved while this broker was down. Other
+   * directories are reported and kept.
+   */
   async #removeStrays(): Promise<void> {
     const { logManager, onError } = this.#options;
     // The metadata log is in the same folder but belongs to the controller.
@@ -615,7 +640,8 @@ export class ReplicaManager implements TransactionPartitions {
             ];
         onError(new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', what), doing);
       } catch (cause) {
-        // A remaining directory is harmless and the next start retries. A broker with a full disk must still serve reads.
+        // A remaining directory is harmless and the next start retries. A broker with a full disk must still
+        // serve reads.
         if (!isCausedByFullDisk(cause)) throw cause;
         onError(cause, `removing the stray partition ${stray}`);
       }

@@ -1,4 +1,5 @@
-// Requests and responses of the replica manager, independent of any wire protocol. The protocol layers translate.
+// Requests and responses of the replica manager, independent of any wire protocol. The protocol layers
+// translate.
 
 import type {
   BrokerId,
@@ -16,8 +17,10 @@ import type { AbortedTransaction } from '@tidemark/log';
 import type { RecordSelector } from './fetch/batch-trimmer.ts';
 import type { ProduceStage } from './replica-observer.ts';
 
-/** A partition by topic name, topic id, or both. If both are given they must match. Results contain as much as is known, also
- * on errors. */
+/**
+ * A partition by topic name, topic id, or both. If both are given they must match. Results contain as much as
+ * is known, also on errors.
+ */
 export interface PartitionAddress {
   readonly topic: TopicName | undefined;
   readonly topicId: TopicId | undefined;
@@ -47,7 +50,10 @@ export interface ProducePartition {
   readonly canSplit?: boolean | undefined;
 }
 
-/** Called for every successful append to a partition, but not for duplicates. On the hot path, so it must be fast. */
+/**
+ * Called for every successful append to a partition, but not for duplicates. On the hot path, so it must be
+ * fast.
+ */
 export interface AppendObserver {
   appended(topic: string, partition: number, bytes: number, records: number): void;
 }
@@ -63,7 +69,10 @@ export interface ProduceRequest {
   readonly sourceQueue?: string | undefined;
   /** The producer's user, who becomes the owner of its scheduled records. */
   readonly principal?: string | undefined;
-  /** Counts further bytes against the producer's quota: compressed scheduled records are stored and delivered without compression. */
+  /**
+   * Counts further bytes against the producer's quota: compressed scheduled records are stored and delivered
+   * without compression.
+   */
   readonly charge?: ((bytes: number) => void) | undefined;
   /** Counts validation that happens after the call against the producer's `request_percentage`. */
   readonly chargeTime?: ((workedMs: number) => void) | undefined;
@@ -88,7 +97,10 @@ export interface AppendReceipt {
   readonly duplicate: boolean;
   /** The indexes of the records that were dropped because their job ID is taken. Absent if there are none. */
   readonly duplicateJobs?: readonly number[];
-  /** The indexes of the records for which an earlier job with their ID was cancelled. Absent if there are none. */
+  /**
+   * The indexes of the records for which an earlier job with their ID was cancelled. Absent if there are
+   * none.
+   */
   readonly replacingJobs?: readonly number[];
 }
 
@@ -102,7 +114,9 @@ export interface FetchPartition {
   readonly address: PartitionAddress;
   readonly currentLeaderEpoch: LeaderEpoch | undefined;
   readonly fetchOffset: Offset;
-  /** The leader epoch of the record before `fetchOffset`. A follower serves the fetch only if its log agrees. */
+  /**
+   * The leader epoch of the record before `fetchOffset`. A follower serves the fetch only if its log agrees.
+   */
   readonly lastFetchedEpoch?: LeaderEpoch | undefined;
   readonly maxBytes: number;
 }
@@ -156,7 +170,9 @@ export interface FetchOutcome extends PartitionAddress {
   readonly lastStableOffset: number;
   readonly logStartOffset: number;
   readonly leaderEpoch: number;
-  /** The aborted transactions with records in `parts`, which the reader must skip. Only for `read_committed`. */
+  /**
+   * The aborted transactions with records in `parts`, which the reader must skip. Only for `read_committed`.
+   */
   readonly aborted: readonly AbortedTransaction[];
   /** Complete consecutive batches as stored. The first one may begin before the requested offset. */
   readonly parts: readonly Uint8Array[];
@@ -173,7 +189,10 @@ export interface FetchOutcome extends PartitionAddress {
 
 export interface ReplicaFetchResult {
   readonly outcomes: readonly FetchOutcome[];
-  /** If above 0, the client must wait this long before its next fetch, in ms. Set when too many fetches are waiting. */
+  /**
+   * If above 0, the client must wait this long before its next fetch, in ms. Set when too many fetches are
+   * waiting.
+   */
   readonly throttleMs: number;
 }
 
@@ -248,7 +267,10 @@ export interface LeaderDescription {
   readonly role: 'leader';
   /** Log end offset at the start of this leadership. Records below it were appended by earlier leaders. */
   readonly epochStartOffset: Offset;
-  /** The controller has not responded for a whole session timeout. The leader accepts and acknowledges nothing. */
+  /**
+   * The controller has not responded for a whole session timeout. The leader accepts and acknowledges
+   * nothing.
+   */
   readonly isIsolated: boolean;
   readonly followers: readonly FollowerDescription[];
   /** Why acks=all would currently be rejected. */
@@ -291,6 +313,9 @@ export interface ReplicaDescription {
   readonly delayedPurges: number;
   /** A damaged batch and the state of its repair; undefined if none is known. */
   readonly damage: string | undefined;
-  /** Largest timestamp of the last batch in the oldest open transaction, in ms since the Unix epoch; undefined if none is open. */
+  /**
+   * Largest timestamp of the last batch in the oldest open transaction, in ms since the Unix epoch; undefined
+   * if none is open.
+   */
   readonly oldestTransactionMs: TimestampMs | undefined;
 }

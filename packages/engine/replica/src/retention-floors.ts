@@ -1,8 +1,10 @@
-// The retention floor of a partition is the lowest offset that a named holder still needs. The start of the log and compaction stop there.
-// Above the floor, `ReplicaThinning` removes the expired or replaced records that no holder needs.
+// The retention floor of a partition is the lowest offset that a named holder still needs. The start of the
+// log and compaction stop there. Above the floor, `ReplicaThinning` removes the expired or replaced records
+// that no holder needs.
 //
-// Contract: the floor applies on every replica, because each can become the leader. Nothing is stored. A holder that does not know what it
-// needs, after a restart or on a follower, holds everything that it may need. Followers then get the exact floor from their leader.
+// Contract: the floor applies on every replica, because each can become the leader. Nothing is stored. A
+// holder that does not know what it needs, after a restart or on a follower, holds everything that it may
+// need. Followers then get the exact floor from their leader.
 
 import { sleep } from '@tidemark/async';
 import { integer, listOf, struct, uuid } from '@tidemark/codec';
@@ -27,7 +29,10 @@ import type { PartitionAddress } from './requests.ts';
 export type RecordRemovalKind = 'retention' | 'remoteRetention' | 'compaction' | 'deleteRecords';
 
 export interface RetentionHolder {
-  /** What the records are kept for, in error messages. For example: "scheduled records that are not in __schedules yet". */
+  /**
+   * What the records are kept for, in error messages. For example: "scheduled records that are not in
+   * __schedules yet".
+   */
   readonly name: string;
   /**
    * Returns the first offset from `from` on that the holder may need in this replica, or Infinity if there is
@@ -81,7 +86,9 @@ export const floorQueryCodec = struct<FloorQuery>({
   leaderEpoch: integer<LeaderEpoch>(2 ** 31 - 1),
 });
 const requestCodec = listOf(floorQueryCodec);
-/** For each query, the offset below which nothing is needed. 0 if the broker is not the leader in that epoch. */
+/**
+ * For each query, the offset below which nothing is needed. 0 if the broker is not the leader in that epoch.
+ */
 const responseCodec = listOf(integer<Offset>(Number.MAX_SAFE_INTEGER));
 
 export class RetentionFloors {
@@ -166,7 +173,10 @@ export class RetentionFloors {
     return delays.length === 0 ? undefined : Promise.all(delays);
   }
 
-  /** For DeleteRecords. Resolves with undefined as soon as nothing below `endOffset` is held, or with the floor after about `timeoutMs`. */
+  /**
+   * For DeleteRecords. Resolves with undefined as soon as nothing below `endOffset` is held, or with the
+   * floor after about `timeoutMs`.
+   */
   async released(
     partition: Partition,
     endOffset: Offset,
@@ -183,7 +193,8 @@ export class RetentionFloors {
   }
 
   /**
-   * Requests the floors of the followed partitions in which committed records are held. A failed request is not retried before the next call.
+   * Requests the floors of the followed partitions in which committed records are held. A failed request is
+   * not retried before the next call.
    */
   async refresh(partitions: Iterable<Partition>): Promise<void> {
     const byLeader = new Map<BrokerId, Partition[]>();

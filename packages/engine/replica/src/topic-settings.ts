@@ -40,7 +40,9 @@ export interface TopicSettings {
   readonly log: LogConfig;
   /** Undefined unless `remote.storage.enable` is true. */
   readonly tiering?: TieringSettings;
-  /** Tiering is off with `remote.log.delete.on.disable`, so records that only the store had count as deleted. */
+  /**
+   * Tiering is off with `remote.log.delete.on.disable`, so records that only the store had count as deleted.
+   */
   readonly isRemoteDeleted?: boolean;
   readonly accessMode: AccessMode;
   /** What happens to records that no binding matches. */

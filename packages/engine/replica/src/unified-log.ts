@@ -1,6 +1,6 @@
-// The records of a partition in both tiers, for all readers except followers (Kafka's UnifiedLog). The methods are those of `PartitionLog`.
-// Contract: records are read from the disk if it has all that the reader needs, and one read never spans both tiers. A reader never passes
-// records that are in neither tier.
+// The records of a partition in both tiers, for all readers except followers (Kafka's UnifiedLog). The
+// methods are those of `PartitionLog`. Contract: records are read from the disk if it has all that the reader
+// needs, and one read never spans both tiers. A reader never passes records that are in neither tier.
 
 import type { InternalBatch, RemoteLogState, RemotePartition, RestoredPartition } from '@tidemark/controller';
 import { failure, TidemarkError, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
@@ -49,7 +49,10 @@ export class UnifiedLog {
   readonly search: PartitionLog['search'];
   /** The committed state of the remote tier, from the metadata. */
   remote: RemotePartition | undefined;
-  /** The state that this leader has sent to the controller, until the outcome is known. Valid while it leads a tiered partition. */
+  /**
+   * The state that this leader has sent to the controller, until the outcome is known. Valid while it leads a
+   * tiered partition.
+   */
   proposed: RemoteLogState | undefined;
   /**
    * The new start offset that retention has sent to the controller without a manifest, until the outcome is
@@ -57,8 +60,9 @@ export class UnifiedLog {
    */
   expiringEnd = 0;
   /**
-   * Set while a new leader has not compared its metadata with the bucket. After a recovery of the metadata, records below the local start
-   * may be uploaded although `remote` lacks them, so they do not count as deleted.
+   * Set while a new leader has not compared its metadata with the bucket. After a recovery of the metadata,
+   * records below the local start may be uploaded although `remote` lacks them, so they do not count as
+   * deleted.
    */
   mayLackUploads = false;
   readonly #local: PartitionLog;
@@ -89,7 +93,10 @@ export class UnifiedLog {
     return Math.max(this.#local.logStartOffset, this.logStartOffset) as Offset;
   }
 
-  /** The disk has every record from this offset on. Before it, thinning may have left only unfinished and dead jobs. */
+  /**
+   * The disk has every record from this offset on. Before it, thinning may have left only unfinished and dead
+   * jobs.
+   */
   get localCompleteFrom(): Offset {
     return Math.max(this.localLogStartOffset, this.#localGapsEnd) as Offset;
   }
@@ -107,14 +114,20 @@ export class UnifiedLog {
     return Math.max(this.remoteEndOffset, this.#host.restored?.minEndOffset ?? 0) as Offset;
   }
 
-  /** The first offset from `offset` on at which restored records can have schedules that were not in the backup. Undefined if there is none. */
+  /**
+   * The first offset from `offset` on at which restored records can have schedules that were not in the
+   * backup. Undefined if there is none.
+   */
   restoredSchedulesFrom(offset: number): Offset | undefined {
     const from = Math.max(offset, this.logStartOffset);
     const tail = this.#host.restored?.tails.find(({ scheduledEndOffset }) => from < scheduledEndOffset);
     return tail && (Math.max(from, tail.fromOffset) as Offset);
   }
 
-  /** Whether the restored records have this batch, which a broker was still writing at the moment of the backup. */
+  /**
+   * Whether the restored records have this batch, which a broker was still writing at the moment of the
+   * backup.
+   */
   hasRestored({ producerId, producerEpoch, baseSequence }: InternalBatch): boolean {
     const last = this.#host.restored?.internalBatches.find((each) => each.producerId === producerId);
     if (last === undefined) return false;
@@ -220,8 +233,9 @@ export class UnifiedLog {
   }
 
   /**
-   * Whether the record that was appended at `offset` in `leaderEpoch` is lost, so that its offset belongs to another
-   * epoch now. The result is false if the caller knows no epoch (-1), or if retention has deleted the offset.
+   * Whether the record that was appended at `offset` in `leaderEpoch` is lost, so that its offset belongs to
+   * another epoch now. The result is false if the caller knows no epoch (-1), or if retention has deleted the
+   * offset.
    */
   isReplaced(offset: number, leaderEpoch = -1): boolean {
     return leaderEpoch >= 0 && (this.epochAt(offset as Offset) ?? leaderEpoch) !== leaderEpoch;

@@ -1,4 +1,5 @@
-// Interleavings of a broker's partitions with metadata changes, disk operations and each other. Each one reproduces a fixed bug.
+// Interleavings of a broker's partitions with metadata changes, disk operations and each other. Each one
+// reproduces a fixed bug.
 
 import { TokenBucket } from '@tidemark/async';
 import { expect } from 'chai';

@@ -1,4 +1,5 @@
-// Whole nodes with default settings on simulated ports. Bits flip in the segments of a partition while they run.
+// Whole nodes with default settings on simulated ports. Bits flip in the segments of a partition while they
+// run.
 
 import { type GroupId, NO_GENERATION, NO_MEMBER_ID } from '@tidemark/group';
 import { expect } from 'chai';
@@ -173,7 +174,10 @@ class Cluster {
     }
   }
 
-  /** Waits until the replicas are in sync and identical, and `copied` are exactly those that were copied again. */
+  /**
+   * Waits until the replicas are in sync and identical, and `copied` are exactly those that were copied
+   * again.
+   */
   async expectRepaired(...copied: number[]): Promise<void> {
     await this.clock.advance(20_000);
     const { replicas, isr, leader } = this.image;

@@ -1,5 +1,5 @@
-// The follower's side of a session sends news at the end of the turn, and sets no other timers.
-// Batches arrive hundreds of times per second, and an unnecessary timer for each would cost as much as the message.
+// The follower's side of a session sends news at the end of the turn, and sets no other timers. Batches
+// arrive hundreds of times per second, and an unnecessary timer for each would cost as much as the message.
 
 import { expect } from 'chai';
 import {

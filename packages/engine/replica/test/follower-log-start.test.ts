@@ -1,5 +1,5 @@
-// A follower deletes the records that its leader has deleted, as far as it knows them to be committed. Log start offsets that arrive too
-// early are applied later.
+// A follower deletes the records that its leader has deleted, as far as it knows them to be committed. Log
+// start offsets that arrive too early are applied later.
 
 import { expect } from 'chai';
 import { at, FollowingFixture } from './following-fixture.ts';

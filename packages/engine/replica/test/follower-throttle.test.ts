@@ -1,4 +1,5 @@
-// A follower that exceeds its replication quota pauses as long as the rate requires, and continues early if the limit is removed.
+// A follower that exceeds its replication quota pauses as long as the rate requires, and continues early if
+// the limit is removed.
 
 import { expect } from 'chai';
 import { at, FollowingFixture } from './following-fixture.ts';

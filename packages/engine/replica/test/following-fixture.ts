@@ -90,7 +90,9 @@ export class FollowingFixture {
     });
   }
 
-  /** Responds to the follower's last request from the leader's log. Returns whether the position was accepted. */
+  /**
+   * Responds to the follower's last request from the leader's log. Returns whether the position was accepted.
+   */
   async respond(replica: FollowingReplica, leader: PartitionLog): Promise<boolean> {
     const requested = this.requested.at(-1)!.position;
     const decision = validateFetchPosition(requested, leader);

@@ -1,5 +1,5 @@
-// New batches are held back briefly while the follower has unacknowledged ones. They are sent after the hold time even without an
-// acknowledgement. A timer is set only while batches are waiting.
+// New batches are held back briefly while the follower has unacknowledged ones. They are sent after the hold
+// time even without an acknowledgement. A timer is set only while batches are waiting.
 
 import { TokenBucket } from '@tidemark/async';
 import { expect } from 'chai';

@@ -23,7 +23,10 @@ const broker = (brokerId: BrokerId, fenced: boolean): MetadataRecord => ({
   fenced,
 });
 
-/** A node that must lead `t`, with another broker in the ISR, but finds the directory of another topic in place of the partition. */
+/**
+ * A node that must lead `t`, with another broker in the ISR, but finds the directory of another topic in
+ * place of the partition.
+ */
 async function obstructed(): Promise<{ readonly node: ReplicaNode; readonly topicId: TopicId }> {
   const node = await ReplicaNode.start();
   node.change(broker(SELF, false), broker(OTHER, false));

@@ -1,5 +1,5 @@
-// Four brokers with one partition, on simulated disks and a simulated network. The test takes the part of the controller, which accepts
-// every change of the in-sync replicas.
+// Four brokers with one partition, on simulated disks and a simulated network. The test takes the part of the
+// controller, which accepts every change of the in-sync replicas.
 
 import { expect } from 'chai';
 import type {
@@ -44,7 +44,9 @@ export interface ClusterPlan {
 
 export class ReplicaCluster {
   readonly clock = new SimClock({ wallMs: 1_800_000_000_000 });
-  /** `leader.replication.throttled.rate`. Applies to brokers that start afterwards, and at `applyThrottle`. */
+  /**
+   * `leader.replication.throttled.rate`. Applies to brokers that start afterwards, and at `applyThrottle`.
+   */
   throttle = Infinity;
   readonly #nodes = new Map<number, ReplicaNode>();
   readonly #epochs = new Map<number, BrokerEpoch>();
@@ -194,7 +196,9 @@ export class ReplicaCluster {
     }
   }
 
-  /** What a consumer with `read_committed` would get from this replica, as "key=value", without the fillers. */
+  /**
+   * What a consumer with `read_committed` would get from this replica, as "key=value", without the fillers.
+   */
   async records(id: number): Promise<readonly string[]> {
     const { log, lastStableOffset: upTo, highWatermark } = this.replica(id);
     expect(upTo, `the last stable offset on broker ${id}`).to.equal(highWatermark);

@@ -97,7 +97,10 @@ export class ReplicaNode {
   readonly clock: SimClock;
   disk: SimDisk;
   readonly errors: string[] = [];
-  /** Commands submitted to the controller. It rejects all of them, except reports of offline replicas and missed deletions if `takesReports` is set. */
+  /**
+   * Commands submitted to the controller. It rejects all of them, except reports of offline replicas and
+   * missed deletions if `takesReports` is set.
+   */
   readonly submitted: ControllerCommand[] = [];
   readonly #network: SimNetwork;
   readonly #place: NodePlace | undefined;

@@ -89,7 +89,9 @@ describe('a search with indexes', () => {
     if (failed !== undefined) throw new Error(failed.message);
   }
 
-  /** Continues until the end of the range, as clients do. The error that ends the search is the last offset. */
+  /**
+   * Continues until the end of the range, as clients do. The error that ends the search is the last offset.
+   */
   async function find(
     selector: string,
     isolationLevel: IsolationLevel = 'read_uncommitted',

@@ -1,5 +1,5 @@
-// DeleteRecords can move a leader's log start offset into a batch. The leader sends only complete batches, so the first one begins below
-// its log start offset. A follower with an empty log must accept it.
+// DeleteRecords can move a leader's log start offset into a batch. The leader sends only complete batches, so
+// the first one begins below its log start offset. A follower with an empty log must accept it.
 
 import { expect } from 'chai';
 import { append, at, FollowingFixture } from './following-fixture.ts';

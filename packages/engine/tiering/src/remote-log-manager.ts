@@ -1,5 +1,6 @@
-// Tiered storage on one broker: connects the reader to the partitions, and runs a writer for each tiered partition that the broker leads.
-// Contract: it sets no timer and sends no request before the cluster has a tiered topic.
+// Tiered storage on one broker: connects the reader to the partitions, and runs a writer for each tiered
+// partition that the broker leads. Contract: it sets no timer and sends no request before the cluster has a
+// tiered topic.
 
 import { ByteBudget, Semaphore, Sleeper } from '@tidemark/async';
 import type { RemotePartition } from '@tidemark/controller';
@@ -231,7 +232,10 @@ export class RemoteLogManager implements LeadershipListener {
     };
   }
 
-  /** Uploads the records below `endOffset` without waiting for `remote.upload.interval.ms`. The partition must be led by this broker. */
+  /**
+   * Uploads the records below `endOffset` without waiting for `remote.upload.interval.ms`. The partition must
+   * be led by this broker.
+   */
   uploadBelow(partition: Partition, endOffset: number): void {
     this.#ledLog(partition)?.writer.uploadBelow(endOffset);
   }

@@ -1,4 +1,5 @@
-// Collects the problems that brokers have with the object store, for the health of the cluster. Contract: it never waits for the store.
+// Collects the problems that brokers have with the object store, for the health of the cluster. Contract: it
+// never waits for the store.
 
 import { integer, listOf, struct, text, type FieldCodec } from '@tidemark/codec';
 import { isFailure, type BrokerId } from '@tidemark/core';
@@ -66,7 +67,10 @@ export function serveTieringProblems(context: CallContext, problems: () => Itera
   brokerCalls(context, { ...CALL, handle: () => Promise.resolve(summarize(context.self, [...problems()])) });
 }
 
-/** Collects the tiering problems of all brokers. Also works on nodes without the broker role. Leaves out brokers that do not respond. */
+/**
+ * Collects the tiering problems of all brokers. Also works on nodes without the broker role. Leaves out
+ * brokers that do not respond.
+ */
 export async function collectTieringProblems(
   { self, requests, image }: Omit<CallContext, 'clock'>,
   own: Iterable<TieringProblem>,

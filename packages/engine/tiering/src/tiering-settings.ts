@@ -18,7 +18,10 @@ export interface TieredStorageSettings {
   readonly requestTimeoutMs: number;
 }
 
-/** Half of what consumers fetch from a partition by default, so that they need not download much more than they take. */
+/**
+ * Half of what consumers fetch from a partition by default, so that they need not download much more than
+ * they take.
+ */
 const MAX_BLOCK_BYTES = 512 * 1024;
 
 export function tieredStorageSettings(config: BrokerConfig): TieredStorageSettings {

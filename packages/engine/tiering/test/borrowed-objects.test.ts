@@ -4,7 +4,9 @@ import { CLEANUP_DELAY_MS, range, TIERED, TieredCluster, withRemoteRecords } fro
 
 const COUNT = 300;
 
-/** The backup has all records in both tiers. The cluster starts from it after the `mistake`, and is detached. */
+/**
+ * The backup has all records in both tiers. The cluster starts from it after the `mistake`, and is detached.
+ */
 async function detachedAfter(mistake: (cluster: TieredCluster) => Promise<unknown>): Promise<TieredCluster> {
   const cluster = await TieredCluster.start();
   await cluster.create({ ...TIERED, 'local.retention.ms': -1, 'remote.upload.interval.ms': 200 });

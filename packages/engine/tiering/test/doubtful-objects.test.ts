@@ -20,7 +20,10 @@ async function resolve(
   return isFailure(outcome) ? expect.fail(outcome.message) : outcome!.folders;
 }
 
-/** The volumes have 0 to 199. The bucket also has 200 to 203, and the manifest of the volumes only if `keepsManifest`. */
+/**
+ * The volumes have 0 to 199. The bucket also has 200 to 203, and the manifest of the volumes only if
+ * `keepsManifest`.
+ */
 async function onOlderVolumes(keepsManifest = true): Promise<TieredCluster> {
   const cluster = await withRemoteRecords(200);
   await cluster.stopNode(1);

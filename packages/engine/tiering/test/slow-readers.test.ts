@@ -1,4 +1,5 @@
-// What consumers of many remote partitions download, compared with what they read. All sizes are the defaults divided by `SCALE`.
+// What consumers of many remote partitions download, compared with what they read. All sizes are the defaults
+// divided by `SCALE`.
 
 import { expect } from 'chai';
 import { sleep } from '@tidemark/async';
@@ -75,7 +76,10 @@ describe('consumers of many remote partitions @extended', () => {
     return async () => (await session.next())!;
   };
 
-  /** Reads the partitions to their end. `spread` is the largest distance between two of them at any time, in records. */
+  /**
+   * Reads the partitions to their end. `spread` is the largest distance between two of them at any time, in
+   * records.
+   */
   async function consume(protocol: Protocol, partitions: readonly number[], mibPerSecond: number) {
     const offsets = new Map(partitions.map((partition) => [partition, 0]));
     const next = protocol(offsets);

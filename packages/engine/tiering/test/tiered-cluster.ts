@@ -184,7 +184,9 @@ export class TieredCluster {
     return () => this.clock.settle(putBack(this.diskOf(id)));
   }
 
-  /** Starts a cluster on a copy of the volumes of node 1, which may be running. It has a network of its own. */
+  /**
+   * Starts a cluster on a copy of the volumes of node 1, which may be running. It has a network of its own.
+   */
   async startCopy(): Promise<TieredCluster> {
     const copy = new TieredCluster(this.#settings, this);
     const { disk, metadata } = this.#disks.get(1)!;
@@ -353,7 +355,10 @@ export class TieredCluster {
     expect(outcome!.failure).to.equal(undefined);
   }
 
-  /** The bucket has exactly the objects that the committed manifest lists, and the markers of its commit and of take-overs. */
+  /**
+   * The bucket has exactly the objects that the committed manifest lists, and the markers of its commit and
+   * of take-overs.
+   */
   expectNoLeftovers(): void {
     const { bucket } = this.store;
     const keysOf = (extents: readonly Extent[]): string[] =>

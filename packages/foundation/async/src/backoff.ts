@@ -1,5 +1,5 @@
-// Exponential backoff as in KIP-580: the delay doubles up to a maximum, with 20 % jitter, so that processes that failed together do not
-// retry together.
+// Exponential backoff as in KIP-580: the delay doubles up to a maximum, with 20 % jitter, so that processes
+// that failed together do not retry together.
 
 import type { Prng } from '@tidemark/core';
 
@@ -10,7 +10,10 @@ export interface BackoffRange {
   readonly maxMs: number;
 }
 
-/** Returns the delay before attempt `failures + 1`, in ms; `failures` counts from 1. `random` is uniform over [0, 1). */
+/**
+ * Returns the delay before attempt `failures + 1`, in ms; `failures` counts from 1. `random` is uniform over
+ * [0, 1).
+ */
 export function backoffMs(range: BackoffRange, failures: number, random: () => number): number {
   const base = Math.min(range.maxMs, range.firstMs * 2 ** Math.min(30, Math.max(0, failures - 1)));
   return base * (0.8 + 0.4 * random());
@@ -26,7 +29,10 @@ export function jitterFrom(prng: Prng): () => number {
 
 const NO_JITTER = (): number => 0.5;
 
-/** Counts consecutive failures and returns the delay after each. It has no timer, so state machines can use it too. */
+/**
+ * Counts consecutive failures and returns the delay after each. It has no timer, so state machines can use it
+ * too.
+ */
 export class Backoff {
   readonly #range: BackoffRange;
   readonly #random: () => number;

@@ -1,5 +1,6 @@
-// Limits the bytes in flight, in FIFO order, with a bounded queue. One request is always admitted when nothing else is in flight, even if
-// it exceeds the limit: a budget smaller than the largest request must not block it forever.
+// Limits the bytes in flight, in FIFO order, with a bounded queue. One request is always admitted when
+// nothing else is in flight, even if it exceeds the limit: a budget smaller than the largest request must not
+// block it forever.
 
 interface Waiter {
   readonly bytes: number;
@@ -16,8 +17,9 @@ export class ByteBudget {
   #closed = false;
 
   /**
-   * `maxWaiters` limits how many requests may queue, and `maxWaitingBytes` the sum of their bytes. Requests beyond that are rejected
-   * immediately. Pass Infinity for data that is allocated only after admission, such as fetch responses.
+   * `maxWaiters` limits how many requests may queue, and `maxWaitingBytes` the sum of their bytes. Requests
+   * beyond that are rejected immediately. Pass Infinity for data that is allocated only after admission, such
+   * as fetch responses.
    */
   constructor(limitBytes: number, maxWaiters: number, maxWaitingBytes = Infinity) {
     this.#limitBytes = limitBytes;
@@ -40,7 +42,10 @@ export class ByteBudget {
     return true;
   }
 
-  /** Acquires the bytes now or after queueing. Resolves with false instead of queueing if the queue is full or the budget is closed. */
+  /**
+   * Acquires the bytes now or after queueing. Resolves with false instead of queueing if the queue is full or
+   * the budget is closed.
+   */
   acquire(bytes: number): Promise<boolean> {
     if (this.tryAcquire(bytes)) return Promise.resolve(true);
     if (this.#closed || this.#waiters.length >= this.#maxWaiters) return Promise.resolve(false);

@@ -9,7 +9,10 @@ export interface AbortSignalLike {
   removeEventListener(type: 'abort', listener: () => void): void;
 }
 
-/** Settles like `promise`, or rejects with the signal's reason on abort. The promise's later result is ignored. */
+/**
+ * Settles like `promise`, or rejects with the signal's reason on abort. The promise's later result is
+ * ignored.
+ */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignalLike): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(abortReason(signal));
@@ -21,7 +24,10 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignalLike): 
   });
 }
 
-/** Settles like `work`, or resolves with the result of `onTimeout` after `timeoutMs`. The timer is set before `work` is called. */
+/**
+ * Settles like `work`, or resolves with the result of `onTimeout` after `timeoutMs`. The timer is set before
+ * `work` is called.
+ */
 export async function withTimeout<T, U>(
   clock: Clock,
   timeoutMs: number,

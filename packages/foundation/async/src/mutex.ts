@@ -1,4 +1,5 @@
-// Runs actions one at a time in FIFO order. Contract: a rejection goes to its caller and does not affect later actions.
+// Runs actions one at a time in FIFO order. Contract: a rejection goes to its caller and does not affect
+// later actions.
 
 export class Mutex {
   #last: Promise<unknown> = Promise.resolve();

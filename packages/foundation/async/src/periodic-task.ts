@@ -1,5 +1,5 @@
-// Runs a task periodically on the Clock port, without overlapping runs. Errors go to `onError` and do not stop later runs, e.g. after a
-// failed retention pass.
+// Runs a task periodically on the Clock port, without overlapping runs. Errors go to `onError` and do not
+// stop later runs, e.g. after a failed retention pass.
 
 import type { Clock, Timer } from '@tidemark/core';
 

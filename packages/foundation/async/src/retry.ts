@@ -1,5 +1,5 @@
-// Repeats an operation with backoff. Use `retry` if the operation returns its errors, `retryOnThrow` if it throws them, and
-// `retryUntilDone` if it handles them itself and must never give up.
+// Repeats an operation with backoff. Use `retry` if the operation returns its errors, `retryOnThrow` if it
+// throws them, and `retryUntilDone` if it handles them itself and must never give up.
 //
 // Contract: the first attempt starts synchronously, and a running attempt is never interrupted.
 
@@ -15,15 +15,22 @@ export interface RetryPolicy<E = Failure> extends BackoffRange {
   readonly isRetriable?: (error: E) => boolean;
   /** Retry for at least this long, in ms: the first error after this time is final. Default: no limit. */
   readonly timeoutMs?: number;
-  /** Give up before this monotonic time: an error is final if its backoff would reach it. Default: no limit. */
+  /**
+   * Give up before this monotonic time: an error is final if its backoff would reach it. Default: no limit.
+   */
   readonly deadlineMs?: number;
   /** Called for each error that is retried. */
   readonly onRetry?: (error: E) => void;
-  /** Like `onRetry`, but only once the backoff has reached its maximum. Keeps brief failures out of the log. */
+  /**
+   * Like `onRetry`, but only once the backoff has reached its maximum. Keeps brief failures out of the log.
+   */
   readonly onPersistentError?: (error: E) => void;
 }
 
-/** Returns the first success, or the last failure when the policy gives up or `sleeper` is closed. Exceptions are not retried. */
+/**
+ * Returns the first success, or the last failure when the policy gives up or `sleeper` is closed. Exceptions
+ * are not retried.
+ */
 export async function retry<T>(
   sleeper: Sleeper,
   policy: RetryPolicy,
@@ -39,7 +46,10 @@ export async function retry<T>(
   }
 }
 
-/** Returns the first success. Throws the last error when the policy gives up, or the reason of `signal` if that ends a backoff. */
+/**
+ * Returns the first success. Throws the last error when the policy gives up, or the reason of `signal` if
+ * that ends a backoff.
+ */
 export async function retryOnThrow<T>(
   clock: Clock,
   policy: RetryPolicy<unknown> & { readonly signal?: AbortSignalLike | undefined },
@@ -58,10 +68,11 @@ export async function retryOnThrow<T>(
 }
 
 /**
- * Repeats `attempt` for as long as it returns false, and returns its first other result. Once `sleeper` is closed, this function
- * starts no attempt, not even the first, and returns false. Exceptions are not retried.
+ * Repeats `attempt` for as long as it returns false, and returns its first other result. Once `sleeper` is
+ * closed, this function starts no attempt, not even the first, and returns false. Exceptions are not retried.
  *
- * The argument `isPersistent` is true once the backoff has reached its maximum. An attempt can use it to keep brief failures out of the log.
+ * The argument `isPersistent` is true once the backoff has reached its maximum. An attempt can use it to keep
+ * brief failures out of the log.
  */
 export async function retryUntilDone<T>(
   sleeper: Sleeper,
@@ -77,7 +88,10 @@ export async function retryUntilDone<T>(
   return false;
 }
 
-/** The returned function gives the delay after each error of one operation, in ms, or undefined if the error is final. */
+/**
+ * The returned function gives the delay after each error of one operation, in ms, or undefined if the error
+ * is final.
+ */
 function retryDelays<E>(clock: Clock, policy: RetryPolicy<E>): (error: E) => number | undefined {
   const { timeoutMs = Infinity, deadlineMs = Infinity } = policy;
   const endMs = clock.monotonicMs() + timeoutMs;

@@ -8,8 +8,9 @@ export interface SemaphoreRunOptions {
   /** Starts the action before all waiting actions that are not urgent. Default: false. */
   readonly isUrgent?: boolean;
   /**
-   * On abort, a waiting action leaves the queue, so that its memory is released even if the running ones hang, and `run` rejects with the
-   * signal's reason. An action that already has its permit keeps it until it ends.
+   * On abort, a waiting action leaves the queue, so that its memory is released even if the running ones
+   * hang, and `run` rejects with the signal's reason. An action that already has its permit keeps it until it
+   * ends.
    */
   readonly signal?: AbortSignalLike;
 }

@@ -1,9 +1,13 @@
-// Delays on the Clock port that can be cancelled, so that nothing waits for the timer of a closed node or client.
+// Delays on the Clock port that can be cancelled, so that nothing waits for the timer of a closed node or
+// client.
 
 import type { Clock, Timer } from '@tidemark/core';
 import { abortReason, type AbortSignalLike } from './cancellation.ts';
 
-/** Resolves after `ms`, rounded up to whole milliseconds. On abort, cancels the timer and rejects with the signal's reason. */
+/**
+ * Resolves after `ms`, rounded up to whole milliseconds. On abort, cancels the timer and rejects with the
+ * signal's reason.
+ */
 export function sleep(clock: Clock, ms: number, signal?: AbortSignalLike): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted === true) {

@@ -1,5 +1,6 @@
-// Limits a rate, such as a client's quota or the bandwidth of throttled replicas. Requests are not split, so the bucket can be overdrawn, and
-// callers wait until the debt is paid. Contract: over any period, they use at most the rate, plus one burst, plus the request that overdrew it.
+// Limits a rate, such as a client's quota or the bandwidth of throttled replicas. Requests are not split, so
+// the bucket can be overdrawn, and callers wait until the debt is paid. Contract: over any period, they use
+// at most the rate, plus one burst, plus the request that overdrew it.
 
 import { MAX_TIMER_MS } from '@tidemark/core';
 
@@ -10,7 +11,10 @@ export class TokenBucket {
   #tokens = 0;
   #filledAtMs = -Infinity;
 
-  /** Creates a bucket that has no limit until `setRate` is called. Unused tokens accumulate for at most `burstMs`. */
+  /**
+   * Creates a bucket that has no limit until `setRate` is called. Unused tokens accumulate for at most
+   * `burstMs`.
+   */
   constructor(burstMs = 100) {
     this.#burstMs = burstMs;
   }
@@ -23,7 +27,10 @@ export class TokenBucket {
     return bucket;
   }
 
-  /** Sets the tokens per second; Infinity disables the limit. A new rate starts with an empty bucket and without debt. */
+  /**
+   * Sets the tokens per second; Infinity disables the limit. A new rate starts with an empty bucket and
+   * without debt.
+   */
   setRate(perSecond: number, nowMs: number): void {
     if (perSecond === this.#perSecond) return;
     this.#perSecond = perSecond;
@@ -48,7 +55,10 @@ export class TokenBucket {
     return Math.max(0, -this.#tokens);
   }
 
-  /** Time until the debt is paid, in ms, but not more than a timer or a response can hold. 0 if the next request may start now. */
+  /**
+   * Time until the debt is paid, in ms, but not more than a timer or a response can hold. 0 if the next
+   * request may start now.
+   */
   waitMs(nowMs: number): number {
     if (!this.isLimited) return 0;
     this.#fill(nowMs);

@@ -1,5 +1,6 @@
-// Building blocks for Tidemark's own binary formats (metadata records, messages between nodes): a growing buffer, a bounds-checked cursor,
-// and codecs for fields that combine into structs. Integers are unsigned varints (LEB128) up to 2^53 - 1.
+// Building blocks for Tidemark's own binary formats (metadata records, messages between nodes): a growing
+// buffer, a bounds-checked cursor, and codecs for fields that combine into structs. Integers are unsigned
+// varints (LEB128) up to 2^53 - 1.
 //
 // Declared counts are checked against the remaining bytes before any allocation.
 
@@ -10,7 +11,10 @@ export class MalformedRecord extends Error {
   override readonly name = 'MalformedRecord';
 }
 
-/** V8 stores typed arrays up to this size on its own heap. Larger ones have a separate buffer, which costs more than a copy of a small one. */
+/**
+ * V8 stores typed arrays up to this size on its own heap. Larger ones have a separate buffer, which costs
+ * more than a copy of a small one.
+ */
 const MAX_HEAP_BYTES = 64;
 /**
  * Longest string, in UTF-16 code units, that takes the ASCII fast path. Up to this length, the length prefix
@@ -83,8 +87,8 @@ export class FieldWriter {
   }
 
   /**
-   * Fast path for short ASCII strings such as names, where calling the encoder costs more than the copy. Returns false for other strings,
-   * which leaves the writer's position unchanged.
+   * Fast path for short ASCII strings such as names, where calling the encoder costs more than the copy.
+   * Returns false for other strings, which leaves the writer's position unchanged.
    */
   #shortAscii(value: string): boolean {
     const { length } = value;
@@ -304,8 +308,8 @@ export function listOf<T>(codec: FieldCodec<T>): FieldCodec<readonly T[]> {
 }
 
 /**
- * The fields in the given order. Fields that are read as undefined are omitted from the result. The type of the result is that of the
- * fields, unless it is given.
+ * The fields in the given order. Fields that are read as undefined are omitted from the result. The type of
+ * the result is that of the fields, unless it is given.
  */
 export function struct<F extends FieldCodecs>(fields: F): FieldCodec<FieldsOf<F>>;
 export function struct<T extends object>(fields: {

@@ -1,5 +1,5 @@
-// The gzip codec, based on node:zlib. Decompression stops at `maxOutputLength`, so that a compression bomb takes no more memory than the
-// limit and one chunk.
+// The gzip codec, based on node:zlib. Decompression stops at `maxOutputLength`, so that a compression bomb
+// takes no more memory than the limit and one chunk.
 
 import { failure } from '@tidemark/core';
 import type { CompressionCodec, Inflated } from '@tidemark/record';

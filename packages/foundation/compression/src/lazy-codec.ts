@@ -1,5 +1,6 @@
-// Loads the library of a codec on first use. It can be missing: an application's bundle contains no native code, and
-// npm installs it only for one platform. That says nothing about the data, so it has an error of its own.
+// Loads the library of a codec on first use. It can be missing: an application's bundle contains no native
+// code, and npm installs it only for one platform. That says nothing about the data, so it has an error of
+// its own.
 
 import { failure, TidemarkError, type Failure } from '@tidemark/core';
 import type { CompressionCodec } from '@tidemark/record';

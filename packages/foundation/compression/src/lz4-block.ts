@@ -1,5 +1,6 @@
-// Decodes one independent LZ4 block into existing memory (lz4_Block_format.md of the LZ4 project). Contract: never throws, and the result
-// never depends on what the output contained before. Positions are below 2^31; `| 0` saves the overflow checks.
+// Decodes one independent LZ4 block into existing memory (lz4_Block_format.md of the LZ4 project). Contract:
+// never throws, and the result never depends on what the output contained before. Positions are below 2^31;
+// `| 0` saves the overflow checks.
 
 const MIN_MATCH = 4;
 /** Not exported, because V8 does not fold exported constants. */
@@ -7,7 +8,10 @@ const COPY_STEP_BYTES = 16;
 /** The free space that the output needs after its limit. */
 export const OUTPUT_SLACK_BYTES = COPY_STEP_BYTES;
 
-/** Decodes `input` from `start` to `end` into `output` from `first` on. Returns the end of the output, or -1 if it is invalid or exceeds `limit`. */
+/**
+ * Decodes `input` from `start` to `end` into `output` from `first` on. Returns the end of the output, or -1
+ * if it is invalid or exceeds `limit`.
+ */
 export function decodeLz4Block(
   input: DataView,
   start: number,
@@ -48,7 +52,10 @@ export function decodeLz4Block(
   return -1;
 }
 
-/** Copies up to one step more than `length`. Doubles are the widest values that JavaScript moves without allocating. */
+/**
+ * Copies up to one step more than `length`. Doubles are the widest values that JavaScript moves without
+ * allocating.
+ */
 function copySteps(source: DataView, from: number, target: DataView, to: number, length: number): void {
   let done = 0;
   do {

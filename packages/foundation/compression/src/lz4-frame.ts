@@ -1,6 +1,7 @@
-// Computes the exact decompressed size of an LZ4 frame without decompressing it, from the block headers and the lengths of the sequences in
-// each block. Stops as soon as the size exceeds the limit, so that a compression bomb costs no memory and little time. Format:
-// lz4_Frame_format.md and lz4_Block_format.md of the LZ4 project, 1.6.
+// Computes the exact decompressed size of an LZ4 frame without decompressing it, from the block headers and
+// the lengths of the sequences in each block. Stops as soon as the size exceeds the limit, so that a
+// compression bomb costs no memory and little time. Format: lz4_Frame_format.md and lz4_Block_format.md of
+// the LZ4 project, 1.6.
 
 export const LZ4_MAGIC = 0x184d2204;
 export const UNCOMPRESSED_BLOCK_BIT = 0x80000000;
@@ -58,12 +59,18 @@ export function lz4FrameSize(bytes: Uint8Array, maxBytes: number): FrameSize {
   return { kind: 'size', bytes: total };
 }
 
-/** True if blocks refer to earlier blocks. Kafka's Lz4BlockInputStream rejects such frames. `bytes` must have passed `lz4FrameSize`. */
+/**
+ * True if blocks refer to earlier blocks. Kafka's Lz4BlockInputStream rejects such frames. `bytes` must have
+ * passed `lz4FrameSize`.
+ */
 export function hasLinkedBlocks(bytes: Uint8Array): boolean {
   return (bytes[4]! & 0x20) === 0;
 }
 
-/** Returns the decompressed size of a block, or -1 if a sequence exceeds its end. Stops at the first size above `limit`. */
+/**
+ * Returns the decompressed size of a block, or -1 if a sequence exceeds its end. Stops at the first size
+ * above `limit`.
+ */
 function blockSize(bytes: Uint8Array, start: number, end: number, limit: number): number {
   let size = 0;
   let at = start;

@@ -1,5 +1,6 @@
-// Decompresses the LZ4 frames that Kafka's clients usually write into one reused buffer. Contract: it accepts only frames that the library
-// accepts, with the same result. It declines all others, valid or not, and the library decides about them.
+// Decompresses the LZ4 frames that Kafka's clients usually write into one reused buffer. Contract: it accepts
+// only frames that the library accepts, with the same result. It declines all others, valid or not, and the
+// library decides about them.
 
 import type * as XxHash from '@node-rs/xxhash';
 import { createRequire } from 'node:module';

@@ -1,5 +1,6 @@
-// The LZ4 codec, based on `lz4-napi`, which is loaded on first use. The native code has no limit on the decompressed size, so the frame is
-// measured first, and frames that are too large or invalid are rejected. The native code then verifies the checksums.
+// The LZ4 codec, based on `lz4-napi`, which is loaded on first use. The native code has no limit on the
+// decompressed size, so the frame is measured first, and frames that are too large or invalid are rejected.
+// The native code then verifies the checksums.
 
 import { createRequire } from 'node:module';
 import type * as Lz4 from 'lz4-napi';

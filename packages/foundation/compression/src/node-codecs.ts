@@ -1,5 +1,5 @@
-// The compression codecs for Node, for all code that builds, validates or reads batches. They are synchronous and need no initialization.
-// Each library is loaded when its codec is first used.
+// The compression codecs for Node, for all code that builds, validates or reads batches. They are synchronous
+// and need no initialization. Each library is loaded when its codec is first used.
 
 import type { Codecs } from '@tidemark/record';
 import { gzipCodec } from './gzip.ts';

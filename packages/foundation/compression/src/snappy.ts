@@ -1,6 +1,6 @@
-// The Snappy codec, based on the `snappy` package, which is loaded on first use. Writes Xerial framing like Java clients, and also reads a
-// single raw block as written by librdkafka. `decodeXerial` checks the declared size of each block against the limit before the native code
-// allocates memory for it.
+// The Snappy codec, based on the `snappy` package, which is loaded on first use. Writes Xerial framing like
+// Java clients, and also reads a single raw block as written by librdkafka. `decodeXerial` checks the
+// declared size of each block against the limit before the native code allocates memory for it.
 
 import { decodeXerial, encodeXerial, type CompressionCodec, type SnappyBlockCodec } from '@tidemark/record';
 import { createRequire } from 'node:module';

@@ -1,12 +1,15 @@
-// Parses the headers of Zstandard frames (RFC 8878, section 3.1) to limit the decompressed size and the window before a decoder allocates
-// memory. The computed size is exact if the frames declare their content size. Otherwise it is an upper bound derived from the blocks, as
-// for Java clients, which do not write the content size.
+// Parses the headers of Zstandard frames (RFC 8878, section 3.1) to limit the decompressed size and the
+// window before a decoder allocates memory. The computed size is exact if the frames declare their content
+// size. Otherwise it is an upper bound derived from the blocks, as for Java clients, which do not write the
+// content size.
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
 const MAX_BLOCK_BYTES = 128 * 1024;
 
-/** Compressors write one frame per batch. The limit bounds the time that a million empty frames would take. */
+/**
+ * Compressors write one frame per batch. The limit bounds the time that a million empty frames would take.
+ */
 const MAX_FRAMES = 1000;
 
 export interface ZstdFrames {
@@ -14,8 +17,8 @@ export interface ZstdFrames {
   /** Maximum decompressed size of all frames, in bytes. */
   readonly maxBytes: number;
   /**
-   * Minimum decompressed size according to the headers, in bytes. If it exceeds the caller's limit, the data can be rejected without
-   * decompressing it.
+   * Minimum decompressed size according to the headers, in bytes. If it exceeds the caller's limit, the data
+   * can be rejected without decompressing it.
    */
   readonly minBytes: number;
   /** The start of each frame, including skippable ones, and the end of the last one. */
@@ -119,7 +122,8 @@ function measureBlocks(
     if (type === 3) return 'a block has the reserved type';
     if (size > maxBlockBytes) return `a block of ${size} bytes is larger than ${maxBlockBytes}`;
     at += 3 + (type === 1 ? 1 : size);
-    // Raw and run-length blocks contain their decompressed size. A compressed block can have up to the maximum.
+    // Raw and run-length blocks contain their decompressed size. A compressed block can have up to the
+    // maximum.
     minBytes += type === 2 ? 0 : size;
     maxBytes += type === 2 ? maxBlockBytes : size;
   }

@@ -1,5 +1,5 @@
-// Zstandard from node:zlib, available since Node 22.15. Decompression stops at `maxOutputLength`. The caller has already limited the window
-// that the frames request.
+// Zstandard from node:zlib, available since Node 22.15. Decompression stops at `maxOutputLength`. The caller
+// has already limited the window that the frames request.
 
 import type { Inflated } from '@tidemark/record';
 import * as zlib from 'node:zlib';
@@ -21,7 +21,8 @@ export function loadZstdNative(): BoundedZstd | undefined {
       const parts: Buffer[] = [];
       let left = capacityBytes;
       try {
-        // The function stops after the first frame and ignores the rest, so each frame is decompressed separately.
+        // The function stops after the first frame and ignores the rest, so each frame is decompressed
+        // separately.
         for (let index = 0; index + 1 < bounds.length; index++) {
           const frame = bytes.subarray(bounds[index], bounds[index + 1]);
           // zlib rejects a limit of 0, so that case is checked below.
@@ -41,7 +42,10 @@ export function loadZstdNative(): BoundedZstd | undefined {
   };
 }
 
-/** If the capacity is below the limit, it is the maximum size according to the frames. Exceeding it means that the frames are invalid. */
+/**
+ * If the capacity is below the limit, it is the maximum size according to the frames. Exceeding it means that
+ * the frames are invalid.
+ */
 function tooMuch(capacityBytes: number, maxBytes: number): Inflated {
   if (capacityBytes >= maxBytes) return tooLargeFailure('zstd', maxBytes);
   return corruptDataFailure('zstd', 'it decompresses to more than its frames declare');

@@ -1,7 +1,8 @@
-// Zstandard for Node versions before 22.15: the WebAssembly build in `@bokuweb/zstd-wasm`. The package's own `init` is asynchronous, and
-// its `decompress` has no limit and ignores failed allocations. This module therefore instantiates the WebAssembly synchronously and calls
-// its exports directly. This depends on the file layout of the pinned version 0.0.27. The output buffer has the size of the caller's limit
-// and never grows. The WebAssembly heap keeps the size needed for the largest batch so far.
+// Zstandard for Node versions before 22.15: the WebAssembly build in `@bokuweb/zstd-wasm`. The package's own
+// `init` is asynchronous, and its `decompress` has no limit and ignores failed allocations. This module
+// therefore instantiates the WebAssembly synchronously and calls its exports directly. This depends on the
+// file layout of the pinned version 0.0.27. The output buffer has the size of the caller's limit and never
+// grows. The WebAssembly heap keeps the size needed for the largest batch so far.
 
 import type { Failure } from '@tidemark/core';
 import type { Inflated } from '@tidemark/record';
@@ -36,8 +37,8 @@ interface ZstdModule {
 export interface BoundedZstd {
   compress(bytes: Uint8Array): Uint8Array;
   /**
-   * Returns at most `capacityBytes`. `maxBytes` is only used in the error message. `bounds` contains the start of each frame and the end of
-   * the last one, for implementations that decompress frames separately.
+   * Returns at most `capacityBytes`. `maxBytes` is only used in the error message. `bounds` contains the
+   * start of each frame and the end of the last one, for implementations that decompress frames separately.
    */
   decompress(bytes: Uint8Array, bounds: readonly number[], capacityBytes: number, maxBytes: number): Inflated;
 }
@@ -73,7 +74,8 @@ export function loadZstdWasm(): BoundedZstd {
 type Trouble = { readonly code: number } | { readonly thrown: unknown } | 'no memory';
 
 function decompressFailure(trouble: Trouble, capacityBytes: number, maxBytes: number): Failure {
-  // If the capacity is below the limit, it is the maximum size according to the frames. Exceeding it means that the frames are invalid.
+  // If the capacity is below the limit, it is the maximum size according to the frames. Exceeding it means
+  // that the frames are invalid.
   const isFull = typeof trouble === 'object' && 'code' in trouble && trouble.code === DESTINATION_TOO_SMALL;
   if (trouble === 'no memory' || (isFull && capacityBytes >= maxBytes))
     return tooLargeFailure('zstd', maxBytes);

@@ -1,6 +1,7 @@
-// The Zstandard codec, with the implementation that this Node version provides. The frames are measured first. Their minimum size is
-// checked against the limit before any allocation, and their maximum size limits the output buffer. A window larger than needed for the
-// limit is reduced, because the decoder allocates the declared window.
+// The Zstandard codec, with the implementation that this Node version provides. The frames are measured
+// first. Their minimum size is checked against the limit before any allocation, and their maximum size limits
+// the output buffer. A window larger than needed for the limit is reduced, because the decoder allocates the
+// declared window.
 
 import type { CompressionCodec, Inflated } from '@tidemark/record';
 import { corruptDataFailure, tooLargeFailure } from './failures.ts';
@@ -34,7 +35,10 @@ export function zstdCodec(): CompressionCodec {
   };
 }
 
-/** The smallest window that covers `maxBytes`. Matches cannot reach further back than the length of the content. */
+/**
+ * The smallest window that covers `maxBytes`. Matches cannot reach further back than the length of the
+ * content.
+ */
 function windowLogFor(maxBytes: number): number {
   const needed = Math.ceil(Math.log2(Math.max(1, maxBytes)));
   return Math.min(MAX_WINDOW_LOG, Math.max(MIN_NARROWED_WINDOW_LOG, needed));

@@ -1,8 +1,8 @@
 import { nodeCodecs } from '@tidemark/compression';
 import { expect } from 'chai';
 
-// Decompresses 1 GiB of zeros in the smallest encoding of each format with a limit of 8 MiB. The test measures the peak memory, because an
-// error after the allocation would be too late.
+// Decompresses 1 GiB of zeros in the smallest encoding of each format with a limit of 8 MiB. The test
+// measures the peak memory, because an error after the allocation would be too late.
 
 const GIBIBYTE = 2 ** 30;
 const BOUND = 8 * 1024 * 1024;
@@ -70,8 +70,8 @@ const bombs: readonly (readonly [string, keyof typeof codecs, number, () => Buff
     0.6,
     () => {
       const frame = codecs.zstd.compress(zeros(128 * 1024));
-      // The frame consists of magic, descriptor, a content size of four bytes, and one block. The block is reused in a frame without a
-      // content size.
+      // The frame consists of magic, descriptor, a content size of four bytes, and one block. The block is
+      // reused in a frame without a content size.
       const last = Buffer.from(frame.subarray(9));
       const block = Buffer.from(last);
       block[0] = block[0]! & 0xfe;

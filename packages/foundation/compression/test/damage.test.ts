@@ -2,8 +2,8 @@ import { nodeCodecs } from '@tidemark/compression';
 import { expect } from 'chai';
 import { readdirSync, readFileSync } from 'node:fs';
 
-// Randomly damages compressed data from Tidemark and other clients. The result must be data within the limit or one of the two documented
-// errors, and the process must survive. SEED=n repeats a run.
+// Randomly damages compressed data from Tidemark and other clients. The result must be data within the limit
+// or one of the two documented errors, and the process must survive. SEED=n repeats a run.
 
 const ROUNDS = 50_000;
 const BOUND = 1 << 20;

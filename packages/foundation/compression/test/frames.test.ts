@@ -27,7 +27,8 @@ describe('LZ4 frames', () => {
     expect(inflate(lz4, [...header, ...stored('plain'), ...stored(' text'), ...end])).to.equal(
       '10: plain text',
     );
-    // One literal 'a', a match of 4 + 15 + 1 bytes at distance 1, then the five literals that must end every block.
+    // One literal 'a', a match of 4 + 15 + 1 bytes at distance 1, then the five literals that must end every
+    // block.
     const run = packed(0x1f, 97, 1, 0, 1, 0x50, 98, 99, 100, 101, 102);
     expect(inflate(lz4, [...header, ...run, ...end])).to.equal('26: aaaaaaaaaaaaaaaaaaaa');
     expect(inflate(lz4, [...header, ...run, ...end], 25)).to.equal('MESSAGE_TOO_LARGE');

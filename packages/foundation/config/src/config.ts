@@ -1,5 +1,5 @@
-// Tables of settings, and validated configurations for them. A Config has typed values with their sources. It is immutable; `overlaid`
-// returns a copy with other settings.
+// Tables of settings, and validated configurations for them. A Config has typed values with their sources. It
+// is immutable; `overlaid` returns a copy with other settings.
 
 import { invariant } from '@tidemark/core';
 import type {
@@ -23,7 +23,10 @@ export interface ConfigKeys {
   /** What the settings belong to, such as `broker` or `producer`. Used in error messages. */
   readonly title: string;
   readonly specs: ConfigSpecs;
-  /** Returns the spec of a setting outside `specs`: one with a prefix such as `listener.name.<name>.`, or one that is ignored. */
+  /**
+   * Returns the spec of a setting outside `specs`: one with a prefix such as `listener.name.<name>.`, or one
+   * that is ignored.
+   */
   readonly family?: (name: string) => ConfigSpec | undefined;
   /** Kafka settings that this version does not support, with what to do instead. */
   readonly elsewhere?: Readonly<Record<string, string>>;
@@ -54,9 +57,14 @@ export interface IgnoredSetting {
   readonly reason: string;
 }
 
-/** How a table accepts a configuration that was written for Kafka. The functions see only the valid settings. */
+/**
+ * How a table accepts a configuration that was written for Kafka. The functions see only the valid settings.
+ */
 export interface KafkaCompatibility<S extends ConfigSpecs> {
-  /** Reads Kafka's environment variables. They take precedence over the file, but not over Tidemark's variables. */
+  /**
+   * Reads Kafka's environment variables. They take precedence over the file, but not over Tidemark's
+   * variables.
+   */
   variables(environment: Readonly<Record<string, string | undefined>>): {
     readonly given: readonly RawSetting[];
     readonly ignored: readonly IgnoredSetting[];
@@ -171,7 +179,10 @@ export class Config<S extends ConfigSpecs> {
     return [...this.#settings.keys()];
   }
 
-  /** Returns all settings with their effective values, and those with a prefix if they are set. Sensitive values are redacted. */
+  /**
+   * Returns all settings with their effective values, and those with a prefix if they are set. Sensitive
+   * values are redacted.
+   */
   entries(): readonly ConfigEntry[] {
     const given = this.names()
       .filter((name) => !Object.hasOwn(this.table.specs, name))

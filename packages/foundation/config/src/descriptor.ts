@@ -1,11 +1,15 @@
-// Specifies a setting: type, default, range, unit and documentation. Configuration files, environment variables, flags, DescribeConfigs and
-// docs/reference/configuration.md all use these specs. Names and defaults are Kafka's unless stated otherwise.
+// Specifies a setting: type, default, range, unit and documentation. Configuration files, environment
+// variables, flags, DescribeConfigs and docs/reference/configuration.md all use these specs. Names and
+// defaults are Kafka's unless stated otherwise.
 
 import { NO_LIMIT } from './no-limit.ts';
 
 export type ConfigType = 'boolean' | 'int' | 'long' | 'double' | 'string' | 'list' | 'enum' | 'password';
 
-/** `int`, `long` and `double` settings have numbers, `list` settings have arrays of strings. `string`, `enum` and `password` have strings. */
+/**
+ * `int`, `long` and `double` settings have numbers, `list` settings have arrays of strings. `string`, `enum`
+ * and `password` have strings.
+ */
 export type ConfigValue = boolean | number | string | readonly string[];
 
 export interface ConfigSpec<T extends ConfigType = ConfigType, V extends string = string> {
@@ -16,13 +20,19 @@ export interface ConfigSpec<T extends ConfigType = ConfigType, V extends string 
   /** The range of a number, inclusive. */
   readonly min?: number;
   readonly max?: number;
-  /** For a `long`: a number that means "no limit", in addition to Kafka's largest value. It is converted to `NO_LIMIT`. */
+  /**
+   * For a `long`: a number that means "no limit", in addition to Kafka's largest value. It is converted to
+   * `NO_LIMIT`.
+   */
   readonly noLimit?: -1;
   /** All negative numbers mean the same as `noLimit`. */
   readonly anyNegative?: true;
   /** The allowed values of an `enum`, or of the items of a `list`. */
   readonly values?: readonly V[];
-  /** Added to the error message for a value that is not in `values`, for example to explain why a Kafka value is missing. */
+  /**
+   * Added to the error message for a value that is not in `values`, for example to explain why a Kafka value
+   * is missing.
+   */
   readonly valuesNote?: string;
   readonly unit?: 'ms' | 'bytes' | 'messages';
   readonly doc: string;
@@ -40,7 +50,10 @@ export interface ConfigSpec<T extends ConfigType = ConfigType, V extends string 
   readonly own: boolean;
   /** For a setting of Kafka that is accepted but has no effect: the reason, as a sentence. */
   readonly ignored?: string;
-  /** Returns what is wrong with a value of the right type, or undefined. For rules that type and range cannot express. */
+  /**
+   * Returns what is wrong with a value of the right type, or undefined. For rules that type and range cannot
+   * express.
+   */
   readonly check?: (value: ConfigValue) => { readonly cause: string; readonly remedy: string } | undefined;
 }
 
@@ -105,7 +118,9 @@ export function int(value: number, rest: Extra & Bounds): ConfigSpec<'int'> {
   return spec('int', value, { min: 0, max: MAX_INT32, ...rest });
 }
 
-/** A 64-bit integer. Values above `MAX_FINITE_LIMIT` become `NO_LIMIT`, which is rejected if there is a `max`. */
+/**
+ * A 64-bit integer. Values above `MAX_FINITE_LIMIT` become `NO_LIMIT`, which is rejected if there is a `max`.
+ */
 export function long(value: number, rest: Extra & Bounds): ConfigSpec<'long'> {
   return spec('long', value, { min: 0, max: NO_LIMIT, ...rest });
 }

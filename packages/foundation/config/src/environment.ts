@@ -1,5 +1,6 @@
-// Maps settings to environment variables, like Kafka's Docker images but with the prefix `TIDEMARK_`. In names, `.` becomes `_`, `_`
-// becomes `__` and `-` becomes `___`. `<NAME>_FILE` is the path of a file that contains a secret.
+// Maps settings to environment variables, like Kafka's Docker images but with the prefix `TIDEMARK_`. In
+// names, `.` becomes `_`, `_` becomes `__` and `-` becomes `___`. `<NAME>_FILE` is the path of a file that
+// contains a secret.
 
 export const ENVIRONMENT_PREFIX = 'TIDEMARK_';
 
@@ -21,8 +22,9 @@ export function configNameOf(variable: string, prefix = ENVIRONMENT_PREFIX): str
 }
 
 /**
- * Kubernetes adds variables for every Service to the environment of each pod, such as `TIDEMARK_PORT=tcp://...` for a Service named
- * `tidemark`, or `KAFKA_PORT` for one named `kafka`. These variables are not settings and must not prevent a node from starting.
+ * Kubernetes adds variables for every Service to the environment of each pod, such as
+ * `TIDEMARK_PORT=tcp://...` for a Service named `tidemark`, or `KAFKA_PORT` for one named `kafka`. These
+ * variables are not settings and must not prevent a node from starting.
  */
 export function isKubernetesServiceVariable(variable: string): boolean {
   return /^(TIDEMARK|KAFKA)_([A-Z0-9_]+_)?(SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)|PORT(_\d+_(TCP|UDP|SCTP)(_(ADDR|PORT|PROTO))?)?)$/.test(

@@ -1,5 +1,5 @@
-// Describes configuration errors: the setting, its value and source, the cause and the remedy. All errors are reported together, so that
-// users can fix them at once.
+// Describes configuration errors: the setting, its value and source, the cause and the remedy. All errors are
+// reported together, so that users can fix them at once.
 
 export interface ConfigSource {
   readonly kind:
@@ -12,7 +12,10 @@ export interface ConfigSource {
     | 'dynamic-broker'
     | 'dynamic-topic'
     | 'dynamic-group';
-  /** A description for messages, such as `server.properties:12`, `environment variable TIDEMARK_NODE_ID` or `flag --node.id`. */
+  /**
+   * A description for messages, such as `server.properties:12`, `environment variable TIDEMARK_NODE_ID` or
+   * `flag --node.id`.
+   */
   readonly where: string;
 }
 
@@ -27,7 +30,10 @@ export interface ConfigProblem {
 
 export const REDACTED = '[hidden]';
 
-/** Returns one line, such as `log.segment.bytes = "12" (server.properties:3): is below the minimum of 1048576. Use ...`. */
+/**
+ * Returns one line, such as `log.segment.bytes = "12" (server.properties:3): is below the minimum of 1048576.
+ * Use ...`.
+ */
 export function describeConfigProblem(problem: ConfigProblem): string {
   const value = problem.value === undefined ? '' : ` = ${JSON.stringify(problem.value)}`;
   const where = problem.source === undefined ? '' : ` (${problem.source.where})`;
@@ -40,8 +46,8 @@ export function describeProblems(problems: readonly ConfigProblem[]): string {
 }
 
 /**
- * Returns the known name with the smallest edit distance to a misspelled one, such as `retention.ms` for `retention.msec`. The distance can
- * be up to a third of the length of `wrong`.
+ * Returns the known name with the smallest edit distance to a misspelled one, such as `retention.ms` for
+ * `retention.msec`. The distance can be up to a third of the length of `wrong`.
  */
 export function nearestName(wrong: string, known: Iterable<string>): string | undefined {
   let best: string | undefined;

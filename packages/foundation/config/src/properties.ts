@@ -1,6 +1,6 @@
-// Parses Java's .properties format, which Kafka uses: `key=value`, `key: value` or `key value`, comments with `#` or `!`, line continuation
-// with a trailing backslash, and the escapes \t \n \r \f \uXXXX and \<any>. Line numbers are kept for error messages. Every text is valid;
-// keys and values are checked later.
+// Parses Java's .properties format, which Kafka uses: `key=value`, `key: value` or `key value`, comments with
+// `#` or `!`, line continuation with a trailing backslash, and the escapes \t \n \r \f \uXXXX and \<any>.
+// Line numbers are kept for error messages. Every text is valid; keys and values are checked later.
 
 export interface Property {
   readonly name: string;
@@ -33,7 +33,10 @@ function endsInContinuation(line: string): boolean {
   return count % 2 === 1;
 }
 
-/** The key ends at the first unescaped `=`, `:` or whitespace. One `=` or `:` and the whitespace around it are removed. */
+/**
+ * The key ends at the first unescaped `=`, `:` or whitespace. One `=` or `:` and the whitespace around it are
+ * removed.
+ */
 function splitAtSeparator(line: string): { name: string; value: string } {
   let end = 0;
   while (end < line.length && !/[=:\s]/.test(line[end]!)) end += line[end] === '\\' ? 2 : 1;

@@ -1,4 +1,5 @@
-// Parses durations and sizes with units, such as `90s`, `1d` or `50KiB`, in settings, on the command line and in files.
+// Parses durations and sizes with units, such as `90s`, `1d` or `50KiB`, in settings, on the command line and
+// in files.
 
 const DURATIONS: Readonly<Record<string, number>> = {
   ms: 1,
@@ -13,8 +14,8 @@ const DURATIONS: Readonly<Record<string, number>> = {
 const SIZES = 'kmgtp';
 
 /**
- * Converts a number with a unit to milliseconds or bytes. Returns undefined for any other text, including a number without a unit. KB and
- * KiB both mean 1024 bytes, as in Kafka's tools.
+ * Converts a number with a unit to milliseconds or bytes. Returns undefined for any other text, including a
+ * number without a unit. KB and KiB both mean 1024 bytes, as in Kafka's tools.
  */
 export function parseQuantity(text: string, unit: 'ms' | 'bytes'): number | undefined {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]+)$/i.exec(text.trim());
@@ -28,8 +29,8 @@ export function parseQuantity(text: string, unit: 'ms' | 'bytes'): number | unde
 }
 
 /**
- * For a number with an unknown unit, such as `7days`, returns the same number with a similar unit, such as `7d`. Returns undefined for any
- * other text.
+ * For a number with an unknown unit, such as `7days`, returns the same number with a similar unit, such as
+ * `7d`. Returns undefined for any other text.
  */
 export function suggestQuantity(text: string, unit: 'ms' | 'bytes'): string | undefined {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]+)$/i.exec(text.trim());

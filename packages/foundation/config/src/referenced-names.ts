@@ -1,5 +1,5 @@
-// Settings of topics and groups whose values name other topics or groups. They are recognized by their endings, so that namespaces also apply to
-// settings that are added later.
+// Settings of topics and groups whose values name other topics or groups. They are recognized by their
+// endings, so that namespaces also apply to settings that are added later.
 
 /** The names in the value of a setting. Empty for settings that contain no names. */
 export function referencedNames(setting: string, value: string): readonly string[] {

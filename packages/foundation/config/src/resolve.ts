@@ -1,5 +1,5 @@
-// Combines and validates settings from flags, environment variables, a file and the defaults, in this order of precedence. The caller reads
-// the file and the environment. All problems are reported together.
+// Combines and validates settings from flags, environment variables, a file and the defaults, in this order
+// of precedence. The caller reads the file and the environment. All problems are reported together.
 
 import { isSimilarSettingName } from './client/other-client-setting-names.ts';
 import {
@@ -50,8 +50,8 @@ export function resolveConfig<S extends ConfigSpecs>(
   const settings = new Map<string, ConfigSetting>();
   const ignored = new Map(variables?.ignored.map((each) => [each.name, each]));
   const invalid: (readonly [RawSetting, ConfigProblem])[] = [];
-  // Later layers take precedence. An invalid value is an error even if a later layer overrides it. Otherwise, the node would fail to start
-  // once the override is removed.
+  // Later layers take precedence. An invalid value is an error even if a later layer overrides it. Otherwise,
+  // the node would fail to start once the override is removed.
   const layers = [
     file,
     variables?.given ?? [],
@@ -103,7 +103,9 @@ export function checkSetting(
   return { name, value: shown, source, cause: parsed.cause, remedy: parsed.remedy };
 }
 
-/** For an unknown name, returns the setting that the user probably meant, or `text` with what to do instead. */
+/**
+ * For an unknown name, returns the setting that the user probably meant, or `text` with what to do instead.
+ */
 export function suggestionFor(
   table: ConfigKeys,
   name: string,
@@ -124,8 +126,9 @@ export function suggestionFor(
 const DELETES_DATA = /retention|cleanup\.policy|compaction|unclean|expiration|\bttl\b|\bdelete\b/;
 
 /**
- * Whether a name is the known one but for a letter or two, with the same unit. A name that is only similar may mean something else:
- * `local.retention.ms` keeps the records that `log.retention.ms` deletes, and 7 in `log.retention.mins` is not 7 ms.
+ * Whether a name is the known one but for a letter or two, with the same unit. A name that is only similar
+ * may mean something else: `local.retention.ms` keeps the records that `log.retention.ms` deletes, and 7 in
+ * `log.retention.mins` is not 7 ms.
  */
 function isTypoOf(name: string, known: string): boolean {
   const given = name

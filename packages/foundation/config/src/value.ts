@@ -1,5 +1,5 @@
-// Converts settings between text and typed values. Files, environment variables and AlterConfigs have text. Library callers can also pass
-// typed values.
+// Converts settings between text and typed values. Files, environment variables and AlterConfigs have text.
+// Library callers can also pass typed values.
 
 import { unreachable } from '@tidemark/core';
 import type { ConfigSpec, ConfigType, ConfigValue } from './descriptor.ts';
@@ -22,8 +22,9 @@ export function parseConfigValue(spec: ConfigSpec, input: ConfigValue): ParsedVa
 }
 
 /**
- * Converts a quantity with a unit to a plain number, such as `1d` to 86400000, and removes duplicates from a list of fixed values. Overrides are stored in this form, which all versions can
- * read. Invalid text is returned unchanged, and `parseConfigValue` rejects it.
+ * Converts a quantity with a unit to a plain number, such as `1d` to 86400000, and removes duplicates from a
+ * list of fixed values. Overrides are stored in this form, which all versions can read. Invalid text is
+ * returned unchanged, and `parseConfigValue` rejects it.
  */
 export function plainConfigText(spec: ConfigSpec | undefined, text: string): string {
   if (spec?.type === 'list' && spec.values !== undefined) {
@@ -34,7 +35,9 @@ export function plainConfigText(spec: ConfigSpec | undefined, text: string): str
   return quantity === undefined ? text.trim() : String(quantity);
 }
 
-/** Returns text that `parseConfigValue` can read. `NO_LIMIT` becomes the largest value of the type in Java. */
+/**
+ * Returns text that `parseConfigValue` can read. `NO_LIMIT` becomes the largest value of the type in Java.
+ */
 export function formatConfigValue(value: ConfigValue, type: ConfigType = 'long'): string {
   if (value === NO_LIMIT) return type === 'double' ? String(Number.MAX_VALUE) : String(MAX_INT64);
   return typeof value === 'object' ? value.join(',') : String(value);

@@ -1,4 +1,5 @@
-// Configurations that were written for Kafka. kafka-defaults.json has the settings of Kafka 4.3.1 and their defaults, from its ConfigDefs.
+// Configurations that were written for Kafka. kafka-defaults.json has the settings of Kafka 4.3.1 and their
+// defaults, from its ConfigDefs.
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';

@@ -30,7 +30,10 @@ const words = {
   permission: aclPermissions,
 } as const;
 
-/** Describes the first unknown value. Undefined if there is none. Fields that are absent or empty are not checked. */
+/**
+ * Describes the first unknown value. Undefined if there is none. Fields that are absent or empty are not
+ * checked.
+ */
 export function validateAclEnums(acl: { readonly [Field in keyof typeof words]?: string }):
   | string
   | undefined {

@@ -1,6 +1,7 @@
-// Big-endian integers in a Uint8Array, as in Kafka's protocol. Uses plain byte arithmetic, which avoids a DataView per buffer. The caller
-// must ensure that enough bytes are available. An int64 is exact from -(2^53 - 1) to 2^53 - 1. Outside this range `Number.isSafeInteger` is
-// false for the result, which callers must check.
+// Big-endian integers in a Uint8Array, as in Kafka's protocol. Uses plain byte arithmetic, which avoids a
+// DataView per buffer. The caller must ensure that enough bytes are available. An int64 is exact from
+// -(2^53 - 1) to 2^53 - 1. Outside this range `Number.isSafeInteger` is false for the result, which callers
+// must check.
 
 const TWO_32 = 2 ** 32;
 

@@ -1,6 +1,7 @@
-// Reusable buffers for record batches. V8 starts a full garbage collection for about every 64 MB of new buffers, so the data path must not allocate.
-// Contract: a buffer has a reference count, shared by all its views, and is reused when the count reaches 0. Bytes that are passed to a function
-// are borrowed until it returns. To keep them longer, call `retainBytes` and later `releaseBytes`, or call `unpoolBytes`.
+// Reusable buffers for record batches. V8 starts a full garbage collection for about every 64 MB of new
+// buffers, so the data path must not allocate. Contract: a buffer has a reference count, shared by all its
+// views, and is reused when the count reaches 0. Bytes that are passed to a function are borrowed until it
+// returns. To keep them longer, call `retainBytes` and later `releaseBytes`, or call `unpoolBytes`.
 
 import { invariant } from './invariant.ts';
 
@@ -12,9 +13,15 @@ export const MAX_IDLE_BUFFER_BYTES = 24 * MIB;
 const CLASSES_PER_DOUBLING = 4;
 
 export interface BufferPoolOptions {
-  /** Limit for unused buffers, in bytes. Beyond it, those of the least recently requested size are left to the garbage collector. */
+  /**
+   * Limit for unused buffers, in bytes. Beyond it, those of the least recently requested size are left to the
+   * garbage collector.
+   */
   readonly maxIdleBytes?: number;
-  /** Smaller buffers are not reused, because counting references would cost more. 1 to `SLAB_BYTES`, default 2,048. */
+  /**
+   * Smaller buffers are not reused, because counting references would cost more. 1 to `SLAB_BYTES`, default
+   * 2,048.
+   */
   readonly minPooledBytes?: number;
   /** Overwrites each buffer when it is freed, so that a test notices a use after release. */
   readonly poison?: boolean;
@@ -73,14 +80,18 @@ export class BufferPool {
     return this.#idleBytes;
   }
 
-  /** Number of buffers that have references. A buffer that is never released stays counted, but the garbage collector frees it. */
+  /**
+   * Number of buffers that have references. A buffer that is never released stays counted, but the garbage
+   * collector frees it.
+   */
   get usedCount(): number {
     return this.#usedCount;
   }
 
   /**
-   * Returns `sizeBytes` bytes with one reference. They contain data of earlier uses, so expose only what was overwritten. Never fails: callers
-   * limit what they hold. A pooled buffer is less than twice as large as its view.
+   * Returns `sizeBytes` bytes with one reference. They contain data of earlier uses, so expose only what was
+   * overwritten. Never fails: callers limit what they hold. A pooled buffer is less than twice as large as
+   * its view.
    */
   acquire(sizeBytes: number): Uint8Array {
     return sizeBytes < this.#minPooledBytes ? this.#fromSlab(sizeBytes) : this.acquireUnshared(sizeBytes);
@@ -117,7 +128,10 @@ export class BufferPool {
     return Math.ceil(this.#minPooledBytes * 2 ** (index / CLASSES_PER_DOUBLING));
   }
 
-  /** The smallest class that fits, or a slightly larger one with an idle buffer. Undefined above the largest class. */
+  /**
+   * The smallest class that fits, or a slightly larger one with an idle buffer. Undefined above the largest
+   * class.
+   */
   #classFor(sizeBytes: number): SizeClass | undefined {
     const first = Math.ceil(Math.log2(sizeBytes / this.#minPooledBytes) * CLASSES_PER_DOUBLING);
     const end = Math.min(first + CLASSES_PER_DOUBLING, this.#classes.length);
@@ -163,7 +177,10 @@ function pooledBufferOf({ buffer }: Uint8Array): PooledBuffer | undefined {
   return buffer;
 }
 
-/** Adds a reference. Like the other functions here, it does nothing for bytes that are not from a pool, and then returns false. */
+/**
+ * Adds a reference. Like the other functions here, it does nothing for bytes that are not from a pool, and
+ * then returns false.
+ */
 export function retainBytes(bytes: Uint8Array): boolean {
   const buffer = pooledBufferOf(bytes);
   if (buffer !== undefined) buffer.references += 1;
@@ -176,7 +193,10 @@ export function releaseBytes(bytes: Uint8Array): void {
   if (buffer !== undefined && --buffer.references === 0) buffer.free(buffer);
 }
 
-/** Leaves the buffer to the garbage collector, so that its views stay valid for ever. Existing references are still released as usual. */
+/**
+ * Leaves the buffer to the garbage collector, so that its views stay valid for ever. Existing references are
+ * still released as usual.
+ */
 export function unpoolBytes(bytes: Uint8Array): void {
   const buffer = pooledBufferOf(bytes);
   if (buffer !== undefined) buffer.isReusable = false;

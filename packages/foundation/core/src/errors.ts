@@ -1,7 +1,9 @@
-// The error table of brokers and clients, with Kafka's names and codes (org.apache.kafka.common.protocol.Errors).
+// The error table of brokers and clients, with Kafka's names and codes
+// (org.apache.kafka.common.protocol.Errors).
 //
-// Pure code returns `Failure` values, and edges throw `TidemarkError`. `retriable` means that the same request may succeed later without
-// intervention. `message` is shown to users when there is no more specific message.
+// Pure code returns `Failure` values, and edges throw `TidemarkError`. `retriable` means that the same
+// request may succeed later without intervention. `message` is shown to users when there is no more specific
+// message.
 
 export interface ErrorSpec {
   readonly code: number;
@@ -241,7 +243,8 @@ export function failure(error: ErrorName, message: string = errorTable[error].me
 }
 
 /**
- * An expected error as an exception. `error` is its name, such as `NOT_ENOUGH_REPLICAS`. `code` and `retriable` come from the error table.
+ * An expected error as an exception. `error` is its name, such as `NOT_ENOUGH_REPLICAS`. `code` and
+ * `retriable` come from the error table.
  *
  * @example
  * if (error instanceof TidemarkError && error.retriable) console.log(`try again after ${error.error}`);

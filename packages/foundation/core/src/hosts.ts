@@ -1,4 +1,5 @@
-// Hosts: nodes with the same `host.id` fail together. A node without one counts as a host of its own, wherever it runs.
+// Hosts: nodes with the same `host.id` fail together. A node without one counts as a host of its own,
+// wherever it runs.
 
 export interface HostedNode {
   readonly id: number;

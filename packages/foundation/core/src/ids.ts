@@ -1,7 +1,7 @@
 // Branded ids, so that the compiler distinguishes offsets, epochs and broker ids, which are all numbers.
 //
-// Offsets and timestamps are int64 on the wire and on disk, and numbers up to 2^53 - 1 in memory (at one million records a second, offsets
-// last 285 years). The functions below check the range.
+// Offsets and timestamps are int64 on the wire and on disk, and numbers up to 2^53 - 1 in memory (at one
+// million records a second, offsets last 285 years). The functions below check the range.
 
 declare const brand: unique symbol;
 export type Brand<T, Name extends string> = T & { readonly [brand]: Name };
@@ -116,7 +116,10 @@ export function topicIdToBytes(id: TopicId): Uint8Array {
   return bytes;
 }
 
-/** Writes the 16 bytes of a UUID, starting at `from`. Returns false unless `id` has 22 characters of base64url. */
+/**
+ * Writes the 16 bytes of a UUID, starting at `from`. Returns false unless `id` has 22 characters of
+ * base64url.
+ */
 export function writeUuid(bytes: Uint8Array, from: number, id: string): boolean {
   let seen = 0;
   for (let at = from, next = 0; next < 20; next += 4) {

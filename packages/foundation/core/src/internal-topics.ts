@@ -1,10 +1,14 @@
-// Internal topics. Clients may read them (with an authorizer, only by an ACL with the exact name), but only brokers create, write or delete them.
+// Internal topics. Clients may read them (with an authorizer, only by an ACL with the exact name), but only
+// brokers create, write or delete them.
 
 import type { TopicName } from './ids.ts';
 
 /** Consumer groups and their committed offsets. */
 export const OFFSETS_TOPIC = '__consumer_offsets' as TopicName;
-/** Records of `__consumer_offsets` that Kafka does not have use key versions from this one on. Kafka clients do not get them. */
+/**
+ * Records of `__consumer_offsets` that Kafka does not have use key versions from this one on. Kafka clients
+ * do not get them.
+ */
 export const FIRST_OWN_KEY_VERSION = 10_000;
 
 /** Transactional IDs and their transactions. */
@@ -26,8 +30,8 @@ const internalTopics: ReadonlySet<string> = new Set([
 export const isInternalTopic = (name: string): boolean => internalTopics.has(name);
 
 /**
- * The partition of an internal topic whose leader coordinates `key`, such as a group ID or a transactional ID: Kafka's
- * `Utils.abs(key.hashCode()) % partitionCount`, so that both choose the same partition.
+ * The partition of an internal topic whose leader coordinates `key`, such as a group ID or a transactional
+ * ID: Kafka's `Utils.abs(key.hashCode()) % partitionCount`, so that both choose the same partition.
  */
 export function coordinatorPartitionFor(key: string, partitionCount: number): number {
   let hash = 0;

@@ -1,5 +1,5 @@
-// A violated invariant is a bug in this program, not an operating error. It must end the process: only the process boundary may catch it,
-// log it and exit.
+// A violated invariant is a bug in this program, not an operating error. It must end the process: only the
+// process boundary may catch it, log it and exit.
 
 export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';
@@ -11,7 +11,10 @@ export class InvariantViolation extends Error {
   }
 }
 
-/** Throws `InvariantViolation` unless `condition` holds. `details` is evaluated on every call, so keep it cheap. */
+/**
+ * Throws `InvariantViolation` unless `condition` holds. `details` is evaluated on every call, so keep it
+ * cheap.
+ */
 export function invariant(
   condition: boolean,
   message: string,

@@ -19,7 +19,10 @@ export function totalByteLength(parts: readonly Uint8Array[]): number {
   return sizeBytes;
 }
 
-/** A view keeps its whole buffer in memory. If it is less than a quarter of a buffer above `SLAB_BYTES`, it should be copied before it is kept. */
+/**
+ * A view keeps its whole buffer in memory. If it is less than a quarter of a buffer above `SLAB_BYTES`, it
+ * should be copied before it is kept.
+ */
 export function isSparseView({ length, buffer }: Pick<Uint8Array, 'buffer' | 'length'>): boolean {
   return buffer.byteLength > Math.max(length * 4, SLAB_BYTES);
 }

@@ -1,10 +1,14 @@
-// Limits the bytes that a transfer has in flight, so that it fills its link without building a long queue. TCP alone
-// accepts megabytes, and on a slow link every later message of the connection would wait seconds behind them.
+// Limits the bytes that a transfer has in flight, so that it fills its link without building a long queue.
+// TCP alone accepts megabytes, and on a slow link every later message of the connection would wait seconds
+// behind them.
 //
 // The window approaches what the link carries in one round trip plus `queueMs`.
 
 export const MIN_LINK_WINDOW_BYTES = 16 * 1024;
-/** The window grows by at most this multiple of the confirmed bytes, because some links are fast only in bursts. */
+/**
+ * The window grows by at most this multiple of the confirmed bytes, because some links are fast only in
+ * bursts.
+ */
 const GROWTH = 2;
 /** After this time without bytes in flight, the link may have changed, so it is measured again. */
 const IDLE_MS = 1_000;

@@ -1,5 +1,5 @@
-// Names in namespaces: `shop.orders` belongs to the namespace `shop`. The name of a namespace has neither "." nor "_", so prefixes cannot overlap,
-// not even in metric names.
+// Names in namespaces: `shop.orders` belongs to the namespace `shop`. The name of a namespace has neither "."
+// nor "_", so prefixes cannot overlap, not even in metric names.
 const MAX_LENGTH = 63;
 
 /** Returns what is wrong with the name of a namespace, or undefined. */
@@ -8,7 +8,10 @@ export function validateNamespaceName(name: string): string | undefined {
   return `${JSON.stringify(name.slice(0, MAX_LENGTH + 1))} is not a namespace name: use 1 to ${MAX_LENGTH} of a-z 0-9 -, and begin with a letter or digit`;
 }
 
-/** The namespace to which a topic, group or transactional ID belongs if that namespace exists. Empty if the name has no prefix. */
+/**
+ * The namespace to which a topic, group or transactional ID belongs if that namespace exists. Empty if the
+ * name has no prefix.
+ */
 export const namespacePart = (name: string): string => name.slice(0, Math.max(0, name.indexOf('.')));
 
 export const isInNamespace = (namespace: string, name: string): boolean =>

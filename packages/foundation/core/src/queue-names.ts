@@ -1,4 +1,5 @@
-// The names of the topics that belong to a queue. Its jobs are in the topic with its own name, and its share group has that name, too.
+// The names of the topics that belong to a queue. Its jobs are in the topic with its own name, and its share
+// group has that name, too.
 
 import { isTopicName } from './ids.ts';
 import { isInternalTopic } from './internal-topics.ts';
@@ -22,7 +23,10 @@ export function parseQueueTopicName(topic: string): {
   return { queue: topic, role: 'jobs' };
 }
 
-/** Why a queue cannot have this name, as the rest of a sentence that begins with the name. Undefined if it can. */
+/**
+ * Why a queue cannot have this name, as the rest of a sentence that begins with the name. Undefined if it
+ * can.
+ */
 export function queueNameProblem(name: string): string | undefined {
   if (!isTopicName(name) || name.length > MAX_QUEUE_NAME_LENGTH)
     return `is invalid; use 1 to ${MAX_QUEUE_NAME_LENGTH} letters, digits, '.', '_' and '-'`;

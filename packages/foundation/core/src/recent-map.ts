@@ -1,7 +1,10 @@
 // A map with a size limit and expiry, for keys that clients choose and later abandon. Without expiry,
 // abandoned entries would accumulate for days, until the size limit is reached.
 
-/** Each `set` removes the oldest entries while they have expired or there are too many. `get` can return an expired value. */
+/**
+ * Each `set` removes the oldest entries while they have expired or there are too many. `get` can return an
+ * expired value.
+ */
 export class RecentMap<K, V> {
   /** Oldest first. */
   readonly #entries = new Map<K, V>();

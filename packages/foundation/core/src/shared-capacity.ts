@@ -19,7 +19,9 @@ export class SharedCapacity {
     return this.#used >= this.max;
   }
 
-  /** Returns false if the amount is not available to the namespace. Otherwise, the caller must `release` it. */
+  /**
+   * Returns false if the amount is not available to the namespace. Otherwise, the caller must `release` it.
+   */
   acquire(namespace: string | undefined, amount = 1): boolean {
     if (!this.fits(namespace, amount)) return false;
     this.charge(namespace, amount);

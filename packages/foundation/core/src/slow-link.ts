@@ -3,7 +3,9 @@
 /** Timeouts allow for links down to 64 kbit/s. */
 export const SLOW_LINK_BYTES_PER_MS = 8;
 
-/** A message that has grown by this much counts as a sign of life. Pings and a trickle of single bytes do not. */
+/**
+ * A message that has grown by this much counts as a sign of life. Pings and a trickle of single bytes do not.
+ */
 export const PROGRESS_BYTES = 8 * 1024;
 
 /** Counts the bytes that a client sends. */

@@ -1,5 +1,6 @@
-// The member IDs of a worker or consumer that can resume on another broker. Each of its streams is a group member.
-// Locks and members are stored with these IDs, so leaders and coordinators can tell which of two streams is newer.
+// The member IDs of a worker or consumer that can resume on another broker. Each of its streams is a group
+// member. Locks and members are stored with these IDs, so leaders and coordinators can tell which of two
+// streams is newer.
 
 export interface StreamMember {
   /** This random ID is the same for all streams of the worker or consumer. */

@@ -1,7 +1,10 @@
 // Adapts the CLI commands that messages suggest to a user who works in a namespace. That user sees names
 // without the namespace prefix, and without `--namespace` such a name would refer to another topic or group.
 
-/** The commands that take `--namespace`. The others concern the whole cluster: a restart check must not overlook the partitions of other namespaces. */
+/**
+ * The commands that take `--namespace`. The others concern the whole cluster: a restart check must not
+ * overlook the partitions of other namespaces.
+ */
 export const NAMESPACED_COMMANDS = {
   simple: ['produce', 'consume', 'verify'],
   withSubcommands: ['topic', 'message', 'group', 'queue', 'dlq', 'schedule', 'transaction', 'bench'],

@@ -1,4 +1,5 @@
-// Parses and formats the W3C Trace Context header `traceparent`: version, trace id, span id and flags. Creating spans is up to the edges.
+// Parses and formats the W3C Trace Context header `traceparent`: version, trace id, span id and flags.
+// Creating spans is up to the edges.
 
 /** Names of the gRPC metadata and record headers. `tracestate` carries vendor-specific data. */
 export const TRACE_PARENT = 'traceparent';
@@ -18,7 +19,10 @@ const ONLY_ZEROS = /^0+$/;
 /** No existing version of the format is longer. */
 const MAX_LENGTH = 256;
 
-/** Returns undefined for invalid values, as the specification requires. Versions after 00 may have additional fields. */
+/**
+ * Returns undefined for invalid values, as the specification requires. Versions after 00 may have additional
+ * fields.
+ */
 export function parseTraceParent(text: string): TraceParent | undefined {
   if (text.length > MAX_LENGTH) return undefined;
   const found = PATTERN.exec(text);

@@ -1,5 +1,5 @@
-// UTF-8 encoding. Declares the types itself, because PURE packages compile without the types of the DOM and Node.js. Every JavaScript
-// runtime has these classes.
+// UTF-8 encoding. Declares the types itself, because PURE packages compile without the types of the DOM and
+// Node.js. Every JavaScript runtime has these classes.
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array<ArrayBuffer> };
 declare const TextDecoder: new (
@@ -12,7 +12,9 @@ const encoder = new TextEncoder();
 const lenient = new TextDecoder('utf-8', { ignoreBOM: true });
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** V8 keeps arrays up to this size in its heap, which is much faster than the separate buffer of the encoder. */
+/**
+ * V8 keeps arrays up to this size in its heap, which is much faster than the separate buffer of the encoder.
+ */
 const MAX_HEAP_BYTES = 64;
 
 export function encodeUtf8(text: string): Uint8Array<ArrayBuffer> {

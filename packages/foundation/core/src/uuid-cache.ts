@@ -1,5 +1,6 @@
-// Conversions between the binary and the text form of UUIDs. Most messages contain a few UUIDs of nodes and topics that rarely change, so
-// recent results are cached. Equal UUIDs usually share one string, which makes comparing and looking them up cheap.
+// Conversions between the binary and the text form of UUIDs. Most messages contain a few UUIDs of nodes and
+// topics that rarely change, so recent results are cached. Equal UUIDs usually share one string, which makes
+// comparing and looking them up cheap.
 
 import { isTopicId, topicIdFromBytes, topicIdToBytes } from './ids.ts';
 

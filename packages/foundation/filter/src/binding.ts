@@ -1,4 +1,5 @@
-// Bindings select records by their routing key or their headers. The limits bound the time that one record takes to match.
+// Bindings select records by their routing key or their headers. The limits bound the time that one record
+// takes to match.
 
 import { encodeUtf8, failure, type Failure } from '@tidemark/core';
 import { MAX_ROUTING_KEY_BYTES } from '@tidemark/record';
@@ -31,7 +32,10 @@ export function checkBindings(bindings: readonly Binding[]): Failure | undefined
   return problem === undefined ? undefined : failure('INVALID_REQUEST', problem);
 }
 
-/** Describes the first exceeded limit, such as "101 selectors, above the limit of 100". The limits of one reader are multiplied by `factor`. */
+/**
+ * Describes the first exceeded limit, such as "101 selectors, above the limit of 100". The limits of one
+ * reader are multiplied by `factor`.
+ */
 export function exceededBindingLimit(bindings: readonly Binding[], factor = 1): string | undefined {
   // Equal expressions are matched once.
   const distinct = (wanted: Binding['type']): readonly string[] => [

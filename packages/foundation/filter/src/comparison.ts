@@ -1,4 +1,5 @@
-// Comparisons. The types are checked when the filter is parsed. What can never match, such as a number compared with text, is rejected.
+// Comparisons. The types are checked when the filter is parsed. What can never match, such as a number
+// compared with text, is rejected.
 
 import type { SearchTerm } from '@tidemark/record';
 import type { LikePattern } from './like-pattern.ts';

@@ -1,5 +1,6 @@
-// Patterns of LIKE: `%` stands for any text and `_` for one character. Matching simulates a finite automaton whose states are the bits of a
-// few words. It reads every byte of the text once and never goes back, so its time is linear for every pattern.
+// Patterns of LIKE: `%` stands for any text and `_` for one character. Matching simulates a finite automaton
+// whose states are the bits of a few words. It reads every byte of the text once and never goes back, so its
+// time is linear for every pattern.
 
 import { encodeUtf8 } from '@tidemark/core';
 import type { TextView } from './text-view.ts';
@@ -14,7 +15,10 @@ type Element = number;
 
 const isContinuation = (byte: number) => (byte & 0xc0) === 0x80;
 
-/** State n means that the first n elements, not counting ANY_TEXT, have matched. Bit n of the words is set if the automaton is in state n. */
+/**
+ * State n means that the first n elements, not counting ANY_TEXT, have matched. Bit n of the words is set if
+ * the automaton is in state n.
+ */
 export class LikePattern {
   readonly #words: number;
   readonly #last: number;

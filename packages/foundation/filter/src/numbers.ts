@@ -1,5 +1,6 @@
-// Numbers in filters and headers: decimal, with an optional sign, fraction and exponent. Integers above 2^53 are bigints, so that 64-bit IDs
-// are compared exactly. Java clients compare them as doubles, where 2^53 + 1 equals 2^53.
+// Numbers in filters and headers: decimal, with an optional sign, fraction and exponent. Integers above 2^53
+// are bigints, so that 64-bit IDs are compared exactly. Java clients compare them as doubles, where 2^53 + 1
+// equals 2^53.
 
 import { decodeUtf8 } from '@tidemark/core';
 import type { TextView } from './text-view.ts';
@@ -51,7 +52,10 @@ export function textToNumber(text: TextView): Numeric {
   return isNegative ? -value : value;
 }
 
-/** The result of `+ - * / %`, in double precision. NaN if an operand is unknown, for a division by zero, and beyond the range of a double. */
+/**
+ * The result of `+ - * / %`, in double precision. NaN if an operand is unknown, for a division by zero, and
+ * beyond the range of a double.
+ */
 export function applyArithmeticOperator(operator: string, a: Numeric, b: Numeric): number {
   const result = calculateDouble(operator, Number(a), Number(b));
   return Number.isFinite(result) ? result : NaN;

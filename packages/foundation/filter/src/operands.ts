@@ -1,4 +1,5 @@
-// The operands of conditions. Literals have a type. A header has none: it is read as the type of the operand that it is compared with.
+// The operands of conditions. Literals have a type. A header has none: it is read as the type of the operand
+// that it is compared with.
 
 import type { SearchTerm } from '@tidemark/record';
 import { applyArithmeticOperator, textToNumber, type Numeric } from './numbers.ts';
@@ -8,7 +9,10 @@ import { FALSE, TRUE, type Predicate } from './three-valued-logic.ts';
 export interface HeaderOperand {
   readonly kind: 'header';
   readonly text: TextView;
-  /** The term of every record whose value equals `value`. Undefined if records without the header can have this value, too. */
+  /**
+   * The term of every record whose value equals `value`. Undefined if records without the header can have
+   * this value, too.
+   */
   readonly termOf?: (value: Uint8Array) => SearchTerm | undefined;
   /** Set if the name is in double quotes, as text is in other languages. */
   readonly quotedName?: string | undefined;

@@ -1,5 +1,5 @@
-// The fields of a record that a filter uses. `load` finds all of them in one pass over the headers. If a header is repeated, its last value
-// counts, as with `Headers.lastHeader` in Kafka's clients.
+// The fields of a record that a filter uses. `load` finds all of them in one pass over the headers. If a
+// header is repeated, its last value counts, as with `Headers.lastHeader` in Kafka's clients.
 
 import { encodeUtf8 } from '@tidemark/core';
 import type { HeaderVisitor } from '@tidemark/record';

@@ -18,14 +18,16 @@ export class RecordFilter {
   }
 
   /**
-   * Every matching record has all of these terms. Empty if nothing is known, for example for OR, NOT and numbers. A record with the terms need
-   * not match: of a repeated header, only the last value counts.
+   * Every matching record has all of these terms. Empty if nothing is known, for example for OR, NOT and
+   * numbers. A record with the terms need not match: of a repeated header, only the last value counts.
    */
   get terms(): readonly SearchTerm[] {
     return this.#test.terms ?? [];
   }
 
-  /** Whether the filter is true for the record. Records for which it is unknown do not match. Never throws. */
+  /**
+   * Whether the filter is true for the record. Records for which it is unknown do not match. Never throws.
+   */
   matches(record: FilterableRecord): boolean {
     this.#fields.load(record);
     const truth = this.#test();

@@ -1,4 +1,5 @@
-// Parses selectors with the grammar of JMS and the operators of RocketMQ's SQL92 filters, by recursive descent:
+// Parses selectors with the grammar of JMS and the operators of RocketMQ's SQL92 filters, by recursive
+// descent:
 //
 //   condition  = and { OR and }
 //   and        = not { AND not }

@@ -1,5 +1,5 @@
-// Lists of tags as in RocketMQ: `created || paid`. An empty list and `*` select all records. What RocketMQ accepts but never matches, such as
-// `created | paid`, is rejected.
+// Lists of tags as in RocketMQ: `created || paid`. An empty list and `*` select all records. What RocketMQ
+// accepts but never matches, such as `created | paid`, is rejected.
 
 import { compileIn } from './comparison.ts';
 import type { RecordFields } from './record-fields.ts';

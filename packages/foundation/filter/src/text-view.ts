@@ -1,5 +1,5 @@
-// The bytes of a header value or of a literal. Each view is created when the filter is parsed and then points to the value of one record
-// after the other, so that evaluating a filter does not allocate.
+// The bytes of a header value or of a literal. Each view is created when the filter is parsed and then points
+// to the value of one record after the other, so that evaluating a filter does not allocate.
 
 import { encodeUtf8 } from '@tidemark/core';
 import { FALSE, TRUE, UNKNOWN, type TruthValue } from './three-valued-logic.ts';

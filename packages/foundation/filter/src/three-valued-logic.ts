@@ -1,5 +1,5 @@
-// The three-valued logic of SQL. A condition on a missing header is unknown, and so is its negation. The values are ordered: AND is the
-// minimum and OR the maximum.
+// The three-valued logic of SQL. A condition on a missing header is unknown, and so is its negation. The
+// values are ordered: AND is the minimum and OR the maximum.
 
 import type { SearchTerm } from '@tidemark/record';
 

@@ -1,5 +1,5 @@
-// Reads the tokens of a filter for its parser, enforces the limits and keeps the first error. After an error, the filter seems to end, so
-// that the parser returns without further checks.
+// Reads the tokens of a filter for its parser, enforces the limits and keeps the first error. After an error,
+// the filter seems to end, so that the parser returns without further checks.
 
 import { excerpt, readToken, type Token } from './tokens.ts';
 

@@ -1,4 +1,5 @@
-// Splits a filter into tokens. Text that other languages would accept, such as `==`, is rejected with an error that shows the right form.
+// Splits a filter into tokens. Text that other languages would accept, such as `==`, is rejected with an
+// error that shows the right form.
 
 import { parseNumber, type Numeric } from './numbers.ts';
 
@@ -37,7 +38,10 @@ const SPACE = /\s*/y;
 const NAME = /[\p{L}_$][\p{L}\p{M}\p{N}_$.]*/uy;
 const NUMBER = /(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?/iy;
 const SYMBOL = /<>|<=|>=|[=<>+\-*/%(),]/y;
-/** Names, numbers and dates with something between them that needs quotes or spaces, such as `my-prop`, `10L` and `2026-12-24`. */
+/**
+ * Names, numbers and dates with something between them that needs quotes or spaces, such as `my-prop`, `10L`
+ * and `2026-12-24`.
+ */
 const WORD = /[\p{L}\p{M}\p{N}_$.:@-]*/uy;
 
 /**

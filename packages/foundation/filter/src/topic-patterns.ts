@@ -1,5 +1,6 @@
-// Patterns for routing keys: `*` stands for one word, and `#` for any number of words. All patterns form one automaton whose states are the bits of
-// an array (the shift-and algorithm). It reads each word of the key once, so its time is linear.
+// Patterns for routing keys: `*` stands for one word, and `#` for any number of words. All patterns form one
+// automaton whose states are the bits of an array (the shift-and algorithm). It reads each word of the key
+// once, so its time is linear.
 
 /** Splits a key or pattern at its dots. Empty words count, but the empty string has no words. */
 const wordsOf = (text: string): readonly string[] => (text === '' ? [] : text.split('.'));

@@ -2,8 +2,8 @@ import { parseSelector } from '@tidemark/filter';
 import { expect } from 'chai';
 import { filterOf, recordWith, type Headers } from './records.ts';
 
-// Compares the filter with a naive evaluator for random selectors and records. SEED=n replays a run, ROUNDS=n sets its
-// length.
+// Compares the filter with a naive evaluator for random selectors and records. SEED=n replays a run, ROUNDS=n
+// sets its length.
 
 const ROUNDS = Number(process.env['ROUNDS'] ?? 500);
 const seed = Number(process.env['SEED'] ?? 20_261_224);

@@ -1,5 +1,6 @@
-// The errors of responses. Errors of single items, such as a partition, are returned in the response. Only requests that are invalid as a
-// whole fail: with a thrown `MalformedRequest` or `TidemarkError`, which the adapters convert to their protocol.
+// The errors of responses. Errors of single items, such as a partition, are returned in the response. Only
+// requests that are invalid as a whole fail: with a thrown `MalformedRequest` or `TidemarkError`, which the
+// adapters convert to their protocol.
 
 import { errorTable, type TidemarkError, type ErrorName, type Failure } from '@tidemark/core';
 import type { ErrorDetail } from './generated/messages.ts';

@@ -1,5 +1,5 @@
-// The responses to produce and fetch requests, which are on the hot path. They refer to record batches as they are stored, so that adapters
-// can send the bytes without copying them.
+// The responses to produce and fetch requests, which are on the hot path. They refer to record batches as
+// they are stored, so that adapters can send the bytes without copying them.
 
 import type { ResponseError } from './errors.ts';
 
@@ -60,7 +60,10 @@ export interface AbortedTransactionData {
   readonly firstOffset: number;
 }
 
-/** The result for one partition. `parts` contains whole consecutive batches. `records` contains decoded records instead. */
+/**
+ * The result for one partition. `parts` contains whole consecutive batches. `records` contains decoded
+ * records instead.
+ */
 export interface FetchPartitionResponse {
   readonly topic: string;
   readonly topicId: string;
@@ -94,7 +97,8 @@ export interface FetchResponseData {
 }
 
 /**
- * The correlation id of a message that is not a response to a request. Its `throttleMs` replaces the throttle time that the client received
- * before. Older clients ignore the message, like any response to a request that they no longer wait for.
+ * The correlation id of a message that is not a response to a request. Its `throttleMs` replaces the throttle
+ * time that the client received before. Older clients ignore the message, like any response to a request that
+ * they no longer wait for.
  */
 export const THROTTLE_CORRELATION_ID = -1;

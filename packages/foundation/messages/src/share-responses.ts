@@ -1,4 +1,5 @@
-// The responses to share group members (KIP-932). Like those to fetch requests, they refer to record batches as they are stored.
+// The responses to share group members (KIP-932). Like those to fetch requests, they refer to record batches
+// as they are stored.
 
 import type { ResponseError } from './errors.ts';
 import type { LeaderHintData } from './produce-fetch-responses.ts';

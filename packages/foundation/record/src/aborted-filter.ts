@@ -1,5 +1,6 @@
-// Recognizes the batches of aborted transactions in a fetch response (KIP-98). A response lists the aborted transactions with their first
-// offsets, and their ends are the abort markers among the batches. Contract: `isAborted` is called once for each batch, in offset order.
+// Recognizes the batches of aborted transactions in a fetch response (KIP-98). A response lists the aborted
+// transactions with their first offsets, and their ends are the abort markers among the batches. Contract:
+// `isAborted` is called once for each batch, in offset order.
 
 import {
   batchBaseSequence,

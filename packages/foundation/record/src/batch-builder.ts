@@ -1,6 +1,6 @@
-// Encodes records into a batch in one reusable buffer, without an object per record. The header is written in place in front of the
-// records. `build` returns a view of the builder's memory, which is valid until `reset` or the next `append`. Keep the builder until the
-// batch has been sent. Appending after `build` is allowed.
+// Encodes records into a batch in one reusable buffer, without an object per record. The header is written in
+// place in front of the records. `build` returns a view of the builder's memory, which is valid until `reset`
+// or the next `append`. Keep the builder until the batch has been sent. Appending after `build` is allowed.
 
 import {
   type BufferPool,
@@ -165,7 +165,10 @@ export class BatchBuilder {
     this.#maxTimestamp = -1;
   }
 
-  /** Leaves space for the header in front of the compressed records. Keeps the uncompressed records for another `build`. */
+  /**
+   * Leaves space for the header in front of the compressed records. Keeps the uncompressed records for
+   * another `build`.
+   */
   #compress(compression: Exclude<CompressionType, 'none'>, codecs: Codecs | undefined): Uint8Array {
     invariant(codecs !== undefined, 'compression needs codecs', { compression });
     const packed = codecs[compression].compress(

@@ -1,7 +1,9 @@
-// Removes records from a batch during log compaction (like Kafka's MemoryRecords.filterTo). The base offset, last offset delta, leader
-// epoch, producer id, producer epoch, base sequence and the offsets of retained records do not change. The maximum timestamp, record count
-// and CRC are recomputed. Compressed batches are compressed again with the same codec. The input is not modified. The first compaction that
-// retains a tombstone gives the batch a delete horizon: attribute bit 6 is set, and the base timestamp holds the horizon (KIP-534).
+// Removes records from a batch during log compaction (like Kafka's MemoryRecords.filterTo). The base offset,
+// last offset delta, leader epoch, producer id, producer epoch, base sequence and the offsets of retained
+// records do not change. The maximum timestamp, record count and CRC are recomputed. Compressed batches are
+// compressed again with the same codec. The input is not modified. The first compaction that retains a
+// tombstone gives the batch a delete horizon: attribute bit 6 is set, and the base timestamp holds the
+// horizon (KIP-534).
 
 import { NO_LIMIT } from '@tidemark/config';
 import {
@@ -49,10 +51,13 @@ export interface CompactionRules {
   readonly inflated?: Uint8Array | undefined;
   readonly isKept: (record: CompactedRecord) => boolean;
   /**
-   * Delete horizon for batches that do not have one, 0 to 2^53 - 1. With `NO_LIMIT` tombstones are retained forever, and no horizon is set.
+   * Delete horizon for batches that do not have one, 0 to 2^53 - 1. With `NO_LIMIT` tombstones are retained
+   * forever, and no horizon is set.
    */
   readonly deleteHorizonMs: number;
-  /** Sets the delete horizon even without a tombstone. For the marker of a transaction whose records are gone. */
+  /**
+   * Sets the delete horizon even without a tombstone. For the marker of a transaction whose records are gone.
+   */
   readonly isExpiring?: boolean | undefined;
   /** Replaces a delete horizon that the batch already has. */
   readonly renewsHorizon?: boolean | undefined;
@@ -111,8 +116,9 @@ export function compactBatch(batch: Uint8Array, rules: CompactionRules): Compact
 }
 
 /**
- * A copy of a complete batch with only the records in these ranges, which are in ascending order. It skips the others without decoding them, and keeps
- * the maximum timestamp. Undefined if the batch is compressed, has gaps or is malformed.
+ * A copy of a complete batch with only the records in these ranges, which are in ascending order. It skips
+ * the others without decoding them, and keeps the maximum timestamp. Undefined if the batch is compressed,
+ * has gaps or is malformed.
  */
 export function sliceBatch(
   batch: Uint8Array,
@@ -189,7 +195,10 @@ export function withoutHeaders(
   );
 }
 
-/** The batch without records. It preserves the producer's sequence number and the log end offset (like Kafka's writeEmptyHeader). */
+/**
+ * The batch without records. It preserves the producer's sequence number and the log end offset (like Kafka's
+ * writeEmptyHeader).
+ */
 export function toEmptyBatch(batch: Uint8Array): Uint8Array {
   const { attributes, maxTimestamp } = readBatchHeader(batch);
   const kept = attributes & ~COMPRESSION_MASK & ~DELETE_HORIZON_BIT;
@@ -201,7 +210,10 @@ export function toEmptyBatch(batch: Uint8Array): Uint8Array {
   });
 }
 
-/** An ordinary batch with the same offsets, but without records and without a producer. Every consumer moves past it. */
+/**
+ * An ordinary batch with the same offsets, but without records and without a producer. Every consumer moves
+ * past it.
+ */
 export function toBlankBatch(batch: Uint8Array): Uint8Array {
   const fields = { attributes: 0, baseTimestamp: -1, maxTimestamp: -1, recordCount: 0 };
   const blank = withHeader(batch, new Uint8Array(0), fields);
@@ -210,8 +222,8 @@ export function toBlankBatch(batch: Uint8Array): Uint8Array {
 }
 
 /**
- * A copy of a complete batch with decompressed records, for a `RecordCursor` that does not check CRCs: the copy keeps the CRC of the original.
- * Fails with CORRUPT_MESSAGE.
+ * A copy of a complete batch with decompressed records, for a `RecordCursor` that does not check CRCs: the
+ * copy keeps the CRC of the original. Fails with CORRUPT_MESSAGE.
  */
 export function inflateBatch(
   batch: Uint8Array,
@@ -260,7 +272,9 @@ function copied(records: Uint8Array, kept: readonly number[]): Uint8Array {
   return bytes;
 }
 
-/** Copies the records with timestamps relative to another base. The fields after the timestamp do not change. */
+/**
+ * Copies the records with timestamps relative to another base. The fields after the timestamp do not change.
+ */
 function shifted(records: Uint8Array, kept: readonly number[], shift: number): Uint8Array {
   const frame = new RecordFrame();
   // The length and timestamp of a record take at most 5 and 10 bytes.

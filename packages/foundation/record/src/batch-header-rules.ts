@@ -1,5 +1,6 @@
-// Validates the header fields of a batch whose CRC is correct. The rules are Kafka's (org.apache.kafka.storage.internals.log.LogValidator,
-// ProducerAppendInfo), with additions for fields that Kafka does not check.
+// Validates the header fields of a batch whose CRC is correct. The rules are Kafka's
+// (org.apache.kafka.storage.internals.log.LogValidator, ProducerAppendInfo), with additions for fields that
+// Kafka does not check.
 
 import type { BatchValidationError, ValidationRules } from './validation-rules.ts';
 import {
@@ -88,7 +89,10 @@ function replicaCountFault(batch: BatchHeader): BatchValidationError | undefined
   return undefined;
 }
 
-/** Runs before the records are read, so that a batch of 100 bytes with a count of two billion is rejected cheaply. */
+/**
+ * Runs before the records are read, so that a batch of 100 bytes with a count of two billion is rejected
+ * cheaply.
+ */
 function spaceFault(batch: BatchHeader): BatchValidationError | undefined {
   if (batch.compression !== 'none') return undefined;
   const bytes = batch.sizeBytes - BATCH_HEADER_BYTES;
@@ -124,8 +128,8 @@ export function validateTimestamp(timestamp: number): BatchValidationError | und
 }
 
 /**
- * Producer id, epoch and base sequence must all be set or all be unset. Without a producer id, an epoch and sequence of 0 are accepted like
- * -1, because some clients send them.
+ * Producer id, epoch and base sequence must all be set or all be unset. Without a producer id, an epoch and
+ * sequence of 0 are accepted like -1, because some clients send them.
  */
 function producerFault(batch: BatchHeader, fromBroker: boolean): BatchValidationError | undefined {
   const { producerId, producerEpoch, baseSequence } = batch;
@@ -134,7 +138,8 @@ function producerFault(batch: BatchHeader, fromBroker: boolean): BatchValidation
     return invalid(`has ${values}. An id is from 0 to 2^53 - 1, or -1 for none.`);
   }
   if (producerId >= 0) {
-    // Markers and offsets committed in a transaction have no sequence number, because a coordinator writes them.
+    // Markers and offsets committed in a transaction have no sequence number, because a coordinator writes
+    // them.
     const isComplete = producerEpoch >= 0 && (baseSequence >= 0 || (fromBroker && baseSequence === -1));
     return isComplete ? undefined : invalid(`has ${values}. Set all three, or all to -1.`);
   }

@@ -1,6 +1,7 @@
-// The 61-byte header of a record batch v2 (org.apache.kafka.common.record.DefaultRecordBatch). Reads single fields without allocation, or
-// the whole header as an object. The caller must ensure that there are 61 bytes at `at`. `validateBatches` checks the values. The CRC
-// covers everything from the attributes on, so the base offset and leader epoch can be changed without recomputing it.
+// The 61-byte header of a record batch v2 (org.apache.kafka.common.record.DefaultRecordBatch). Reads single
+// fields without allocation, or the whole header as an object. The caller must ensure that there are 61 bytes
+// at `at`. `validateBatches` checks the values. The CRC covers everything from the attributes on, so the base
+// offset and leader epoch can be changed without recomputing it.
 
 import {
   readInt16,
@@ -41,7 +42,10 @@ export const COMPRESSION_MASK = 0x07;
 export const LOG_APPEND_TIME_BIT = 0x08;
 export const TRANSACTIONAL_BIT = 0x10;
 export const CONTROL_BIT = 0x20;
-/** Only set by compaction. The base timestamp then holds the time after which tombstones may be deleted (KIP-534). */
+/**
+ * Only set by compaction. The base timestamp then holds the time after which tombstones may be deleted
+ * (KIP-534).
+ */
 export const DELETE_HORIZON_BIT = 0x40;
 
 export type TimestampType = 'CreateTime' | 'LogAppendTime';
@@ -134,7 +138,10 @@ export function readBatchHeader(bytes: Uint8Array, at = 0): BatchHeader {
   };
 }
 
-/** CRC32C from the attributes to the end of the batch. The caller must ensure that the whole batch is available. */
+/**
+ * CRC32C from the attributes to the end of the batch. The caller must ensure that the whole batch is
+ * available.
+ */
 export function computeBatchCrc(bytes: Uint8Array, at = 0): number {
   return crc32c(bytes, at + batchField.attributes, at + batchSizeBytes(bytes, at));
 }
@@ -156,8 +163,9 @@ export function rewriteBatch(
 }
 
 /**
- * For topics with `message.timestamp.type=LogAppendTime`: sets the timestamp of all records to `timestampMs`. The records keep the client's
- * timestamps, which readers ignore because of the attribute. Recomputes the CRC.
+ * For topics with `message.timestamp.type=LogAppendTime`: sets the timestamp of all records to `timestampMs`.
+ * The records keep the client's timestamps, which readers ignore because of the attribute. Recomputes the
+ * CRC.
  */
 export function rewriteTimestampToLogAppendTime(
   bytes: Uint8Array,

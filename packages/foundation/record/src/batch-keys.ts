@@ -1,4 +1,5 @@
-// What compaction needs to know about the records of a batch, in one array that moves between threads without a copy.
+// What compaction needs to know about the records of a batch, in one array that moves between threads without
+// a copy.
 
 import type { Failure } from '@tidemark/core';
 import { forEachRecord, type CompactedRecord } from './batch-compaction.ts';

@@ -1,5 +1,6 @@
-// Validates the records of a batch: lengths and record count are consistent, no bytes are left over, offsets increase and timestamps are in
-// range. It only reads the record frames, not keys and values. Codecs get the size limit before they allocate memory.
+// Validates the records of a batch: lengths and record count are consistent, no bytes are left over, offsets
+// increase and timestamps are in range. It only reads the record frames, not keys and values. Codecs get the
+// size limit before they allocate memory.
 
 import { decodeUtf8, encodeUtf8, failure, type Failure } from '@tidemark/core';
 import { BATCH_HEADER_BYTES } from './batch-header.ts';
@@ -183,14 +184,20 @@ const markLongRoutingKey: HeaderVisitor<ValidatedBatch> = (
   batch.hasLongRoutingKey ||= ROUTING_KEY.every((byte, at) => byte === bytes[keyAt + at]);
 };
 
-/** The maximum timestamp goes into the time index, so it must be correct. As in Kafka, it is -1 if all records are from before 1970. */
+/**
+ * The maximum timestamp goes into the time index, so it must be correct. As in Kafka, it is -1 if all records
+ * are from before 1970.
+ */
 function maximumFault(batch: ValidatedBatch, largest: number): BatchValidationError | undefined {
   if (Math.max(-1, batch.maxTimestamp) === Math.max(-1, largest)) return undefined;
   const text = `has max timestamp ${batch.maxTimestamp}, but the largest timestamp of its records is ${largest}. Set it to that value.`;
   return { error: 'INVALID_TIMESTAMP', text };
 }
 
-/** Describes which limit of the topic the timestamps break. `smallest` is that of the records that have a timestamp. */
+/**
+ * Describes which limit of the topic the timestamps break. `smallest` is that of the records that have a
+ * timestamp.
+ */
 function outOfLimits(smallest: number, largest: number, rules: ValidationRules): string | undefined {
   const { earliestTimestampMs: earliest = -Infinity, latestTimestampMs: latest = Infinity } = rules;
   if (largest > latest) {

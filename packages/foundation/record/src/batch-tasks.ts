@@ -1,5 +1,5 @@
-// The work on one batch that can run on another thread. Contract: arguments and results are plain data. The batch is not modified. The `bytes`
-// of a result have their own buffer, which may be transferred.
+// The work on one batch that can run on another thread. Contract: arguments and results are plain data. The
+// batch is not modified. The `bytes` of a result have their own buffer, which may be transferred.
 
 import { compactBatch, inflateBatch, type CompactionRules } from './batch-compaction.ts';
 import { batchKeys } from './batch-keys.ts';

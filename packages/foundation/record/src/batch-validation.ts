@@ -1,6 +1,7 @@
-// Validates batches before they are appended to a log. A batch with wrong lengths or counts would block every consumer at its offset, so
-// the broker checks the header, the CRC and the frame of every record, also in compressed batches. It does not modify the input. It
-// allocates one header object per batch, and at most `maxInflatedBytes` at a time for compressed batches.
+// Validates batches before they are appended to a log. A batch with wrong lengths or counts would block every
+// consumer at its offset, so the broker checks the header, the CRC and the frame of every record, also in
+// compressed batches. It does not modify the input. It allocates one header object per batch, and at most
+// `maxInflatedBytes` at a time for compressed batches.
 
 import { failure, type Failure } from '@tidemark/core';
 import {
@@ -33,9 +34,9 @@ export interface ValidatedBatches {
 }
 
 /**
- * Validates one or more contiguous batches. The first invalid batch rejects all of them. Errors: CORRUPT_MESSAGE for truncated or damaged
- * batches (a retry may help), INVALID_RECORD for intact batches that break a rule, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE,
- * INVALID_TIMESTAMP and UNSUPPORTED_COMPRESSION_TYPE.
+ * Validates one or more contiguous batches. The first invalid batch rejects all of them. Errors:
+ * CORRUPT_MESSAGE for truncated or damaged batches (a retry may help), INVALID_RECORD for intact batches that
+ * break a rule, MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE, INVALID_TIMESTAMP and UNSUPPORTED_COMPRESSION_TYPE.
  */
 export function validateBatches(
   input: Uint8Array,
@@ -47,7 +48,10 @@ export function validateBatches(
   return validation.result!;
 }
 
-/** `validateBatches` in steps, so that the caller can pause between batches or check their records on another thread. */
+/**
+ * `validateBatches` in steps, so that the caller can pause between batches or check their records on another
+ * thread.
+ */
 export class BatchValidation {
   readonly #bytes: Uint8Array;
   readonly #rules: ValidationRules;
@@ -69,7 +73,10 @@ export class BatchValidation {
     return this.#result;
   }
 
-  /** Checks the next batch except for its records. Pass it to `checkRecords` or `finish`. Returns undefined when there is a result. */
+  /**
+   * Checks the next batch except for its records. Pass it to `checkRecords` or `finish`. Returns undefined
+   * when there is a result.
+   */
   next(): ValidatedBatch | undefined {
     if (this.#result !== undefined) return undefined;
     const rules = this.#rules;
@@ -111,7 +118,10 @@ export class BatchValidation {
     else if (this.#at === this.#bytes.length) this.#result = { ok: true, batches: this.#batches };
   }
 
-  /** Limits the work for one partition of a request. Job IDs and scheduled records are processed on the event loop. */
+  /**
+   * Limits the work for one partition of a request. Job IDs and scheduled records are processed on the event
+   * loop.
+   */
   #totalFault(): BatchValidationError | undefined {
     const { maxInflatedBytes, origin } = this.#rules;
     if (this.#inflatedBytes <= maxInflatedBytes || origin === 'replica') return undefined;
@@ -120,7 +130,10 @@ export class BatchValidation {
   }
 }
 
-/** Extends the header, because copying its fields with a spread takes longer than the rest of a small batch's validation. */
+/**
+ * Extends the header, because copying its fields with a spread takes longer than the rest of a small batch's
+ * validation.
+ */
 function headerAt(bytes: Uint8Array, at: number): ValidatedBatch {
   const batch = readBatchHeader(bytes, at) as ValidatedBatch & { at: number };
   batch.at = at;
@@ -137,7 +150,8 @@ function framingFault(
   rules: ValidationRules,
 ): BatchValidationError | undefined {
   const left = bytes.length - at;
-  // Messages in the old formats can be shorter than the header of a batch. Their magic is at the same position.
+  // Messages in the old formats can be shorter than the header of a batch. Their magic is at the same
+  // position.
   const magic = left > batchField.magic ? batchMagic(bytes, at) : BATCH_MAGIC;
   if (magic === 0 || magic === 1) {
     const text = `has the old message format ${magic}. Use a client that writes format 2 (Kafka 0.11 and later).`;

@@ -1,5 +1,5 @@
-// Compression types, their codes in the batch attributes (bits 0-2), and the port for codecs. The algorithms are injected
-// (`@tidemark/compression`).
+// Compression types, their codes in the batch attributes (bits 0-2), and the port for codecs. The algorithms
+// are injected (`@tidemark/compression`).
 
 import type { Failure } from '@tidemark/core';
 
@@ -28,7 +28,10 @@ export type Inflated = { readonly ok: true; readonly bytes: Uint8Array } | Failu
 
 /** A compression algorithm. Its methods are synchronous and never throw because of their input. */
 export interface CompressionCodec {
-  /** UNSUPPORTED_COMPRESSION_TYPE if the library is missing. `decompress` then returns it, and `compress` throws it. */
+  /**
+   * UNSUPPORTED_COMPRESSION_TYPE if the library is missing. `decompress` then returns it, and `compress`
+   * throws it.
+   */
   loadFailure?(): Failure | undefined;
   compress(bytes: Uint8Array): Uint8Array;
   /** Never allocates more than `maxBytes`. Fails with MESSAGE_TOO_LARGE or CORRUPT_MESSAGE. */
@@ -38,7 +41,10 @@ export interface CompressionCodec {
    * must fall back to `decompress`.
    */
   decompressBorrowed?(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined;
-  /** For data that `decompress` accepts but Kafka's clients reject: the reason and the remedy. Undefined if they accept it. */
+  /**
+   * For data that `decompress` accepts but Kafka's clients reject: the reason and the remedy. Undefined if
+   * they accept it.
+   */
   kafkaIncompatibility?(bytes: Uint8Array): string | undefined;
 }
 

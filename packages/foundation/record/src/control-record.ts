@@ -1,6 +1,6 @@
-// Control records, with which a transaction coordinator ends a transaction in a partition (KIP-98). Each is alone in a batch with the
-// control and transactional bits. Key: version int16, type int16 (ABORT 0, COMMIT 1). Value of an end marker: version int16, coordinator
-// epoch int32. Unknown types and versions are ignored.
+// Control records, with which a transaction coordinator ends a transaction in a partition (KIP-98). Each is
+// alone in a batch with the control and transactional bits. Key: version int16, type int16 (ABORT 0, COMMIT
+// 1). Value of an end marker: version int16, coordinator epoch int32. Unknown types and versions are ignored.
 
 import {
   readInt16,
@@ -77,8 +77,8 @@ export function decodeEndTxnMarker(
 }
 
 /**
- * Whether a control batch replaces records of a producer that are delivered later. Such a batch has the producer ID and sequence of those records,
- * and a marker has no sequence.
+ * Whether a control batch replaces records of a producer that are delivered later. Such a batch has the
+ * producer ID and sequence of those records, and a marker has no sequence.
  */
 export function isScheduledBatch({
   isControl,
@@ -88,7 +88,10 @@ export function isScheduledBatch({
   return isControl && (baseSequence >= 0 || producerId < 0);
 }
 
-/** Creates the batch that ends a transaction. It has no sequence number, because the producer does not send it. */
+/**
+ * Creates the batch that ends a transaction. It has no sequence number, because the producer does not send
+ * it.
+ */
 export function buildEndTxnBatch(options: EndTxnBatchOptions): Uint8Array {
   const { producerId, producerEpoch, timestampMs, participants } = options;
   const { key, value } = encodeEndTxnMarker(options);
@@ -103,8 +106,8 @@ export function buildEndTxnBatch(options: EndTxnBatchOptions): Uint8Array {
 }
 
 /**
- * The marker in the batch at `at`. `undefined` for data batches, for control records of other types, and if compaction has removed the
- * record. The caller must ensure that the whole batch is available.
+ * The marker in the batch at `at`. `undefined` for data batches, for control records of other types, and if
+ * compaction has removed the record. The caller must ensure that the whole batch is available.
  */
 export function batchEndTxnMarker(bytes: Uint8Array, at = 0): EndTxnMarker | undefined {
   if (!batchIsControl(bytes, at) || batchRecordCount(bytes, at) === 0) return undefined;

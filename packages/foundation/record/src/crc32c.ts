@@ -1,9 +1,13 @@
-// CRC32C (Castagnoli), the checksum of record batches. Check value: e3069283 for "123456789". Uses native code, because every received byte
-// is checked: 5 GB/s instead of 0.8 GB/s for the fastest table-driven JavaScript at 64 KiB.
+// CRC32C (Castagnoli), the checksum of record batches. Check value: e3069283 for "123456789". Uses native
+// code, because every received byte is checked: 5 GB/s instead of 0.8 GB/s for the fastest table-driven
+// JavaScript at 64 KiB.
 
 import { crc32c as libraryCrc32c } from '@node-rs/crc32';
 
-/** The published client goes on without the library if it cannot be loaded, as in a bundle (tools/build/pack.js). */
+/**
+ * The published client goes on without the library if it cannot be loaded, as in a bundle
+ * (tools/build/pack.js).
+ */
 const continueLong =
   (libraryCrc32c as typeof libraryCrc32c | undefined) ??
   ((bytes: Uint8Array, previous?: number | null): number =>

@@ -1,5 +1,5 @@
-// The headers with which a dead letter names its origin. The names are those of Kafka 4.4 (KIP-1191), which has no `topic.id`,
-// `leader.epoch` and `missing`.
+// The headers with which a dead letter names its origin. The names are those of Kafka 4.4 (KIP-1191), which
+// has no `topic.id`, `leader.epoch` and `missing`.
 
 import { decodeUtf8 } from '@tidemark/core';
 import type { RecordHeader } from './record-header.ts';

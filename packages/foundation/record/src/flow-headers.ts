@@ -1,5 +1,6 @@
-// The headers that make jobs part of a flow. A parent and its children share a random token. The headers alone have no effect on another job: a
-// child counts only if the event log of its parent's queue lists it, and only a user with permissions on both queues can add that list.
+// The headers that make jobs part of a flow. A parent and its children share a random token. The headers
+// alone have no effect on another job: a child counts only if the event log of its parent's queue lists it,
+// and only a user with permissions on both queues can add that list.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import type { RecordHeader } from './record-header.ts';

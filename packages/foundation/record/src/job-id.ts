@@ -1,6 +1,8 @@
-// The ID of a job. A job that was added without one has an ID that is derived from its position, which costs no memory and no bytes in the log.
+// The ID of a job. A job that was added without one has an ID that is derived from its position, which costs
+// no memory and no bytes in the log.
 //
-// Contract: a job keeps its ID. When a broker moves it to another position, because it is due or resent, it uses `withSameJobId`.
+// Contract: a job keeps its ID. When a broker moves it to another position, because it is due or resent, it
+// uses `withSameJobId`.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { JOB_ID_HEADER, JOB_REPLACE_HEADER, validateJobId } from './job-headers.ts';
@@ -29,7 +31,10 @@ export interface JobOrigin extends JobPosition {
 }
 
 export interface DerivedJobId extends Omit<JobOrigin, 'topicId'> {
-  /** The beginning of the topic's ID. It distinguishes bound topics, and a queue from an earlier one with the same name. */
+  /**
+   * The beginning of the topic's ID. It distinguishes bound topics, and a queue from an earlier one with the
+   * same name.
+   */
   readonly topicTag: string;
 }
 

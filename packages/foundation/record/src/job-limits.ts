@@ -10,7 +10,10 @@ export const JOB_LIMITS = {
   /** Maximum number of log lines per attempt. */
   logLines: 1_000,
   logBytes: 128 * 1024,
-  /** An attempt gets one more progress event after each of these intervals, in ms, and can save up `progressBurst`. */
+  /**
+   * An attempt gets one more progress event after each of these intervals, in ms, and can save up
+   * `progressBurst`.
+   */
   progressIntervalMs: 100,
   progressBurst: 10,
 } as const;

@@ -1,5 +1,6 @@
-// The headers with which one job gets a name, and overrides the options of its queue. Their values are text, because every client can write that.
-// Brokers reject a record with an invalid value. If a header is repeated, the last one counts.
+// The headers with which one job gets a name, and overrides the options of its queue. Their values are text,
+// because every client can write that. Brokers reject a record with an invalid value. If a header is
+// repeated, the last one counts.
 
 import { doublingRetryPolicy, parseQuantity, type RetryPolicy } from '@tidemark/config';
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
@@ -21,7 +22,10 @@ export interface JobOptions {
    * revision. Default: 0.
    */
   readonly revision?: number | undefined;
-  /** The position of a job in the same topic that the transaction of this record completes, so that it counts as finished. */
+  /**
+   * The position of a job in the same topic that the transaction of this record completes, so that it counts
+   * as finished.
+   */
   readonly predecessor?: { readonly partition: number; readonly offset: number } | undefined;
 }
 
@@ -34,7 +38,10 @@ export const MAX_JOB_ATTEMPTS = 100;
 export const MAX_JOB_REVISION = 2 ** 31 - 1;
 /** The limit of a backoff and of a timeout: 7 days. */
 export const MAX_JOB_DURATION_MS = 7 * 24 * 3_600_000;
-/** A broker ends an attempt this long after its timeout, counted from the delivery, so that the worker can stop first. In ms. */
+/**
+ * A broker ends an attempt this long after its timeout, counted from the delivery, so that the worker can
+ * stop first. In ms.
+ */
 export const JOB_TIMEOUT_GRACE_MS = 2_000;
 
 const MAX_VALUE_BYTES = 2_048;

@@ -1,5 +1,6 @@
-// Kafka's murmur2 hash (org.apache.kafka.common.utils.Utils.murmur2), which its producers use to choose a partition for a key. Returns the
-// same int32 as Kafka. Callers must make it positive (`& 0x7fffffff`) before they apply the modulus.
+// Kafka's murmur2 hash (org.apache.kafka.common.utils.Utils.murmur2), which its producers use to choose a
+// partition for a key. Returns the same int32 as Kafka. Callers must make it positive (`& 0x7fffffff`) before
+// they apply the modulus.
 
 const SEED = 0x9747b28c;
 const M = 0x5bd1e995;
@@ -22,7 +23,10 @@ export function murmur2(bytes: Uint8Array): number {
   return hash ^ (hash >>> 15);
 }
 
-/** The partition that Kafka's default partitioner assigns to a key: `toPositive(murmur2(key)) % partitionCount`. */
+/**
+ * The partition that Kafka's default partitioner assigns to a key:
+ * `toPositive(murmur2(key)) % partitionCount`.
+ */
 export function partitionForKey(key: Uint8Array, partitionCount: number): number {
   return (murmur2(key) & 0x7fffffff) % partitionCount;
 }

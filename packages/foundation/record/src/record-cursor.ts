@@ -1,7 +1,8 @@
-// Iterates over the records of fetched batches without allocating an object per record: `next` advances, and getters return the fields. It
-// returns only complete records in offset order. On the first error it stops and sets `failure`. It never throws on invalid bytes, and
-// never decompresses a batch beyond the limit. `key()`, `value()` and header values are views. They are valid as long as the bytes passed
-// to `load`. For a compressed batch they keep its uncompressed records in memory.
+// Iterates over the records of fetched batches without allocating an object per record: `next` advances, and
+// getters return the fields. It returns only complete records in offset order. On the first error it stops
+// and sets `failure`. It never throws on invalid bytes, and never decompresses a batch beyond the limit.
+// `key()`, `value()` and header values are views. They are valid as long as the bytes passed to `load`. For a
+// compressed batch they keep its uncompressed records in memory.
 
 import {
   failure,
@@ -47,7 +48,10 @@ const NO_BYTES = new Uint8Array(0);
 
 export interface RecordCursorOptions {
   readonly codecs: Codecs;
-  /** Limit per compressed batch in bytes, for input that no broker has accepted. Larger batches set `failure` to MESSAGE_TOO_LARGE. */
+  /**
+   * Limit per compressed batch in bytes, for input that no broker has accepted. Larger batches set `failure`
+   * to MESSAGE_TOO_LARGE.
+   */
   readonly maxInflatedBytes?: number | undefined;
   /** Kafka's `check.crcs`. Default: true. */
   readonly checkCrcs?: boolean | undefined;
@@ -69,7 +73,8 @@ export class RecordCursor {
   #failure: Failure | undefined;
   #nextOffset = -1;
 
-  // The current batch: its header is in #source at #batchAt, and its remaining records are in #records from #at to #end.
+  // The current batch: its header is in #source at #batchAt, and its remaining records are in #records from
+  // #at to #end.
   #batchAt = -1;
   #records: Uint8Array = this.#source;
   #at = 0;
@@ -88,7 +93,10 @@ export class RecordCursor {
     this.#showControlRecords = options.showControlRecords ?? false;
   }
 
-  /** Starts to read `bytes`, which must begin with a batch. Skips records below `fromOffset` and those of aborted transactions in `filter`. */
+  /**
+   * Starts to read `bytes`, which must begin with a batch. Skips records below `fromOffset` and those of
+   * aborted transactions in `filter`.
+   */
   load(bytes: Uint8Array, fromOffset: Offset | number = 0, filter?: AbortedFilter): void {
     // Use a plain Uint8Array for subclasses such as Buffer, too, which keeps the hot loops monomorphic.
     this.#source = byteView(bytes, 0, bytes.length);
@@ -118,14 +126,17 @@ export class RecordCursor {
     return this.#failure;
   }
 
-  /** Size of the incomplete batch at the end, because a fetch may cut off the last batch. Only meaningful after a regular end. */
+  /**
+   * Size of the incomplete batch at the end, because a fetch may cut off the last batch. Only meaningful
+   * after a regular end.
+   */
   get trailingBytes(): number {
     return this.#source.length - this.#sourceAt;
   }
 
   /**
-   * The offset at which to continue reading: after the current record, or after the whole batch if the record was its last. This also skips
-   * offsets whose records were compacted. -1 before the first read.
+   * The offset at which to continue reading: after the current record, or after the whole batch if the record
+   * was its last. This also skips offsets whose records were compacted. -1 before the first read.
    */
   get nextOffset(): Offset {
     return this.#nextOffset as Offset;
@@ -186,7 +197,9 @@ export class RecordCursor {
     return this.#frame.headerCount === 0 ? [] : readHeaders(this.#records, this.#frame);
   }
 
-  /** Like `headers()`, but without allocating: calls `visit` with `target` and the position of each header. */
+  /**
+   * Like `headers()`, but without allocating: calls `visit` with `target` and the position of each header.
+   */
   visitHeaders<T>(target: T, visit: HeaderVisitor<T>): void {
     visitHeaders(this.#records, this.#frame, target, visit);
   }

@@ -1,6 +1,7 @@
-// Locates the fields of a record in a batch. The cursor and the validator share this code, so that consumers can read whatever the broker
-// accepts. It never reads outside [at, end), never throws and does not allocate. Records with inconsistent lengths are rejected.
-// The contents of keys, values and header keys are not checked.
+// Locates the fields of a record in a batch. The cursor and the validator share this code, so that consumers
+// can read whatever the broker accepts. It never reads outside [at, end), never throws and does not allocate.
+// Records with inconsistent lengths are rejected. The contents of keys, values and header keys are not
+// checked.
 //
 //   length varint | attributes int8 | timestampDelta varlong | offsetDelta varint | keyLength varint, key
 //   | valueLength varint, value | headerCount varint | { keyLength varint, key, valueLength varint, value } ...
@@ -8,7 +9,9 @@
 /** An empty record: six varints and the attributes, one byte each. */
 export const MIN_RECORD_BYTES = 7;
 const MIN_HEADER_BYTES = 2;
-/** A position after any possible end. After a truncated varint, all further reads of the record end here, too. */
+/**
+ * A position after any possible end. After a truncated varint, all further reads of the record end here, too.
+ */
 const OVERRUN = 0x7fffffff;
 const TWO_28 = 2 ** 28;
 
@@ -58,7 +61,10 @@ export class RecordFrame {
     return this.#reject(`its ${this.headerCount} headers do not end where its ${length} bytes do`);
   }
 
-  /** Reads a varint (int32) at `at`. Sets `position` to the byte after it, or past `end` if it is truncated or too long. */
+  /**
+   * Reads a varint (int32) at `at`. Sets `position` to the byte after it, or past `end` if it is truncated or
+   * too long.
+   */
   varint(bytes: Uint8Array, at: number, end: number): number {
     if (at < end) {
       const first = bytes[at]!;

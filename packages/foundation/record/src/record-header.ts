@@ -1,5 +1,5 @@
-// Record headers: an ordered list of keys with optional values. Keys may repeat (KIP-82). The encoding is Kafka's. `readHeaders` requires
-// headers that `RecordFrame` has validated.
+// Record headers: an ordered list of keys with optional values. Keys may repeat (KIP-82). The encoding is
+// Kafka's. `readHeaders` requires headers that `RecordFrame` has validated.
 
 import { decodeUtf8 } from '@tidemark/core';
 import type { RecordFrame } from './record-frame.ts';
@@ -37,7 +37,10 @@ export function writeHeaders(bytes: Uint8Array, at: number, headers: readonly Re
   return next;
 }
 
-/** Receives a header as positions in `bytes`, and the `target` that was passed to `visitHeaders`. `valueLength` is -1 for null. */
+/**
+ * Receives a header as positions in `bytes`, and the `target` that was passed to `visitHeaders`.
+ * `valueLength` is -1 for null.
+ */
 export type HeaderVisitor<T> = (
   target: T,
   bytes: Uint8Array,
@@ -47,7 +50,10 @@ export type HeaderVisitor<T> = (
   valueLength: number,
 ) => void;
 
-/** Calls `visit` for the headers of the record that `frame` has just read from `bytes`, in order. Does not allocate. */
+/**
+ * Calls `visit` for the headers of the record that `frame` has just read from `bytes`, in order. Does not
+ * allocate.
+ */
 export function visitHeaders<T>(
   bytes: Uint8Array,
   frame: RecordFrame,
@@ -66,7 +72,9 @@ export function visitHeaders<T>(
   }
 }
 
-/** Whether a header of the record that `frame` has just read from `bytes` has a key that begins with `prefix`. */
+/**
+ * Whether a header of the record that `frame` has just read from `bytes` has a key that begins with `prefix`.
+ */
 export function hasHeaderWithPrefix(bytes: Uint8Array, frame: RecordFrame, prefix: Uint8Array): boolean {
   const end = bytes.length;
   const { length } = prefix;
@@ -87,7 +95,8 @@ export function hasHeaderWithPrefix(bytes: Uint8Array, frame: RecordFrame, prefi
 }
 
 /**
- * The headers of the record that `frame` has just read from `bytes`. Values are views of `bytes`. Malformed UTF-8 in a key becomes U+FFFD.
+ * The headers of the record that `frame` has just read from `bytes`. Values are views of `bytes`. Malformed
+ * UTF-8 in a key becomes U+FFFD.
  */
 export function readHeaders(bytes: Uint8Array, frame: RecordFrame): RecordHeader[] {
   const headers: RecordHeader[] = [];

@@ -10,8 +10,9 @@ import { hasHeaderWithPrefix, type RecordHeader } from './record-header.ts';
 export const RECORD_ID_HEADER = 'tidemark.record.id';
 
 /**
- * The value is `TAG:TIME:ID`. The tag is the beginning of the topic's ID, so the header means nothing in another
- * topic, such as that of dead letters. The time is that of the leader, because producers choose timestamps freely.
+ * The value is `TAG:TIME:ID`. The tag is the beginning of the topic's ID, so the header means nothing in
+ * another topic, such as that of dead letters. The time is that of the leader, because producers choose
+ * timestamps freely.
  */
 export const STORED_RECORD_ID_HEADER = 'tidemark.record.stored.id';
 
@@ -50,7 +51,10 @@ export function findStoredRecordId(
   return { id: value.subarray(timeEnd + 1), storedMs };
 }
 
-/** Whether a batch of the log has a stored header of any topic. Leaders accept IDs only in uncompressed batches. */
+/**
+ * Whether a batch of the log has a stored header of any topic. Leaders accept IDs only in uncompressed
+ * batches.
+ */
 export function hasStoredRecordIds(batch: Uint8Array, { compression }: BatchHeader): boolean {
   if (compression !== 'none') return false;
   const frame = new RecordFrame();

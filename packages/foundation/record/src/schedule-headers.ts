@@ -1,4 +1,5 @@
-// The headers with which a producer schedules a record. Their values are text, because every client can write that.
+// The headers with which a producer schedules a record. Their values are text, because every client can write
+// that.
 
 import {
   decodeUtf8,
@@ -22,7 +23,10 @@ const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** With this value of `DELIVER_AT_HEADER`, a record waits until a broker releases it. The parent of a flow has it. */
+/**
+ * With this value of `DELIVER_AT_HEADER`, a record waits until a broker releases it. The parent of a flow has
+ * it.
+ */
 export const HELD = 'never';
 /** Due time of a record that is {@link HELD}: the latest time that a `Date` can represent. */
 export const HELD_DUE_MS = 8.64e15;
@@ -65,8 +69,8 @@ export function isScheduleHeader({ key }: Pick<RecordHeader, 'key'>): boolean {
 }
 
 /**
- * When a record is to be delivered. `nowMs`: milliseconds since the Unix epoch. Returns INVALID_RECORD for values that are not valid, and if the
- * record expires before.
+ * When a record is to be delivered. `nowMs`: milliseconds since the Unix epoch. Returns INVALID_RECORD for
+ * values that are not valid, and if the record expires before.
  */
 export function requestedDelivery(
   headers: readonly RecordHeader[],

@@ -1,4 +1,5 @@
-// A property by which records can be found without reading all of them. `filter` derives terms from a selector, and `log` indexes them.
+// A property by which records can be found without reading all of them. `filter` derives terms from a
+// selector, and `log` indexes them.
 
 export interface SearchTerm {
   /** The name of a header. Undefined: the key of the record. */

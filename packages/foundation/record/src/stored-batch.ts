@@ -1,5 +1,6 @@
-// Decompresses batches that a broker has accepted. `max.inflated.batch.bytes` applies only to new batches: it may have been lowered since, and
-// differs between brokers. Contract: a batch that any value of that setting has admitted can be read.
+// Decompresses batches that a broker has accepted. `max.inflated.batch.bytes` applies only to new batches: it
+// may have been lowered since, and differs between brokers. Contract: a batch that any value of that setting
+// has admitted can be read.
 
 import type { CompressionCodec, Inflated } from './compression-type.ts';
 

@@ -1,5 +1,5 @@
-// Overwrites the timestamp fields in the header of a client's batch with those that validation has found. Code that splits or rebuilds the
-// batch before it is appended reads these fields.
+// Overwrites the timestamp fields in the header of a client's batch with those that validation has found.
+// Code that splits or rebuilds the batch before it is appended reads these fields.
 
 import { writeInt16, writeInt64, type TimestampMs } from '@tidemark/core';
 import {
@@ -12,7 +12,10 @@ import {
 } from './batch-header.ts';
 import type { ValidatedBatch } from './validation-rules.ts';
 
-/** `bytes` contains the validated `batches`. Those whose timestamps cannot be stored get `nowMs`. Does not write to a correct batch. */
+/**
+ * `bytes` contains the validated `batches`. Those whose timestamps cannot be stored get `nowMs`. Does not
+ * write to a correct batch.
+ */
 export function correctTimestamps(
   bytes: Uint8Array,
   batches: readonly ValidatedBatch[],

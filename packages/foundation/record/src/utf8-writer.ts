@@ -1,5 +1,5 @@
-// Writes strings as UTF-8 directly into an existing buffer, which avoids an allocation per header key. A lone surrogate becomes U+FFFD, as
-// with TextEncoder.
+// Writes strings as UTF-8 directly into an existing buffer, which avoids an allocation per header key. A lone
+// surrogate becomes U+FFFD, as with TextEncoder.
 
 function isPair(text: string, index: number, unit: number): boolean {
   if (unit < 0xd800 || unit > 0xdbff || index + 1 >= text.length) return false;

@@ -1,5 +1,5 @@
-// Zigzag varints as in Kafka's records (sint32 and sint64 in Protocol Buffers): 7 bits per byte, least significant first. Writers return
-// the position after the value. `record-frame.ts` contains the readers.
+// Zigzag varints as in Kafka's records (sint32 and sint64 in Protocol Buffers): 7 bits per byte, least
+// significant first. Writers return the position after the value. `record-frame.ts` contains the readers.
 
 /** Encoded size of an int32: 1 to 5 bytes. */
 export function varintBytes(value: number): number {

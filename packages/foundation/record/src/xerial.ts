@@ -1,6 +1,7 @@
-// Snappy as Kafka's clients send it. Java uses xerial's framing (magic 0x82 'SNAPPY' 0, version, compatible version, then blocks prefixed
-// with a big-endian int32 length), librdkafka a single raw block. This encoder writes the framing with blocks of 32 KiB. The decoder adds
-// up the sizes that the blocks declare and checks the sum before it allocates memory.
+// Snappy as Kafka's clients send it. Java uses xerial's framing (magic 0x82 'SNAPPY' 0, version, compatible
+// version, then blocks prefixed with a big-endian int32 length), librdkafka a single raw block. This encoder
+// writes the framing with blocks of 32 KiB. The decoder adds up the sizes that the blocks declare and checks
+// the sum before it allocates memory.
 
 import { failure, type Failure, readInt32, writeInt32 } from '@tidemark/core';
 import type { Inflated } from './compression-type.ts';
@@ -11,13 +12,18 @@ const HEADER_BYTES = 16;
 const XERIAL_VERSION = 1;
 /** Block size of snappy-java. */
 export const XERIAL_BLOCK_BYTES = 32 * 1024;
-/** The densest element of the format encodes 64 bytes in 3, so a block that declares a higher ratio is invalid. */
+/**
+ * The densest element of the format encodes 64 bytes in 3, so a block that declares a higher ratio is
+ * invalid.
+ */
 const MAX_EXPANSION = 64 / 3;
 
 /** The plain Snappy format, one block at a time. */
 export interface SnappyBlockCodec {
   compress(block: Uint8Array): Uint8Array;
-  /** `sizeBytes` is the uncompressed size that the block declares. Fails with CORRUPT_MESSAGE. Never throws. */
+  /**
+   * `sizeBytes` is the uncompressed size that the block declares. Fails with CORRUPT_MESSAGE. Never throws.
+   */
   decompress(block: Uint8Array, sizeBytes: number): Inflated;
 }
 
@@ -42,7 +48,10 @@ export function encodeXerial(bytes: Uint8Array, codec: SnappyBlockCodec): Uint8A
   return framed;
 }
 
-/** Accepts the framing or a single raw block. Fails with MESSAGE_TOO_LARGE above `maxBytes`, or with CORRUPT_MESSAGE. */
+/**
+ * Accepts the framing or a single raw block. Fails with MESSAGE_TOO_LARGE above `maxBytes`, or with
+ * CORRUPT_MESSAGE.
+ */
 export function decodeXerial(bytes: Uint8Array, codec: SnappyBlockCodec, maxBytes: number): Inflated {
   if (!MAGIC.every((byte, index) => bytes[index] === byte)) {
     const size = checkedBlockSize(bytes, 0, bytes.length, maxBytes);
@@ -75,7 +84,9 @@ export function snappyBlockSize(bytes: Uint8Array, at: number, end: number): num
   return -1;
 }
 
-/** The total uncompressed size. Checks each block's size against its length, and the sum against `maxBytes`. */
+/**
+ * The total uncompressed size. Checks each block's size against its length, and the sum against `maxBytes`.
+ */
 function framedSize(bytes: Uint8Array, maxBytes: number): number | Failure {
   if (bytes.length < HEADER_BYTES) return corrupt('its xerial header is truncated');
   const compatible = readInt32(bytes, 12);

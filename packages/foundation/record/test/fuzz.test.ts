@@ -4,8 +4,9 @@ import { expect } from 'chai';
 import { readdirSync, readFileSync } from 'node:fs';
 import { concat, plainBatch, sealed } from './batches.ts';
 
-// Damages real batches at random, with and without a matching CRC. The validator must return a documented result, the cursor must
-// terminate, and it must read every record of an accepted batch. SEED=n replays a run.
+// Damages real batches at random, with and without a matching CRC. The validator must return a documented
+// result, the cursor must terminate, and it must read every record of an accepted batch. SEED=n replays a
+// run.
 
 const ROUNDS = 50_000;
 const seed = Number(process.env['SEED'] ?? 20_261_121);

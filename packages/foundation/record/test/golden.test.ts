@@ -12,8 +12,8 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { readAll } from './batches.ts';
 
-// Batches written by the Java producer and librdkafka, as stored by a Kafka broker, compared with what Kafka's own classes read from them.
-// ../testdata/README.md describes how the files were created.
+// Batches written by the Java producer and librdkafka, as stored by a Kafka broker, compared with what
+// Kafka's own classes read from them. ../testdata/README.md describes how the files were created.
 
 type GoldenBytes = string | null | { readonly length: number; readonly sha256: string };
 

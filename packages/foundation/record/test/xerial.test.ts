@@ -9,7 +9,10 @@ import {
 import { expect } from 'chai';
 import { bytesOf, concat } from './batches.ts';
 
-/** The plain Snappy format with literals only, which is enough to test the framing. Records the requested sizes. */
+/**
+ * The plain Snappy format with literals only, which is enough to test the framing. Records the requested
+ * sizes.
+ */
 class LiteralSnappy implements SnappyBlockCodec {
   inflated: number[] = [];
 

@@ -78,8 +78,8 @@ export interface Query<Data> {
 }
 
 /**
- * Repeats a query while the tab is visible, and after each action. `refreshMs` can be Infinity, or a function that is the same in each
- * render. Without `input`, it waits.
+ * Repeats a query while the tab is visible, and after each action. `refreshMs` can be Infinity, or a function
+ * that is the same in each render. Without `input`, it waits.
  */
 export function useQuery<Path extends PathOf<'query'>>(
   path: Path,

@@ -23,7 +23,10 @@ export const formatBytes = (bytes: number | undefined): string =>
 export const formatDuration = (ms: number | undefined): string =>
   scaled(ms, { ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 });
 
-/** In the time zone of the browser, as `2026-01-31 14:05:09`. A record can have a timestamp that is no valid date. */
+/**
+ * In the time zone of the browser, as `2026-01-31 14:05:09`. A record can have a timestamp that is no valid
+ * date.
+ */
 export function formatTime(timestampMs: number): string {
   const local = new Date(timestampMs - new Date(timestampMs).getTimezoneOffset() * 60_000);
   return Number.isNaN(local.getTime())

@@ -1,4 +1,5 @@
-// Converts between bytes and the text that shows them. JSON is indented as text, which keeps long numbers, repeated names and their order.
+// Converts between bytes and the text that shows them. JSON is indented as text, which keeps long numbers,
+// repeated names and their order.
 
 import type { Payload } from '@tidemark/console';
 

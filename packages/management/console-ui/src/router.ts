@@ -1,4 +1,5 @@
-// The address of a view is `#/PAGE?PARAMETERS`. Everything that selects what a page shows belongs there, so that links can be shared.
+// The address of a view is `#/PAGE?PARAMETERS`. Everything that selects what a page shows belongs there, so
+// that links can be shared.
 
 import { useLayoutEffect, useState } from 'preact/hooks';
 

@@ -1,4 +1,5 @@
-// Logs changes with their user. The field `audit` exempts these lines from the broker's limit on repeated messages, behind which a change could hide.
+// Logs changes with their user. The field `audit` exempts these lines from the broker's limit on repeated
+// messages, behind which a change could hide.
 
 import type { ConsoleOptions, ConsoleUser } from './console-options.ts';
 import { isExpectedError, toApiError } from './errors.ts';

@@ -1,4 +1,5 @@
-// Limits the work that runs at a time, so that the console cannot slow down its broker, and one caller cannot occupy the console.
+// Limits the work that runs at a time, so that the console cannot slow down its broker, and one caller cannot
+// occupy the console.
 
 import { HttpError } from './errors.ts';
 

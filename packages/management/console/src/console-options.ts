@@ -1,4 +1,5 @@
-// What the console needs from its broker. It reaches the cluster only through `connect`, so it has no permissions of its own.
+// What the console needs from its broker. It reaches the cluster only through `connect`, so it has no
+// permissions of its own.
 
 import type { ClientOptions } from '@tidemark/client';
 import type { BrokerConfig } from '@tidemark/config';

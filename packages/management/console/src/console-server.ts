@@ -1,6 +1,7 @@
 // Serves the pages and the JSON API on connections that a listener has accepted.
 //
-// Contract: an endpoint runs only for a known user, a trusted host and origin, and valid input. An error in a request never ends the process.
+// Contract: an endpoint runs only for a known user, a trusted host and origin, and valid input. An error in a
+// request never ends the process.
 
 import { setMaxListeners } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -237,7 +238,10 @@ const UNEXPECTED = new HttpError(
   'The console has failed. The log of this node has the cause.',
 );
 
-/** Resolves when the body has left the memory or the client has gone, so that slow readers count as running requests. */
+/**
+ * Resolves when the body has left the memory or the client has gone, so that slow readers count as running
+ * requests.
+ */
 async function send(
   response: ServerResponse,
   status: number,

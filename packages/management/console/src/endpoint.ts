@@ -1,5 +1,6 @@
-// Defines an endpoint of the JSON API. Its schemas validate requests, remove undeclared fields from responses, and become the OpenAPI document and the
-// types of the pages. Names of resources are never part of the path, because proxies decode an escaped "/" in it.
+// Defines an endpoint of the JSON API. Its schemas validate requests, remove undeclared fields from
+// responses, and become the OpenAPI document and the types of the pages. Names of resources are never part of
+// the path, because proxies decode an escaped "/" in it.
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// Parts of requests and responses that several endpoints have. Offsets and IDs with 64 bits are strings, because many JSON parsers would round them.
+// Parts of requests and responses that several endpoints have. Offsets and IDs with 64 bits are strings,
+// because many JSON parsers would round them.
 
 import * as z from 'zod';
 import { errorSchema, isExpectedError, toApiError, type ExpectedError } from './errors.ts';
@@ -30,7 +31,10 @@ export const pageOutput = <Row extends z.ZodType>(row: Row) => ({
   pageSize: z.int(),
 });
 
-/** Selects the requested rows, or the last page if the list has become shorter. Fetch expensive details only for these. */
+/**
+ * Selects the requested rows, or the last page if the list has become shorter. Fetch expensive details only
+ * for these.
+ */
 export function pageOf<Row>(
   all: readonly Row[],
   { filter, page: wanted, pageSize }: Paging,

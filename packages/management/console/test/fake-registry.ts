@@ -1,4 +1,5 @@
-// The part of a schema registry that the console uses, with a login, two schemas that have references, and a payload for each.
+// The part of a schema registry that the console uses, with a login, two schemas that have references, and a
+// payload for each.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

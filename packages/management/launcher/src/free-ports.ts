@@ -1,5 +1,6 @@
-// Chooses TCP ports for servers that bind them later, or again after a restart. The ports are outside the ephemeral range, from which the
-// system serves `listen(0)` and outgoing connections. A UDP socket with the same number reserves each against other callers in any process.
+// Chooses TCP ports for servers that bind them later, or again after a restart. The ports are outside the
+// ephemeral range, from which the system serves `listen(0)` and outgoing connections. A UDP socket with the
+// same number reserves each against other callers in any process.
 import { randomInt } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
 import { readFile } from 'node:fs/promises';
@@ -23,7 +24,10 @@ export async function isFreePort(port: number): Promise<boolean> {
   return isFree;
 }
 
-/** Returns unused loopback ports. No other call returns them until `released` is aborted or this process exits. */
+/**
+ * Returns unused loopback ports. No other call returns them until `released` is aborted or this process
+ * exits.
+ */
 export async function freePorts(count: number, released?: AbortSignal): Promise<readonly number[]> {
   const [first, last] = rangeOutside(await ephemeralRange());
   const size = last - first + 1;
@@ -38,7 +42,8 @@ export async function freePorts(count: number, released?: AbortSignal): Promise<
       throw new Error(`fewer than ${count} ports from ${first} to ${last} are free on 127.0.0.1`);
     }
     const port = first + ((start + tried) % size);
-    // Reserve first: the probe binds the port for a moment, and must not do that to the port of another caller.
+    // Reserve first: the probe binds the port for a moment, and must not do that to the port of another
+    // caller.
     const socket = await reserve(port);
     if (socket !== undefined && (await isFreePort(port))) reserved.set(port, socket);
     else socket?.close();

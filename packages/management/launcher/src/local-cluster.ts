@@ -1,5 +1,5 @@
-// A cluster of server processes on this machine. It chooses the ports, listeners, voters and directories of the nodes, which keep all of
-// them when they restart.
+// A cluster of server processes on this machine. It chooses the ports, listeners, voters and directories of
+// the nodes, which keep all of them when they restart.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,8 +27,8 @@ export interface NodeSpec extends Partial<ProcessOptions> {
   /** The node is not started with the others, and is not one of the initial voters. */
   readonly joinsLater?: boolean;
   /**
-   * Default: free ports, which are reserved until `dispose`. With 0, the system chooses another port at each start, so a voter needs a
-   * proxy for its PEER port: see `votersSeenBy`.
+   * Default: free ports, which are reserved until `dispose`. With 0, the system chooses another port at each
+   * start, so a voter needs a proxy for its PEER port: see `votersSeenBy`.
    */
   readonly ports?: Ports;
   /** The working directory, relative to that of the cluster. Default: `node-ID`. */
@@ -44,11 +44,16 @@ export interface LocalClusterOptions extends ProcessOptions {
   readonly listeners?: readonly ListenerName[];
   /** An absolute path, which `dispose` keeps. Default: a temporary directory, which `dispose` removes. */
   readonly directory?: string;
-  /** Returns `controller.quorum.voters` for one node, given the PEER ports of all nodes. Use it to put `PeerProxies` between the nodes. */
+  /**
+   * Returns `controller.quorum.voters` for one node, given the PEER ports of all nodes. Use it to put
+   * `PeerProxies` between the nodes.
+   */
   readonly votersSeenBy?: (id: number, peerPorts: ReadonlyMap<number, number>) => Promise<string>;
 }
 
-/** Detects a failed node within 2 s instead of 9 s, for tests and demos that do not depend on the defaults. */
+/**
+ * Detects a failed node within 2 s instead of 9 s, for tests and demos that do not depend on the defaults.
+ */
 export const FAST_FAILOVER: ServerSettings = {
   'controller.quorum.election.timeout.ms': '300',
   'controller.quorum.fetch.timeout.ms': '600',
@@ -131,8 +136,9 @@ export class LocalCluster {
   }
 
   /**
-   * Resolves when all nodes accept clients, except nodes with `joinsLater`. If it rejects, no node is left running. If another process takes
-   * a port first, a cluster in a temporary directory starts again on other ports.
+   * Resolves when all nodes accept clients, except nodes with `joinsLater`. If it rejects, no node is left
+   * running. If another process takes a port first, a cluster in a temporary directory starts again on other
+   * ports.
    */
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
     for (let attempt = 1; ; attempt++) {

@@ -1,13 +1,19 @@
-// TCP proxies between the nodes of a cluster, one for each ordered pair. They can delay, stall, reset or refuse connections without special
-// privileges. The link from A to B carries the connections opened by A, with their data in both directions.
+// TCP proxies between the nodes of a cluster, one for each ordered pair. They can delay, stall, reset or
+// refuse connections without special privileges. The link from A to B carries the connections opened by A,
+// with their data in both directions.
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { freePorts } from './free-ports.ts';
 
-/** `stalled` holds data back, like a network that drops packets. `cut` resets connections and accepts no new ones. */
+/**
+ * `stalled` holds data back, like a network that drops packets. `cut` resets connections and accepts no new
+ * ones.
+ */
 export type PeerLinkMode = 'open' | 'stalled' | 'cut';
 
-/** The direction of data on a connection: away from the node that opened it (`there`) or towards it (`back`). */
+/**
+ * The direction of data on a connection: away from the node that opened it (`there`) or towards it (`back`).
+ */
 type Direction = 'there' | 'back';
 
 const PORT_WAIT_MS = 5_000;
@@ -110,7 +116,8 @@ class PeerLink {
   #pipe(from: Socket, to: Socket, direction: Direction): void {
     this.#sockets.set(from, direction);
     from.setNoDelay(true);
-    // Data is always delivered in order, even if the delay changes, because TCP never reorders data within a connection.
+    // Data is always delivered in order, even if the delay changes, because TCP never reorders data within a
+    // connection.
     const waiting: { readonly bytes: Buffer; readonly dueMs: number }[] = [];
     let timer: NodeJS.Timeout | undefined;
     const pump = (): void => {
@@ -149,8 +156,8 @@ export class PeerProxies {
   readonly #links = new Map<string, PeerLink>();
 
   /**
-   * Returns `controller.quorum.voters` for node `id`, with its own port and links to the other nodes. A port of 0 is not known yet.
-   * Connections to it wait for `moveTo`.
+   * Returns `controller.quorum.voters` for node `id`, with its own port and links to the other nodes. A port
+   * of 0 is not known yet. Connections to it wait for `moveTo`.
    */
   async votersSeenBy(id: number, peerPorts: ReadonlyMap<number, number>): Promise<string> {
     const seen: string[] = [];
@@ -181,7 +188,10 @@ export class PeerProxies {
     }
   }
 
-  /** Holds back the data that node `id` sends or receives, on all connections regardless of which node opened them. */
+  /**
+   * Holds back the data that node `id` sends or receives, on all connections regardless of which node opened
+   * them.
+   */
   hold(id: number, bytes: 'sent' | 'received'): void {
     for (const [name, link] of this.#links) {
       const [from, to] = name.split('>').map(Number);

@@ -3,13 +3,19 @@ import { setTimeout } from 'node:timers/promises';
 import type { ServerProcess } from './server-process.ts';
 
 export interface RestartPolicy {
-  /** The server has exited with the signal or exit code `how`. Returns the backoff before the next start, in ms. */
+  /**
+   * The server has exited with the signal or exit code `how`. Returns the backoff before the next start, in
+   * ms.
+   */
   readonly onExit: (how: string) => number;
   /** Starts the server again. If it resolves although the start has failed, that counts as another exit. */
   readonly restart: () => Promise<void>;
 }
 
-/** Call after `server.start` has settled. Resolves after `stopped`, without stopping the server. Rejects if `restart` does. */
+/**
+ * Call after `server.start` has settled. Resolves after `stopped`, without stopping the server. Rejects if
+ * `restart` does.
+ */
 export async function restartOnExit(
   server: ServerProcess,
   stopped: Promise<'aborted'>,

@@ -1,5 +1,5 @@
-// Runs `tidemark server` in a child process. The data folder and the client port stay the same after a kill or restart. The server exits
-// when the parent process exits.
+// Runs `tidemark server` in a child process. The data folder and the client port stay the same after a kill
+// or restart. The server exits when the parent process exits.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
@@ -27,20 +27,25 @@ export interface ServerOptions {
   /** The server is killed if a start or a clean shutdown takes longer. Default: no limit. */
   readonly timeoutMs?: number;
   /**
-   * By default, the server has its own session and process group, so that Ctrl-C in a terminal only reaches this process, which then stops
-   * its servers. Benchmarks turn that off, because Linux can divide CPU time by session.
+   * By default, the server has its own session and process group, so that Ctrl-C in a terminal only reaches
+   * this process, which then stops its servers. Benchmarks turn that off, because Linux can divide CPU time
+   * by session.
    */
   readonly isDetached?: boolean;
   /** Further options of `tidemark server`. `settings` override them. */
   readonly args?: readonly string[];
   /**
-   * Broker settings by name, or a function that returns them at each start. By default, `log.dirs` is `data` in the directory, and
-   * `listeners` contains CLIENT, PEER and HTTP on free ports of 127.0.0.1, which stay the same after a restart.
+   * Broker settings by name, or a function that returns them at each start. By default, `log.dirs` is `data`
+   * in the directory, and `listeners` contains CLIENT, PEER and HTTP on free ports of 127.0.0.1, which stay
+   * the same after a restart.
    */
   readonly settings?: ServerSettings | (() => ServerSettings);
   /** Default: this process's environment without TIDEMARK_ variables and NODE_OPTIONS. */
   readonly environment?: NodeJS.ProcessEnv;
-  /** `inherit` writes the log to this process's stderr. By default, the log is available in `stderr` and `log`. */
+  /**
+   * `inherit` writes the log to this process's stderr. By default, the log is available in `stderr` and
+   * `log`.
+   */
   readonly stderr?: 'collect' | 'inherit';
   /** If true, the server does not keep this process running, except while it starts or stops. */
   readonly isBackground?: boolean;
@@ -132,7 +137,10 @@ export class ServerProcess {
     return this.#log.splice(0);
   }
 
-  /** Resolves when the server is ready for clients. If it exits earlier, rejects with the end of its log. `command` selects another build. */
+  /**
+   * Resolves when the server is ready for clients. If it exits earlier, rejects with the end of its log.
+   * `command` selects another build.
+   */
   async start(command = this.#options.command): Promise<void> {
     const {
       execPath = process.execPath,
@@ -166,7 +174,10 @@ export class ServerProcess {
     if (this.#options.isBackground === true) setHeld(child, false);
   }
 
-  /** Starts the server, after a clean shutdown if it is running. Retries if another process has briefly taken one of its ports. */
+  /**
+   * Starts the server, after a clean shutdown if it is running. Retries if another process has briefly taken
+   * one of its ports.
+   */
   async restart(command?: readonly string[]): Promise<void> {
     if (this.isRunning) await this.stop();
     for (let attempt = 1; ; attempt++) {
@@ -278,7 +289,10 @@ function setHeld(child: ChildProcess, isHeld: boolean): void {
   for (const pipe of [child.stdout, child.stderr]) (pipe as Socket | null)?.[change]();
 }
 
-/** Returns an environment without Tidemark settings, so that the developer's settings do not affect servers under test. */
+/**
+ * Returns an environment without Tidemark settings, so that the developer's settings do not affect servers
+ * under test.
+ */
 export function cleanEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(([name]) => !/^TIDEMARK_|^NODE_OPTIONS$/.test(name));
   return Object.fromEntries(kept);

@@ -5,7 +5,10 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { ServerProcess } from '../src/server-process.ts';
 
-/** Is ready immediately and exits cleanly on SIGTERM. The timer keeps the process running, because a signal handler alone does not. */
+/**
+ * Is ready immediately and exits cleanly on SIGTERM. The timer keeps the process running, because a signal
+ * handler alone does not.
+ */
 const SERVER = `
   setInterval(() => undefined, 1_000);
   process.on('SIGTERM', () => process.exit(0));

@@ -1,4 +1,5 @@
-// What operations need from their caller if an admin client is not enough, and the rules for details that may be missing.
+// What operations need from their caller if an admin client is not enough, and the rules for details that may
+// be missing.
 import type { ClientOptions } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
@@ -12,11 +13,17 @@ export interface OperationContext {
   readonly signal: AbortSignal;
   /** How long to wait for each broker if all are queried, in ms. */
   readonly brokerTimeoutMs: number;
-  /** Options for a consumer or producer with the identity of `admin`. The caller's own settings may override `defaults`, but not `required`. */
+  /**
+   * Options for a consumer or producer with the identity of `admin`. The caller's own settings may override
+   * `defaults`, but not `required`.
+   */
   clientOptions(defaults: ClientConfig, required?: ClientConfig): ClientOptions;
 }
 
-/** Default timeout in ms. Brokers serve these requests from memory, so a slower one is frozen, disconnected or down. */
+/**
+ * Default timeout in ms. Brokers serve these requests from memory, so a slower one is frozen, disconnected or
+ * down.
+ */
 export const RESPONSE_TIMEOUT_MS = 2_000;
 
 /**

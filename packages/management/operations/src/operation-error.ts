@@ -1,4 +1,5 @@
-// The error of an operation that cannot be carried out. Errors of the cluster are passed on as `TidemarkError`.
+// The error of an operation that cannot be carried out. Errors of the cluster are passed on as
+// `TidemarkError`.
 
 /** Why an operation failed, with the data that a user interface needs to suggest the next step. */
 export type OperationProblem =

@@ -1,4 +1,5 @@
-// Tests manifests: parsing the file, planning the changes, and rejecting invalid files before anything is changed.
+// Tests manifests: parsing the file, planning the changes, and rejecting invalid files before anything is
+// changed.
 import { expect } from 'chai';
 import { stringify } from 'yaml';
 import { planManifest } from '../src/manifest/manifest-plan.ts';

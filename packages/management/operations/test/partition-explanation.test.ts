@@ -1,4 +1,5 @@
-// Partition explanations for operators. Each test has one situation with replicas on brokers 1, 2 and 3 and min.insync.replicas=2.
+// Partition explanations for operators. Each test has one situation with replicas on brokers 1, 2 and 3 and
+// min.insync.replicas=2.
 import type { PartitionStatus, ReplicaResponse, ReplicaInfo, ReplicaRoleState } from '@tidemark/client/admin';
 import { explainPartition } from '@tidemark/operations';
 import { expect } from 'chai';
@@ -217,7 +218,8 @@ describe('partition explanation', () => {
     );
   });
 
-  // The surviving replica had been down as well: its high watermark was 0, and it lacked 25 committed records.
+  // The surviving replica had been down as well: its high watermark was 0, and it lacked 25 committed
+  // records.
   it('no leader responds: never reports that nothing would be lost', () => {
     const reported = explain({
       leaderId: -1,

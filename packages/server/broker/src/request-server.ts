@@ -1,5 +1,6 @@
-// A node's public API without a transport: the request handlers, their context and the security gate. `startBroker` serves it on gRPC
-// listeners. The simulator serves it on a simulated network, so that simulations run the same handlers.
+// A node's public API without a transport: the request handlers, their context and the security gate.
+// `startBroker` serves it on gRPC listeners. The simulator serves it on a simulated network, so that
+// simulations run the same handlers.
 
 import { setMaxListeners } from 'node:events';
 import {

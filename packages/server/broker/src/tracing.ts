@@ -1,8 +1,9 @@
-// Creates spans for this broker's requests through the OpenTelemetry API. The process must register a tracer (docs/operations/monitoring.md, Traces).
-// Without one, the cost is tens of nanoseconds per request. There is no cost per record.
+// Creates spans for this broker's requests through the OpenTelemetry API. The process must register a tracer
+// (docs/operations/monitoring.md, Traces). Without one, the cost is tens of nanoseconds per request. There is
+// no cost per record.
 //
-// Tracing never reads records. The parent span comes from the `traceparent` gRPC metadata, or from the message on long-lived streams.
-// Malformed values are ignored.
+// Tracing never reads records. The parent span comes from the `traceparent` gRPC metadata, or from the
+// message on long-lived streams. Malformed values are ignored.
 
 import type { Metadata } from '@grpc/grpc-js';
 import {
@@ -30,14 +31,17 @@ import type { PartitionAddress, ProduceStage, ProduceTrace, ReplicaObserver } fr
 const MAX_TRACED_PARTITIONS = 16;
 
 /**
- * The provider that the OpenTelemetry API returns before a tracer is registered. In API versions without this method, the returned tracer
- * is a no-op.
+ * The provider that the OpenTelemetry API returns before a tracer is registered. In API versions without this
+ * method, the returned tracer is a no-op.
  */
 interface MaybeUnregistered {
   getDelegateTracer?(name: string, version: string): Tracer | undefined;
 }
 
-/** Returns the tracer registered in this process, or undefined. It can be registered after the broker has started. */
+/**
+ * Returns the tracer registered in this process, or undefined. It can be registered after the broker has
+ * started.
+ */
 export function registeredTracer(): Tracer | undefined {
   const provider = trace.getTracerProvider() as TracerProvider & MaybeUnregistered;
   if (provider.getDelegateTracer !== undefined) return provider.getDelegateTracer('tidemark', VERSION);
@@ -56,7 +60,9 @@ function contextOf(traceParent: string | undefined): Context {
   return trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId, traceFlags: flags, isRemote: true });
 }
 
-/** Converts times on the monotonic clock to wall-clock times, with an offset that is determined once per span. */
+/**
+ * Converts times on the monotonic clock to wall-clock times, with an offset that is determined once per span.
+ */
 class SpanTime {
   readonly #clock: Clock;
   readonly #offsetMs: number;
@@ -118,7 +124,8 @@ export class ProduceSpan extends RequestSpan implements ProduceTrace {
     }
     const attributes = partitionAttributes(topic, partition);
     const now = this.time.at();
-    // The high watermark stage is the sum of append and replicate. It is therefore an event of the request's span instead of a span.
+    // The high watermark stage is the sum of append and replicate. It is therefore an event of the request's
+    // span instead of a span.
     if (stage === 'high_watermark') this.span.addEvent('high watermark', attributes, now);
     else {
       const startTime = now - durationMs;
@@ -144,8 +151,8 @@ export class Tracing {
   }
 
   /**
-   * `receivedMs` is on the monotonic clock, so that the span includes the time the request waited for memory. Returns undefined if the
-   * request is not traced.
+   * `receivedMs` is on the monotonic clock, so that the span includes the time the request waited for memory.
+   * Returns undefined if the request is not traced.
    */
   produce(traceParent: string | undefined, receivedMs: number): ProduceSpan | undefined {
     const tracer = this.#tracer;
@@ -166,7 +173,10 @@ export class Tracing {
     return span.isRecording() ? new RequestSpan(span, time) : undefined;
   }
 
-  /** Wraps a replica observer and adds a span for every response from a leader that this broker appends as a follower. */
+  /**
+   * Wraps a replica observer and adds a span for every response from a leader that this broker appends as a
+   * follower.
+   */
   beside(metrics: ReplicaObserver): ReplicaObserver {
     return {
       staged: (stage, durationMs) => metrics.staged(stage, durationMs),

@@ -119,7 +119,8 @@ describe('consumer group lag', () => {
     }));
     const context = {
       config: testConfig('/nowhere'),
-      // Partition 0 is led here, 1 is followed and in sync, 2 is followed and lagging, and 3 is on another broker.
+      // Partition 0 is led here, 1 is followed and in sync, 2 is followed and lagging, and 3 is on another
+      // broker.
       replicas: {
         groupSelectors: { isFiltered: () => false },
         describeReplicas: () => [replica(0, true, true), replica(1, false, true), replica(2, false, false)],

@@ -27,7 +27,10 @@ const DEADLINE_MS = 120_000;
 const MAX_CPU_MS = 2_000;
 const MAX_GROWTH = 250 * 1024 * 1024;
 
-/** RPCs that may wait until their deadline: for records, for group members, for an internal topic, or for a voter to catch up. */
+/**
+ * RPCs that may wait until their deadline: for records, for group members, for an internal topic, or for a
+ * voter to catch up.
+ */
 const PATIENT = ['Fetch', 'ShareFetch', 'JoinGroup', 'SyncGroup', 'AlterShareGroupOffsets', 'AddVoter'];
 /** Statuses that a client may receive. An internal error or a lack of memory is a failure of the test. */
 const RESPONSES: readonly (status | undefined)[] = [
@@ -123,7 +126,10 @@ describe('a broker that receives random requests @extended', () => {
       for (const message of messages) call.write(message);
     });
 
-  /** Checks that the broker still serves requests, has not hit a bug, and has released the memory of all requests. */
+  /**
+   * Checks that the broker still serves requests, has not hit a bug, and has released the memory of all
+   * requests.
+   */
   const isWell = async (what: string): Promise<void> => {
     await broker.createTopic('fine');
     const produced = await broker.produce({ topic: 'fine', batches: batchOf(['fine']) });
@@ -204,7 +210,9 @@ const CONFIGS = [
   'min.insync.replicas',
 ];
 
-/** Names of existing and possible resources, by field. Without them, most requests would fail the first check. */
+/**
+ * Names of existing and possible resources, by field. Without them, most requests would fail the first check.
+ */
 const NAMES: Readonly<Record<string, readonly (string | number)[]>> = {
   topic: TOPICS,
   topics: TOPICS,

@@ -1,4 +1,5 @@
-// A consumer group member that sends raw requests, like a client library. Works over any way to call a broker.
+// A consumer group member that sends raw requests, like a client library. Works over any way to call a
+// broker.
 
 import type { MethodDefinition } from '@grpc/grpc-js';
 import type { PartitionIndex } from '@tidemark/core';
@@ -66,7 +67,10 @@ export class ScenarioMember {
     return joined;
   }
 
-  /** Sends the assignment, which only the leader does. `partitions` are those of each member, all of the same topic. */
+  /**
+   * Sends the assignment, which only the leader does. `partitions` are those of each member, all of the same
+   * topic.
+   */
   sync(
     topic = '',
     partitions: Readonly<Record<string, readonly number[]>> = {},

@@ -9,7 +9,10 @@ import { batchOf, TestBroker } from './harness.ts';
 const OFFSETS = '__consumer_offsets';
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0', 'offsets.topic.num.partitions': '3' };
 
-/** Resolves when the coordinator serves the group. It first loads its partition, after the creation of the topic and after a restart. */
+/**
+ * Resolves when the coordinator serves the group. It first loads its partition, after the creation of the
+ * topic and after a restart.
+ */
 async function served(broker: TestBroker, groupId: string): Promise<void> {
   await broker.call(groupService.FindCoordinator, { groupIds: [groupId] });
   for (;;) {

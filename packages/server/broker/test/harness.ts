@@ -1,4 +1,5 @@
-// One broker in this process with its own folder and random ports, and a plain grpc-js client, which shows what third-party clients see.
+// One broker in this process with its own folder and random ports, and a plain grpc-js client, which shows
+// what third-party clients see.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -38,7 +39,8 @@ export function testConfig(folder: string, settings: Readonly<Record<string, str
     options: {
       'log.dirs': folder,
       listeners: 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0,HTTP://127.0.0.1:0',
-      // Creating and deleting the default of up to 50 partitions for each internal topic takes longer than most tests.
+      // Creating and deleting the default of up to 50 partitions for each internal topic takes longer than
+      // most tests.
       'offsets.topic.num.partitions': '3',
       'transaction.state.log.num.partitions': '3',
       'share.coordinator.state.topic.num.partitions': '3',
@@ -50,7 +52,10 @@ export function testConfig(folder: string, settings: Readonly<Record<string, str
   return resolved.config;
 }
 
-/** Brokers in this process read the same time until `run` is done, so that nothing expires meanwhile. Their timers still fire. */
+/**
+ * Brokers in this process read the same time until `run` is done, so that nothing expires meanwhile. Their
+ * timers still fire.
+ */
 export async function withStoppedClock<T>(run: (wallMs: number) => Promise<T>): Promise<T> {
   const [wallMs, monotonicMs] = [Date.now(), performance.now()];
   const methods = [

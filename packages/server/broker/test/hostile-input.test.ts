@@ -253,7 +253,8 @@ describe('a broker that receives hostile input', () => {
       'content-type': 'application/grpc',
     });
     stream.on('error', () => undefined);
-    // 50,000 partitions without a name take 100 kB in the request. The response contains an error for each of them.
+    // 50,000 partitions without a name take 100 kB in the request. The response contains an error for each of
+    // them.
     const partitions = Array.from({ length: 50_000 }, () => ({}));
     const message = logService.ProduceStream.requestSerialize({ correlationId: 1, request: { partitions } });
     const head = Buffer.alloc(5);

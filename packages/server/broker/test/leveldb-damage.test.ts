@@ -1,4 +1,5 @@
-// The two LevelDB databases of a node, its lock and its metadata store, with each of their files missing, empty, truncated and zeroed, and the store with single flipped bits.
+// The two LevelDB databases of a node, its lock and its metadata store, with each of their files missing,
+// empty, truncated and zeroed, and the store with single flipped bits.
 
 import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -78,7 +79,10 @@ describe('a damaged LevelDB database', () => {
     bytes[at]! ^= 1;
     await writeFile(path, bytes);
   };
-  /** Writes the keys from 0 to 99 one by one. They fill several blocks of the write-ahead log, and later of a table. */
+  /**
+   * Writes the keys from 0 to 99 one by one. They fill several blocks of the write-ahead log, and later of a
+   * table.
+   */
   const fill = async (): Promise<void> => {
     const store = await LevelDbStore.open(root);
     for (let key = 0; key < 100; key++) {

@@ -28,7 +28,10 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
 const key = (at: number): Uint8Array => Uint8Array.of(0x6b, at >> 8, at & 0xff);
 
 describe('LevelDbStore is a KeyValueStore', () => {
-  /** Without its folder, LevelDB cannot create the next log file, which it needs at the latest when the write buffer is full. */
+  /**
+   * Without its folder, LevelDB cannot create the next log file, which it needs at the latest when the write
+   * buffer is full.
+   */
   const world = async (folder: string): Promise<KeyValueStoreUnderTest> => ({
     store: await LevelDbStore.open(folder),
     reopened: () => LevelDbStore.open(folder),

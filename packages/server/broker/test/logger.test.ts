@@ -1,4 +1,5 @@
-// The log consists of JSON lines with level, time and node. Repeated lines are counted instead of written, except for fatal ones.
+// The log consists of JSON lines with level, time and node. Repeated lines are counted instead of written,
+// except for fatal ones.
 import { mock } from 'node:test';
 import { Metadata } from '@grpc/grpc-js';
 import { expect } from 'chai';

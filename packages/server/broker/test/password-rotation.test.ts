@@ -1,4 +1,5 @@
-// Tests the overlap period of a password rotation with a simulated clock: exchanges, their sessions, and failed logins.
+// Tests the overlap period of a password rotation with a simulated clock: exchanges, their sessions, and
+// failed logins.
 
 import { expect } from 'chai';
 import {

@@ -1,4 +1,5 @@
-// Followers must be able to receive every message that a leader can create, regardless of the limits for client requests.
+// Followers must be able to receive every message that a leader can create, regardless of the limits for
+// client requests.
 
 import { expect } from 'chai';
 import { ThreeNodes } from '../../../transport/net/test/peer-scenario.ts';

@@ -32,7 +32,10 @@ describe('client quotas', () => {
   const MIB = 1024 * 1024;
   const batch = batchOf(['x'.repeat(64 * 1024)]);
 
-  /** Sends until `stop` is called, and ignores all throttling. Counts the acknowledged bytes and keeps the longest throttle time. */
+  /**
+   * Sends until `stop` is called, and ignores all throttling. Counts the acknowledged bytes and keeps the
+   * longest throttle time.
+   */
   function flood(from: TestCaller): { bytes: number; throttleMs: number; readonly stop: () => void } {
     const { path, requestSerialize, responseDeserialize } = logService.ProduceStream;
     const stream = from.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);

@@ -1,5 +1,6 @@
-// Generates random requests from the protobuf descriptors. Most are well-formed, with values at the limits and names of existing resources,
-// so that they pass the first checks. Some have mutated bytes. The same seed produces the same requests.
+// Generates random requests from the protobuf descriptors. Most are well-formed, with values at the limits
+// and names of existing resources, so that they pass the first checks. Some have mutated bytes. The same seed
+// produces the same requests.
 
 import { loadFileDescriptorSetFromBuffer } from '@grpc/proto-loader';
 import { descriptorSet } from '@tidemark/grpc';

@@ -1,4 +1,5 @@
-// Tests when a running node becomes not ready: without contact to the controller, without a quorum leader, or with outdated metadata.
+// Tests when a running node becomes not ready: without contact to the controller, without a quorum leader, or
+// with outdated metadata.
 import { expect } from 'chai';
 import type { Clock } from '@tidemark/core';
 import { HealthRegistry } from '@tidemark/grpc';

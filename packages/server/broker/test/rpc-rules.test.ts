@@ -1,5 +1,5 @@
-// Tests the authorization of every RPC: clients without the permission are rejected, and clients with it are served. A new RPC without an
-// entry in this table fails here.
+// Tests the authorization of every RPC: clients without the permission are rejected, and clients with it are
+// served. A new RPC without an entry in this table fails here.
 
 import { once } from 'node:events';
 import { status, type ServiceError } from '@grpc/grpc-js';

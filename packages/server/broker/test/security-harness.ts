@@ -1,5 +1,6 @@
-// A broker with a SASL listener, an authorizer and clients for several users. Each call carries a token like that of a real client. A
-// second listener without authentication, whose clients are ANONYMOUS, is for the test's own administration.
+// A broker with a SASL listener, an authorizer and clients for several users. Each call carries a token like
+// that of a real client. A second listener without authentication, whose clients are ANONYMOUS, is for the
+// test's own administration.
 
 import {
   type ChannelCredentials,

@@ -1,4 +1,5 @@
-// The requests of share group members over gRPC. `packages/server/kafka/test/share-fetch.test.ts` has more tests of what the broker does with them.
+// The requests of share group members over gRPC. `packages/server/kafka/test/share-fetch.test.ts` has more
+// tests of what the broker does with them.
 
 import { status } from '@grpc/grpc-js';
 import { expect } from 'chai';

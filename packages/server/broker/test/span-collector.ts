@@ -1,5 +1,5 @@
-// A tracer that keeps its spans in memory. It is implemented here because the project depends only on the OpenTelemetry API, not on the
-// SDK.
+// A tracer that keeps its spans in memory. It is implemented here because the project depends only on the
+// OpenTelemetry API, not on the SDK.
 
 import {
   isSpanContextValid,

@@ -128,7 +128,8 @@ describe('FetchStream', () => {
     stream.send({ add: [{ topic: 't' }], creditBytes: batch.length + 1, maxBytes: batch.length });
     expect(offsetsIn((await stream.next())!.results)).to.deep.equal([0]);
     expect(offsetsIn((await stream.next())!.results)).to.deep.equal([1]);
-    // With one byte of credit left, a whole batch was sent. The next batch waits until new credit covers the difference.
+    // With one byte of credit left, a whole batch was sent. The next batch waits until new credit covers the
+    // difference.
     let third: number[] | undefined;
     const waiting = stream.next().then((message) => {
       third = offsetsIn(message!.results);

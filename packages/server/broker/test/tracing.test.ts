@@ -168,7 +168,8 @@ describe('a tracer from another copy of the OpenTelemetry API', () => {
     globals[GLOBAL] = before;
   });
 
-  // The SDK requires an API version below 1.10, and an API ignores tracers registered with an older minor version than its own.
+  // The SDK requires an API version below 1.10, and an API ignores tracers registered with an older minor
+  // version than its own.
   it('is found with the newest API version that the SDK supports', () => {
     const tracer = {};
     globals[GLOBAL] = { version: '1.9.0', trace: { getTracer: () => tracer } };

@@ -1,4 +1,5 @@
-// Measures the memory that records keep from being freed. A record is a view of its whole decompressed batch, which can be much larger.
+// Measures the memory that records keep from being freed. A record is a view of its whole decompressed batch,
+// which can be much larger.
 
 import type { ConsumerRecord } from '@tidemark/client';
 

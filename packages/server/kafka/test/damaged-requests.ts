@@ -1,5 +1,5 @@
-// Changes valid requests at random and decodes them as a connection does. Damage must lead to a `ProtocolError` or to another valid request,
-// whatever it is, and in a time that fits the length.
+// Changes valid requests at random and decodes them as a connection does. Damage must lead to a
+// `ProtocolError` or to another valid request, whatever it is, and in a time that fits the length.
 
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
@@ -93,7 +93,10 @@ export class DamagedRequests {
   }
 }
 
-/** What a connection does with a complete request. What was decoded must also survive being written and read again. */
+/**
+ * What a connection does with a complete request. What was decoded must also survive being written and read
+ * again.
+ */
 function decode(message: Buffer): void {
   const reader = new WireReader(message);
   const { apiKey, apiVersion } = requestHeader.read(reader, 1);

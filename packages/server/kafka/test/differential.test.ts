@@ -1,4 +1,5 @@
-// Replays the sequences that were recorded with Apache Kafka, and compares the responses. See differential/README.md.
+// Replays the sequences that were recorded with Apache Kafka, and compares the responses. See
+// differential/README.md.
 
 import { expect } from 'chai';
 import { verdictOf } from './differential/classify.ts';

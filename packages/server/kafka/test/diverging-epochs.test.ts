@@ -1,4 +1,5 @@
-// `lastFetchedEpoch` in a log with several leader epochs, which the single broker of the differential test does not have.
+// `lastFetchedEpoch` in a log with several leader epochs, which the single broker of the differential test
+// does not have.
 
 import { expect } from 'chai';
 import { type BrokerContext, ANONYMOUS_CALLER } from '@tidemark/api';

@@ -1,4 +1,5 @@
-// Fetch sessions (KIP-227): which partitions are read and returned, and which sessions are evicted when there is no capacity.
+// Fetch sessions (KIP-227): which partitions are read and returned, and which sessions are evicted when there
+// is no capacity.
 
 import { expect } from 'chai';
 import type { FetchPartitionResponse, FetchPartitionOutput } from '@tidemark/messages';

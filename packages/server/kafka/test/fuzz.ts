@@ -1,4 +1,5 @@
-// `make suite NAME=fuzz`: decodes damaged requests and prints their number. Stops at the first one that is not handled as it should be.
+// `make suite NAME=fuzz`: decodes damaged requests and prints their number. Stops at the first one that is
+// not handled as it should be.
 
 import { defineScenario, option, type Verdict } from '@tidemark/harness';
 import { SeededPrng } from '../../../state-machines/raft/test/seeded-prng.ts';

@@ -1,4 +1,5 @@
-// Errors of consumer group requests: each must be one that clients expect from the API, at the place that the version has for it.
+// Errors of consumer group requests: each must be one that clients expect from the API, at the place that the
+// version has for it.
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';

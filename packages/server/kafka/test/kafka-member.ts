@@ -1,4 +1,5 @@
-// A member of a consumer group that speaks the Kafka protocol, with every API in the offered version that is nearest to `level`.
+// A member of a consumer group that speaks the Kafka protocol, with every API in the offered version that is
+// nearest to `level`.
 
 import { errorName, type PartitionIndex } from '@tidemark/core';
 import { decodeAssignment, encodeAssignment, encodeSubscription } from '@tidemark/group';
@@ -19,7 +20,10 @@ export const assignmentOf = (topic: string, ...partitions: number[]): Buffer =>
     }),
   );
 
-/** Sends a request in the offered version that is nearest to `level`. Fields that the version lacks are not sent. */
+/**
+ * Sends a request in the offered version that is nearest to `level`. Fields that the version lacks are not
+ * sent.
+ */
 export function sendAt<Request, Response>(
   client: KafkaClient,
   level: number,
@@ -70,7 +74,10 @@ export class KafkaMember {
     });
   }
 
-  /** Joins as a client does: with the ID that the coordinator assigns, and again while the coordinator is loading. */
+  /**
+   * Joins as a client does: with the ID that the coordinator assigns, and again while the coordinator is
+   * loading.
+   */
   async join(): Promise<ResponseOf<typeof messages.joinGroup>> {
     for (;;) {
       const joined = await this.joinOnce();
@@ -82,7 +89,10 @@ export class KafkaMember {
     }
   }
 
-  /** Returns the assigned partitions, or the name of the error. Only the leader sends `partitions`, by member ID. */
+  /**
+   * Returns the assigned partitions, or the name of the error. Only the leader sends `partitions`, by member
+   * ID.
+   */
   async sync(
     partitions: Readonly<Record<string, readonly number[]>> = {},
   ): Promise<readonly number[] | string> {

@@ -1,4 +1,5 @@
-// Compares every message schema with Kafka's own classes. ../testdata/README.md describes how the messages were created.
+// Compares every message schema with Kafka's own classes. ../testdata/README.md describes how the messages
+// were created.
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';

@@ -57,7 +57,10 @@ describe('share groups over the Kafka protocol', () => {
   };
   const partitionsOf = ({ assignment }: ResponseOf<typeof messages.shareGroupHeartbeat>) =>
     assignment?.topicPartitions.flatMap(({ partitions }) => partitions);
-  /** Sends heartbeats until the member has both partitions. A heartbeat waits only a second for their share states. */
+  /**
+   * Sends heartbeats until the member has both partitions. A heartbeat waits only a second for their share
+   * states.
+   */
   const untilAssigned = async (
     client: KafkaClient,
     memberId: string,

@@ -1,4 +1,5 @@
-// A transactional producer that speaks the Kafka protocol, either like clients since Kafka 4.0 or like earlier ones.
+// A transactional producer that speaks the Kafka protocol, either like clients since Kafka 4.0 or like
+// earlier ones.
 
 import { errorName } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
@@ -6,7 +7,10 @@ import * as messages from '../src/generated/apis.ts';
 import type { KafkaClient } from './kafka-client.ts';
 import { isLoading } from './kafka-member.ts';
 
-/** Versions of the requests. Transaction version 2 begins with Produce 12, EndTxn 5 and TxnOffsetCommit 5 (KIP-890). */
+/**
+ * Versions of the requests. Transaction version 2 begins with Produce 12, EndTxn 5 and TxnOffsetCommit 5
+ * (KIP-890).
+ */
 const VERSIONS = {
   0: { produce: 11, end: 4, offsets: 4 },
   2: { produce: 12, end: 5, offsets: 5 },
@@ -27,7 +31,10 @@ export class TransactionalProducer {
     this.#versions = VERSIONS[transactionVersion];
   }
 
-  /** Finds the coordinator and gets an ID and epoch, like `initTransactions`. Retries until an earlier transaction is aborted. */
+  /**
+   * Finds the coordinator and gets an ID and epoch, like `initTransactions`. Retries until an earlier
+   * transaction is aborted.
+   */
   async init(): Promise<void> {
     for (;;) {
       const found = await this.#client.send(messages.findCoordinator, 6, {

@@ -169,7 +169,10 @@ describe('transactions over the Kafka protocol', () => {
     await groupServed(groupId);
     const producer = new TransactionalProducer(client, groupId);
     await producer.init();
-    /** Like kafkajs, it continues after the last record or marker. Returns the key versions of the topic's offsets and of unknown records. */
+    /**
+     * Like kafkajs, it continues after the last record or marker. Returns the key versions of the topic's
+     * offsets and of unknown records.
+     */
     const readAll = async (partitionMaxBytes: number): Promise<number[]> => {
       const versions: number[] = [];
       for (const partition of [0, 1]) {

@@ -1,5 +1,6 @@
-// Frees the buffers that node:http allocates for each chunk of a response. V8 would start a full garbage collection for about every 64 MB
-// of them, which takes more time than the download itself and delays live traffic.
+// Frees the buffers that node:http allocates for each chunk of a response. V8 would start a full garbage
+// collection for about every 64 MB of them, which takes more time than the download itself and delays live
+// traffic.
 
 import type { IncomingMessage } from 'node:http';
 import { MessageChannel } from 'node:worker_threads';

@@ -1,5 +1,6 @@
-// Ends calls at their deadline or at `close`, even if their work cannot be interrupted. The deadline restarts after each transferred MiB, so
-// a stalled store is noticed equally soon for all sizes, a large object passes a slow link, and a trickle cannot keep a call alive.
+// Ends calls at their deadline or at `close`, even if their work cannot be interrupted. The deadline restarts
+// after each transferred MiB, so a stalled store is noticed equally soon for all sizes, a large object passes
+// a slow link, and a trickle cannot keep a call alive.
 
 export const PROGRESS_BYTES = 1024 * 1024;
 

@@ -1,5 +1,5 @@
-// HTTP requests on kept-alive connections, with bounded responses. Request bodies are not copied, and response bodies once. Redirects are
-// not followed. All requests must be idempotent.
+// HTTP requests on kept-alive connections, with bounded responses. Request bodies are not copied, and
+// response bodies once. Redirects are not followed. All requests must be idempotent.
 
 import http, {
   type ClientRequest,

@@ -6,8 +6,8 @@ import type { ObjectStore } from '@tidemark/core';
 import { FolderStore } from './folder/folder-store.ts';
 
 /**
- * `remote.log.storage.url` must be set. `environment` has the `AWS_*` variables. Sends no request, and rejects only if a variable or the
- * trust store is invalid.
+ * `remote.log.storage.url` must be set. `environment` has the `AWS_*` variables. Sends no request, and
+ * rejects only if a variable or the trust store is invalid.
  */
 export async function openObjectStore(
   config: BrokerConfig,

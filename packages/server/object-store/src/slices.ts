@@ -1,4 +1,7 @@
-/** Divides the concatenated parts into slices of `sizeBytes` and a shorter last one. A slice is a list of views; nothing is copied. */
+/**
+ * Divides the concatenated parts into slices of `sizeBytes` and a shorter last one. A slice is a list of
+ * views; nothing is copied.
+ */
 export function* slicesOf(parts: readonly Uint8Array[], sizeBytes: number): Generator<Uint8Array[]> {
   let slice: Uint8Array[] = [];
   let room = sizeBytes;

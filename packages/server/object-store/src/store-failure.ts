@@ -1,6 +1,9 @@
 import type { ObjectStoreErrorCode } from '@tidemark/core';
 
-/** A failure with a known class. `StoreCalls` adds the operation and the key, and reports all other errors as `unavailable`. */
+/**
+ * A failure with a known class. `StoreCalls` adds the operation and the key, and reports all other errors as
+ * `unavailable`.
+ */
 export class StoreFailure extends Error {
   readonly code: ObjectStoreErrorCode;
 

@@ -2,7 +2,10 @@ import { expect } from 'chai';
 import { Deadlines, PROGRESS_BYTES } from '../src/deadlines.ts';
 
 describe('Deadlines', () => {
-  /** Takes longer than the timeout. Timers fire in order, so the load of the machine does not change the outcome. */
+  /**
+   * Takes longer than the timeout. Timers fire in order, so the load of the machine does not change the
+   * outcome.
+   */
   const transfer = (bytesPerStep: number): Promise<string> =>
     new Deadlines(100, 'late')
       .run(

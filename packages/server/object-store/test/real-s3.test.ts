@@ -1,4 +1,5 @@
-// The S3 adapter with a real store: the bucket in TEST_S3_BUCKET with the `AWS_*` variables, or else MinIO if it is installed.
+// The S3 adapter with a real store: the bucket in TEST_S3_BUCKET with the `AWS_*` variables, or else MinIO if
+// it is installed.
 import { randomBytes, randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import type { ObjectStore } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// Access control data in the metadata: SCRAM credentials, ACLs and client quotas. Each value determines its key, and a later value with
-// the same key replaces the earlier one.
+// Access control data in the metadata: SCRAM credentials, ACLs and client quotas. Each value determines its
+// key, and a later value with the same key replaces the earlier one.
 
 import { optional, struct, text, type FieldsOf, type CodecValue } from '@tidemark/codec';
 import {
@@ -21,7 +21,9 @@ import {
 } from './namespaces/namespace-tables.ts';
 
 export const scramName = {
-  /** Empty for the decoy credential. Its salt is the secret from which salts for unknown users are derived. */
+  /**
+   * Empty for the decoy credential. Its salt is the secret from which salts for unknown users are derived.
+   */
   user: text,
   mechanism: enumOf(...scramMechanisms),
 };
@@ -33,7 +35,9 @@ export const scramSecret = {
   serverKey: copiedBytes,
   iterations: int32(),
 };
-/** The server's part of a SCRAM credential (RFC 5802). It can verify the password, but does not allow a login. */
+/**
+ * The server's part of a SCRAM credential (RFC 5802). It can verify the password, but does not allow a login.
+ */
 export const scramCredentialFields = struct({ ...scramName, ...scramSecret });
 export type ScramCredential = CodecValue<typeof scramCredentialFields>;
 
@@ -42,7 +46,10 @@ export const previousScramSecret = {
   /** Milliseconds since the Unix epoch, by the broker's clock. The old password is rejected from then on. */
   expiresAtMs: int64(),
 };
-/** The credential replaced by a rotation. It has the same salt and iteration count as the current one; see `rotateScramCredentials`. */
+/**
+ * The credential replaced by a rotation. It has the same salt and iteration count as the current one; see
+ * `rotateScramCredentials`.
+ */
 export type PreviousScramCredential = FieldsOf<typeof scramName & typeof previousScramSecret>;
 
 /** The only resource of type `cluster`, with Kafka's name. */

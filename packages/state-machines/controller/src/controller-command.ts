@@ -1,5 +1,5 @@
-// The types of all commands, and their binary formats: frame version, type code and fields. In a response, a byte after the code
-// is set if the whole command failed. It is then followed by the failure.
+// The types of all commands, and their binary formats: frame version, type code and fields. In a response, a
+// byte after the code is set if the whole command failed. It is then followed by the failure.
 
 import { type FieldCodecs, FieldReader, FieldWriter, flag, MalformedRecord } from '@tidemark/codec';
 import { type Failure, isFailure } from '@tidemark/core';
@@ -86,8 +86,8 @@ export function encodeResponse<T extends CommandType>(type: T, outcome: Outcome<
 }
 
 /**
- * Returns the response to a command of `type` or its failure. If the bytes are invalid, returns a decoding failure, and the outcome of
- * the command is unknown. Keeps no reference to `bytes`.
+ * Returns the response to a command of `type` or its failure. If the bytes are invalid, returns a decoding
+ * failure, and the outcome of the command is unknown. Keeps no reference to `bytes`.
  */
 export function decodeResponse<T extends CommandType>(type: T, bytes: Uint8Array): Outcome<T> {
   try {

@@ -1,5 +1,5 @@
-// Converts commands to records. `handle` decides based on an image and changes nothing. The change takes effect when all nodes replay the
-// committed records. The caller must delay the response until then.
+// Converts commands to records. `handle` decides based on an image and changes nothing. The change takes
+// effect when all nodes replay the committed records. The caller must delay the response until then.
 
 import type { BrokerConfig } from '@tidemark/config';
 import { failure, invariant, METADATA_VERSION_LEVEL } from '@tidemark/core';
@@ -24,8 +24,9 @@ export class Controller {
   }
 
   /**
-   * Returns the records and the response of a command. Without records, because nothing changes or the command only validates, the
-   * response is valid at once. A command whose format is above the cluster's `metadata.version` fails with UNSUPPORTED_VERSION.
+   * Returns the records and the response of a command. Without records, because nothing changes or the
+   * command only validates, the response is valid at once. A command whose format is above the cluster's
+   * `metadata.version` fails with UNSUPPORTED_VERSION.
    */
   handle<C extends ControllerCommand>(command: C, input: CommandInput): CommandResult<ResponseTo<C>> {
     const schema = commandSchemaOf(command.type);

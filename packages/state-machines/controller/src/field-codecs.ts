@@ -1,5 +1,5 @@
-// Field codecs shared by commands and metadata records. Client input is transmitted unchanged, even if it is invalid, such as a negative
-// count. Only the handler of the command validates it.
+// Field codecs shared by commands and metadata records. Client input is transmitted unchanged, even if it is
+// invalid, such as a negative count. Only the handler of the command validates it.
 
 import {
   byteString,
@@ -49,7 +49,10 @@ export const partitionId = { topicId: uuid<TopicId>(), partition: int32<Partitio
 export const offlineReplica = struct({ ...partitionId, cause: text });
 export type OfflineReplica = CodecValue<typeof offlineReplica>;
 
-/** An open replica with a damaged batch. `source`: a broker whose replica is intact, if the damaged one should be copied again now. */
+/**
+ * An open replica with a damaged batch. `source`: a broker whose replica is intact, if the damaged one should
+ * be copied again now.
+ */
 export const damagedReplica = struct({ ...partitionId, cause: text, source: nullable(int32<BrokerId>()) });
 export type DamagedReplica = CodecValue<typeof damagedReplica>;
 
@@ -122,8 +125,8 @@ export function enumOf<const T extends string>(...words: readonly T[]): FieldCod
 }
 
 /**
- * `recovered`: the leader was elected from replicas with all committed records. `recovering`: the leader was elected uncleanly and has
- * not changed the ISR since (KIP-704).
+ * `recovered`: the leader was elected from replicas with all committed records. `recovering`: the leader was
+ * elected uncleanly and has not changed the ISR since (KIP-704).
  */
 export const leaderRecoveryState = enumOf('recovered', 'recovering');
 export type LeaderRecoveryState = CodecValue<typeof leaderRecoveryState>;

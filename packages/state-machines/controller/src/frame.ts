@@ -42,8 +42,9 @@ export type OptionalFields<O extends FieldCodecs> = {
 type Values = Record<string, unknown>;
 
 /**
- * Writes required fields, and those optional ones that are defined. A leading bitmap shows which of them follow: one byte for up to 7, and
- * there may be up to 31. A later version may append optional fields. Older versions then reject only the data that has them.
+ * Writes required fields, and those optional ones that are defined. A leading bitmap shows which of them
+ * follow: one byte for up to 7, and there may be up to 31. A later version may append optional fields. Older
+ * versions then reject only the data that has them.
  */
 export class FrameFields {
   readonly #required: readonly (readonly [string, FieldCodec<unknown>])[];
@@ -93,7 +94,10 @@ export class FrameFields {
   }
 }
 
-/** Converts decoding errors and rethrows all others. `what` is what was decoded, and `newer` is the message for data of newer versions. */
+/**
+ * Converts decoding errors and rethrows all others. `what` is what was decoded, and `newer` is the message
+ * for data of newer versions.
+ */
 export function decodeFailure(error: unknown, what: string, newer: string): Failure {
   if (error instanceof MalformedRecord) return failure('CORRUPT_MESSAGE', `A ${what} ${error.message}.`);
   if (!(error instanceof NewerVersion)) throw error;

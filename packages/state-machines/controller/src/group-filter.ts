@@ -1,4 +1,5 @@
-// The filter settings of a group. They are checked when they change, so that a group never has an invalid filter.
+// The filter settings of a group. They are checked when they change, so that a group never has an invalid
+// filter.
 
 import { SELECTOR_SETTING, TAGS_SETTING, type ConfigOverrides, type ConfigProblem } from '@tidemark/config';
 import { parseSelector, parseTags, type RecordFilter } from '@tidemark/filter';

@@ -1,8 +1,8 @@
-// Records of the metadata log. Replaying them in order yields the cluster's metadata. A record contains a decision, not a request, so
-// replay cannot fail and needs no clock, random numbers or configuration.
+// Records of the metadata log. Replaying them in order yields the cluster's metadata. A record contains a
+// decision, not a request, so replay cannot fail and needs no clock, random numbers or configuration.
 //
-// A record consists of frame version, type code, key and fields. Stored images use the same encoding: the code and key are the key of an
-// entry, and the fields are its value.
+// A record consists of frame version, type code, key and fields. Stored images use the same encoding: the
+// code and key are the key of an entry, and the fields are its value.
 
 import { type FieldCodecs, FieldReader, FieldWriter, MalformedRecord } from '@tidemark/codec';
 import { type Failure, type KeyValueEntry } from '@tidemark/core';
@@ -81,8 +81,8 @@ export function replayRecord(draft: ImageDraft, record: MetadataRecord, offset: 
 export type DecodedMetadataRecord = { readonly ok: true; readonly record: MetadataRecord } | Failure;
 
 /**
- * Keeps no reference to `bytes`. Unknown types and fields are rejected with UNSUPPORTED_VERSION, because skipping them would make this
- * node's image differ from the others. All other errors are CORRUPT_MESSAGE.
+ * Keeps no reference to `bytes`. Unknown types and fields are rejected with UNSUPPORTED_VERSION, because
+ * skipping them would make this node's image differ from the others. All other errors are CORRUPT_MESSAGE.
  */
 export function decodeMetadataRecord(bytes: Uint8Array): DecodedMetadataRecord {
   try {

@@ -1,11 +1,13 @@
-// Levels of `metadata.version` (KIP-778). A format may be written to disk or sent to another node only after the cluster has been raised to
-// its level. Until then, nodes of the previous version work next to upgraded ones, and an upgrade can be rolled back.
+// Levels of `metadata.version` (KIP-778). A format may be written to disk or sent to another node only after
+// the cluster has been raised to its level. Until then, nodes of the previous version work next to upgraded
+// ones, and an upgrade can be rolled back.
 
 import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION } from '@tidemark/core';
 
 /**
- * The level from which each format may be used; see `MetadataImage.allows`. A format is anything that an earlier version would reject or
- * misread: a record, a command, a field, a message between nodes or a file. The formats of a released level never change.
+ * The level from which each format may be used; see `MetadataImage.allows`. A format is anything that an
+ * earlier version would reject or misread: a record, a command, a field, a message between nodes or a file.
+ * The formats of a released level never change.
  */
 export const formatLevels = {
   /** Everything that the first release reads. */
@@ -22,7 +24,9 @@ export interface VersionedSchema<OptionalField extends PropertyKey = string> {
   readonly fieldFormats?: { readonly [N in OptionalField]?: VersionedFormat };
 }
 
-/** The first format that `value`, a record or command of this schema, uses although `level` does not allow it. */
+/**
+ * The first format that `value`, a record or command of this schema, uses although `level` does not allow it.
+ */
 export function findUnsupportedFormat(
   level: number,
   { format, fieldFormats }: VersionedSchema,
@@ -36,7 +40,10 @@ export function findUnsupportedFormat(
   return undefined;
 }
 
-/** The message for a request that needs `format` while the cluster is at `level`. `what` is the subject of the sentence. */
+/**
+ * The message for a request that needs `format` while the cluster is at `level`. `what` is the subject of the
+ * sentence.
+ */
 export function metadataVersionTooLowMessage(what: string, format: VersionedFormat, level: number): string {
   return `${what} needs ${METADATA_VERSION} ${formatLevels[format]}, but the cluster is at level ${level}. Upgrade all nodes, then run: tidemark cluster upgrade`;
 }

@@ -1,6 +1,7 @@
-// Background work of the active controller: fences brokers with expired sessions, continues changes that were too large for one command,
-// and periodically rebalances leaders. A pure function of the image, sessions and time. Reassignments and controlled shutdowns need no
-// work here, since they are completed by the commands that make their completion possible.
+// Background work of the active controller: fences brokers with expired sessions, continues changes that were
+// too large for one command, and periodically rebalances leaders. A pure function of the image, sessions and
+// time. Reassignments and controlled shutdowns need no work here, since they are completed by the commands
+// that make their completion possible.
 //
 // The caller submits the commands like any others, and calls again after each change and at `nextAtMs`.
 
@@ -24,7 +25,9 @@ export const INITIAL_TASK_STATE: PeriodicTaskState = { balanceAtMs: undefined };
 
 export interface DueTasks {
   readonly commands: readonly ControllerCommand[];
-  /** Latest time for the next call, even without changes. `nowMs` means as soon as the commands are processed. */
+  /**
+   * Latest time for the next call, even without changes. `nowMs` means as soon as the commands are processed.
+   */
   readonly nextAtMs: number;
   readonly state: PeriodicTaskState;
 }
@@ -33,8 +36,8 @@ export interface DueTasks {
 const BALANCE_AGAIN_MS = 1000;
 
 /**
- * `nowMs` is monotonic. `config` is the controller's own. `image` should include uncommitted changes. Otherwise, pending commands are
- * issued again, which is harmless.
+ * `nowMs` is monotonic. `config` is the controller's own. `image` should include uncommitted changes.
+ * Otherwise, pending commands are issued again, which is harmless.
  */
 export function dueTasks(
   image: MetadataImage,
@@ -57,7 +60,9 @@ export function dueTasks(
   };
 }
 
-/** A broker without a session was neither heard from by this controller nor registered when it became active. */
+/**
+ * A broker without a session was neither heard from by this controller nor registered when it became active.
+ */
 function fencings(image: MetadataImage, sessions: SessionsView, nowMs: number): readonly ControllerCommand[] {
   return image
     .brokers()

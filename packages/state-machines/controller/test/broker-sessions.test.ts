@@ -107,7 +107,8 @@ describe('broker sessions', () => {
     const cluster = TestCluster.withBrokers(2);
     const { sessions } = cluster;
     const duplicate = { ok: false, error: 'DUPLICATE_BROKER_REGISTRATION' };
-    // Broker 1 was the active controller. It was killed, and listened again with a new disk before the election was over.
+    // Broker 1 was the active controller. It was killed, and listened again with a new disk before the
+    // election was over.
     cluster.nowMs += 60_000;
     sessions.reset(cluster.image, cluster.nowMs);
     cluster.disks.set(1, 77);

@@ -1,4 +1,5 @@
-// A controller with its image for tests. The records of each command are encoded, decoded and replayed, as on a real node.
+// A controller with its image for tests. The records of each command are encoded, decoded and replayed, as on
+// a real node.
 
 import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
 import {
@@ -53,7 +54,10 @@ export const CLUSTER_ID = 'test-cluster';
 export class TestCluster {
   image = MetadataImage.empty();
   nowMs = 1_000_000;
-  /** Flush policy that brokers report when they register, and their disks. By default, a broker's disk has the broker's number. */
+  /**
+   * Flush policy that brokers report when they register, and their disks. By default, a broker's disk has the
+   * broker's number.
+   */
   flushPolicy: 'ack' | 'os' = 'os';
   /** The port with which brokers register. */
   port = 9290;
@@ -144,7 +148,10 @@ export class TestCluster {
     });
   }
 
-  /** Sends a heartbeat and extends the session like the runtime. The broker is caught up unless `appliedOffset` is lower. */
+  /**
+   * Sends a heartbeat and extends the session like the runtime. The broker is caught up unless
+   * `appliedOffset` is lower.
+   */
   heartbeat(id: number, wants: Partial<HeartbeatCommand> = {}): CommandResult<HeartbeatResponse> {
     const brokerId = id as BrokerId;
     const brokerEpoch = this.image.broker(id)?.epoch ?? (0 as BrokerEpoch);

@@ -1,5 +1,6 @@
-// Random histories of a small cluster with a model of its replicas' contents. For any sequence of events, a cleanly elected leader has
-// all committed records (P10), and all images satisfy the invariants (checked by TestCluster after each command).
+// Random histories of a small cluster with a model of its replicas' contents. For any sequence of events, a
+// cleanly elected leader has all committed records (P10), and all images satisfy the invariants (checked by
+// TestCluster after each command).
 
 import { expect } from 'chai';
 import fc from 'fast-check';
@@ -73,7 +74,8 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
 );
 
 /**
- * A cluster and its model. Topic a has partitions 0 and 1 with three replicas. Topic b has partitions 2 and 3 with one and two replicas.
+ * A cluster and its model. Topic a has partitions 0 and 1 with three replicas. Topic b has partitions 2 and 3
+ * with one and two replicas.
  */
 class Life {
   readonly cluster = TestCluster.withBrokers(4);
@@ -271,7 +273,10 @@ class Life {
     this.cluster.must({ type: 'alterConfigs', resources: [{ resource, changes }], validateOnly: false });
   }
 
-  /** A cleanly elected leader has all committed records. After an unclean election, only the leader's records count. */
+  /**
+   * A cleanly elected leader has all committed records. After an unclean election, only the leader's records
+   * count.
+   */
   #elections(before: MetadataImage): void {
     for (const { topic, partition } of this.partitions()) {
       const old = before.topicById(topic.id)!.partitions[partition.partition]!;

@@ -1,4 +1,5 @@
-// Random but consistent sequences of metadata records. Each random draw is interpreted in the state that results from the previous ones.
+// Random but consistent sequences of metadata records. Each random draw is interpreted in the state that
+// results from the previous ones.
 
 import fc, { type Arbitrary } from 'fast-check';
 import { topicIdFromBytes, type BrokerId, type TopicId } from '@tidemark/core';
@@ -196,7 +197,10 @@ const clusterHistory: Arbitrary<readonly MetadataRecord[]> = fc
     return records;
   });
 
-/** Records from offset 0 on. Access control records are independent of the others and are inserted at random positions. */
+/**
+ * Records from offset 0 on. Access control records are independent of the others and are inserted at random
+ * positions.
+ */
 export const anyHistory: Arbitrary<readonly MetadataRecord[]> = fc
   .tuple(clusterHistory, fc.array(fc.tuple(accessRecord, fc.nat(60)), { maxLength: 20 }))
   .map(([records, access]) => {

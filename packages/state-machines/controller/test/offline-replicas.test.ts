@@ -12,7 +12,9 @@ function cluster3(): TestCluster {
   return cluster;
 }
 
-/** Reports that broker `id` cannot open its replica of partition 0. Returns the number of changed partitions. */
+/**
+ * Reports that broker `id` cannot open its replica of partition 0. Returns the number of changed partitions.
+ */
 function report(cluster: TestCluster, id: number, topics = ['a']): number {
   const partitions = topics.map((name) => {
     const topicId = cluster.image.topicByName(name)?.id ?? topicIdFromBytes(new Uint8Array(16));

@@ -7,7 +7,10 @@ const TIMEOUT_MS = 1_200;
 const SESSION_MS = 9_000;
 const id = (broker: number): BrokerId => broker as BrokerId;
 
-/** The controller runs on broker 1. `silentMs` contains the measurements of its own node; brokers without an entry were never probed. */
+/**
+ * The controller runs on broker 1. `silentMs` contains the measurements of its own node; brokers without an
+ * entry were never probed.
+ */
 class Fixture {
   readonly unreachable = new UnreachableBrokers(TIMEOUT_MS, SESSION_MS);
   readonly silentMs = new Map<number, number>();

@@ -1,5 +1,5 @@
-// Fences the members of a classic group for a seek. It removes all of them: a generation is stored as a whole, and during a rebalance the
-// coordinator does not know who owns a partition.
+// Fences the members of a classic group for a seek. It removes all of them: a generation is stored as a
+// whole, and during a rebalance the coordinator does not know who owns a partition.
 
 import { CONSUMER_PROTOCOL_TYPE, type ClassicGroup } from './classic-group.ts';
 import type { GroupContext } from './group-output.ts';

@@ -1,6 +1,8 @@
-// In-memory state of a group: members, protocols and deadlines. The state transitions are in `rebalance.ts` and `handlers/`.
+// In-memory state of a group: members, protocols and deadlines. The state transitions are in `rebalance.ts`
+// and `handlers/`.
 //
-// Contract: the state can be rebuilt from the group's record. The generation never decreases while the coordinator stays the same.
+// Contract: the state can be rebuilt from the group's record. The generation never decreases while the
+// coordinator stays the same.
 
 import { failure, invariant, type Failure, type ShardTime, type TimestampMs } from '@tidemark/core';
 import { subscribedTopics } from './consumer-protocol.ts';
@@ -25,7 +27,10 @@ export type ClassicGroupStateName =
   | 'Stable'
   | 'Dead';
 
-/** Allowed previous states of each state, as in Kafka's `ClassicGroupState`, except that a dead group cannot become dead again. */
+/**
+ * Allowed previous states of each state, as in Kafka's `ClassicGroupState`, except that a dead group cannot
+ * become dead again.
+ */
 export const validPreviousStates: Readonly<Record<ClassicGroupStateName, readonly ClassicGroupStateName[]>> =
   {
     Empty: ['PreparingRebalance'],
@@ -69,7 +74,10 @@ export class ClassicGroup {
   /** Set during the initial rebalance delay: how much longer the delay can still be extended. */
   initialDelayLeftMs: number | undefined;
   hasNewMember = false;
-  /** A commit without a member ID was accepted since the group was last empty. Fencing members does not stop such commits. */
+  /**
+   * A commit without a member ID was accepted since the group was last empty. Fencing members does not stop
+   * such commits.
+   */
   hasOutsideCommits = false;
   syncDeadlineMs = Infinity;
   pendingAssignment: PendingAssignment | undefined;
@@ -184,7 +192,9 @@ export class ClassicGroup {
     return this.pendingMembers.size === 0 && this.joinedCount === this.members.size;
   }
 
-  /** Whether a member with these protocols can join: all current members must support at least one of them. */
+  /**
+   * Whether a member with these protocols can join: all current members must support at least one of them.
+   */
   accepts(protocolType: string, protocols: readonly GroupProtocol[]): boolean {
     if (protocolType === '' || protocols.length === 0) return false;
     if (this.members.size === 0) return true;
@@ -193,7 +203,10 @@ export class ClassicGroup {
     return protocols.some(({ name }) => shared.has(name));
   }
 
-  /** Each member votes for its first protocol that all members support. In a tie, the protocol that was voted for first wins. */
+  /**
+   * Each member votes for its first protocol that all members support. In a tie, the protocol that was voted
+   * for first wins.
+   */
   chooseProtocol(): string | undefined {
     const shared = this.#sharedProtocols();
     const votes = new Map<string, number>();

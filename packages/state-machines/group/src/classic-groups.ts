@@ -1,4 +1,5 @@
-// The groups with the classic protocol of one partition of `__consumer_offsets`. `GroupShard` passes on what concerns them.
+// The groups with the classic protocol of one partition of `__consumer_offsets`. `GroupShard` passes on what
+// concerns them.
 
 import { DeadlineQueue, failure, invariant, TimelineMap, type Failure, type ShardTime } from '@tidemark/core';
 import { ClassicGroup } from './classic-group.ts';
@@ -144,7 +145,10 @@ export class ClassicGroups {
     this.#pendingAssignments = this.#pendingAssignments.filter(({ offset }) => offset < endOffset);
   }
 
-  /** Cancels generations that depended on these records. `hasMoved`: the group still uses the consumer protocol. */
+  /**
+   * Cancels generations that depended on these records. `hasMoved`: the group still uses the consumer
+   * protocol.
+   */
   writeFailed(
     records: readonly GroupRecord[],
     failed: Failure,

@@ -1,5 +1,5 @@
-// ConsumerProtocolSubscription and ConsumerProtocolAssignment, v0 to v3, which consumers exchange through the coordinator. Newer versions
-// are read as v3, since versions only append fields.
+// ConsumerProtocolSubscription and ConsumerProtocolAssignment, v0 to v3, which consumers exchange through the
+// coordinator. Newer versions are read as v3, since versions only append fields.
 
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import { type Failure, failure, type PartitionIndex, type TopicPartition } from '@tidemark/core';

@@ -31,7 +31,10 @@ export interface DescribedMember {
   readonly assignment: Uint8Array;
   /** Whether the coordinator is waiting for this member to join or to request its assignment. */
   readonly isAwaited: boolean;
-  /** When the session expires without another heartbeat, on the monotonic clock. Undefined while the member need not send any. */
+  /**
+   * When the session expires without another heartbeat, on the monotonic clock. Undefined while the member
+   * need not send any.
+   */
   readonly sessionDeadlineMs?: number | undefined;
   /** Only in groups of type consumer and share. */
   readonly consumer?: DescribedConsumer;

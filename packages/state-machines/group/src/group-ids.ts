@@ -1,5 +1,5 @@
-// Identifiers of this package. A generation is the number of a group's completed rebalance. Member ids are assigned by the coordinator,
-// instance ids by the operator (KIP-345).
+// Identifiers of this package. A generation is the number of a group's completed rebalance. Member ids are
+// assigned by the coordinator, instance ids by the operator (KIP-345).
 
 import type { Brand } from '@tidemark/core';
 

@@ -1,5 +1,5 @@
-// In-memory state of a member. Sessions and waiting requests are not stored: after the coordinator moves, members start new sessions and
-// repeat their requests.
+// In-memory state of a member. Sessions and waiting requests are not stored: after the coordinator moves,
+// members start new sessions and repeat their requests.
 
 import type { InstanceId, MemberId, RequestId } from './group-ids.ts';
 import type { GroupProtocol, JoinedMember } from './group-request.ts';

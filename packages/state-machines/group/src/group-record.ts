@@ -1,5 +1,5 @@
-// Records in `__consumer_offsets`: a committed offset, or a group's state after its last rebalance. The partition is compacted by key. A
-// record without a value (undefined) is a tombstone.
+// Records in `__consumer_offsets`: a committed offset, or a group's state after its last rebalance. The
+// partition is compacted by key. A record without a value (undefined) is a tombstone.
 
 import type { PartitionIndex, TimestampMs, TopicId } from '@tidemark/core';
 import type { ConsumerGroupRecord } from './consumer/consumer-group-record.ts';
@@ -16,7 +16,9 @@ export interface CommittedOffset {
   readonly expireTimestampMs?: TimestampMs;
   /** Id of the topic that the offset belongs to. Missing in records of value version 3 or lower. */
   readonly topicId?: TopicId | undefined;
-  /** The group has read a deleted topic with the same name. Only set for partition 0 (`recreated-topics.ts`). */
+  /**
+   * The group has read a deleted topic with the same name. Only set for partition 0 (`recreated-topics.ts`).
+   */
   readonly isRecreated?: true;
   /** An operator has moved the group, and no member has committed this partition since. */
   readonly isMoved?: true;
@@ -38,7 +40,9 @@ export interface StoredGroup {
   readonly protocolType: string;
   readonly generation: Generation;
   readonly protocol: string | undefined;
-  /** Undefined if the group is empty, or has returned to the classic protocol and not rebalanced since then. */
+  /**
+   * Undefined if the group is empty, or has returned to the classic protocol and not rebalanced since then.
+   */
   readonly leader: MemberId | undefined;
   /** When the group entered the stored state; -1 if unknown. */
   readonly stateTimestampMs: TimestampMs;
@@ -64,7 +68,10 @@ export interface PendingOffset {
   readonly offset: CommittedOffset;
 }
 
-/** An offset that was committed in an open transaction. Not in Kafka, which writes such offsets in transactional batches. */
+/**
+ * An offset that was committed in an open transaction. Not in Kafka, which writes such offsets in
+ * transactional batches.
+ */
 export interface PendingOffsetRecord {
   readonly type: 'pendingOffset';
   readonly groupId: GroupId;

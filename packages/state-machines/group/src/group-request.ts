@@ -96,7 +96,10 @@ export interface CommitOffsetsRequest extends PendingRequest<'commitOffsets'> {
   readonly producer?: { readonly producerId: number; readonly producerEpoch: number } | undefined;
 }
 
-/** Sent by the coordinator of a transaction. Must be repeated until `isDone`. Concerns all groups of the partition; `groupId` is empty. */
+/**
+ * Sent by the coordinator of a transaction. Must be repeated until `isDone`. Concerns all groups of the
+ * partition; `groupId` is empty.
+ */
 export interface EndTransactionRequest extends PendingRequest<'endTransaction'> {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -116,7 +119,10 @@ export interface DeleteOffsetsRequest extends PendingRequest<'deleteOffsets'> {
   readonly partitions: readonly OffsetPartition[];
 }
 
-/** Sent by a consumer that reads partitions without being a member. Restarts the retention period of their offsets. */
+/**
+ * Sent by a consumer that reads partitions without being a member. Restarts the retention period of their
+ * offsets.
+ */
 export interface RefreshOffsetsRequest extends PendingRequest<'refreshOffsets'> {
   readonly partitions: readonly OffsetPartition[];
 }
@@ -178,7 +184,10 @@ export type JoinResponse =
       readonly leader: MemberId;
       /** Sent to the leader; empty for other members. */
       readonly members: readonly JoinedMember[];
-      /** The leader is a returning static member. The assignment stays valid, and the leader computes none (KIP-814). */
+      /**
+       * The leader is a returning static member. The assignment stays valid, and the leader computes none
+       * (KIP-814).
+       */
       readonly skipAssignment: boolean;
     }
   /** With MEMBER_ID_REQUIRED, `memberId` is the id for the next attempt. */

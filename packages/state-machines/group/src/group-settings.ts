@@ -17,15 +17,21 @@ export interface GroupSettings {
   readonly offsetMetadataMaxBytes: number;
   /** `offsets.retention.minutes`, in milliseconds. */
   readonly offsetsRetentionMs: number;
-  /** `offsets.commit.timeout.ms`: when a member that waits for the assignment to be committed is told to retry. */
+  /**
+   * `offsets.commit.timeout.ms`: when a member that waits for the assignment to be committed is told to
+   * retry.
+   */
   readonly commitTimeoutMs: number;
   /** Timeout of a member's first join. Clients cannot send heartbeats until they have the response. */
   readonly newMemberJoinTimeoutMs: number;
-  /** Maximum number of assigned but unused member ids per group. Beyond that, the oldest is dropped and its client must request another. */
+  /**
+   * Maximum number of assigned but unused member ids per group. Beyond that, the oldest is dropped and its
+   * client must request another.
+   */
   readonly maxPendingMembers: number;
   /**
-   * Maximum number of records in a write of `expireOffsets`, `topicDeleted` and `tick`. `tick` may exceed it by the records of one group.
-   * The remaining records follow in the next write.
+   * Maximum number of records in a write of `expireOffsets`, `topicDeleted` and `tick`. `tick` may exceed it
+   * by the records of one group. The remaining records follow in the next write.
    */
   readonly maxRecordsPerWrite: number;
   /** Number of rebalances remembered per group. */
@@ -52,7 +58,10 @@ export interface ConsumerGroupSettings extends MemberSettings {
   readonly migrationPolicy: MigrationPolicy;
 }
 
-/** Whether a group with members can change from the classic to the consumer protocol (upgrade) and back (downgrade). */
+/**
+ * Whether a group with members can change from the classic to the consumer protocol (upgrade) and back
+ * (downgrade).
+ */
 export type MigrationPolicy = 'bidirectional' | 'upgrade' | 'downgrade' | 'disabled';
 
 /** Kafka's defaults where Kafka has the setting. */

@@ -1,7 +1,8 @@
-// The groups of one partition of `__consumer_offsets` while this broker leads it, and the entry point of this package.
+// The groups of one partition of `__consumer_offsets` while this broker leads it, and the entry point of this
+// package.
 //
-// Contract: that of `Shard`. Before `activate`, requests fail with COORDINATOR_LOAD_IN_PROGRESS, and after `resign` with
-// NOT_COORDINATOR. Reads return committed state.
+// Contract: that of `Shard`. Before `activate`, requests fail with COORDINATOR_LOAD_IN_PROGRESS, and after
+// `resign` with NOT_COORDINATOR. Reads return committed state.
 
 import { type Failure, failure, invariant, type Shard, type ShardTime, TimelineMap } from '@tidemark/core';
 import { classicFencing } from './classic-fencing.ts';
@@ -67,7 +68,10 @@ export class GroupShard implements Shard<GroupShardTypes> {
   #serving: Serving = 'loading';
   /** Topics of the offsets that were loaded, by id and name. */
   #loadedTopics = new Map<string, DeletedTopic>();
-  /** No offsets expire before this time, so that all consumers without membership can report the offsets they use (`refreshOffsets`). */
+  /**
+   * No offsets expire before this time, so that all consumers without membership can report the offsets they
+   * use (`refreshOffsets`).
+   */
   #expiresFromMs = Infinity;
 
   constructor(settings: GroupSettings) {
@@ -195,7 +199,8 @@ export class GroupShard implements Shard<GroupShardTypes> {
         handleSyncGroup(group, request, context);
         break;
       case 'heartbeat':
-        // A heartbeat can only extend the deadline. Heartbeats are frequent, so skip the recomputation over all members.
+        // A heartbeat can only extend the deadline. Heartbeats are frequent, so skip the recomputation over
+        // all members.
         handleHeartbeat(group, request, context);
         return;
       case 'leave':
@@ -346,7 +351,10 @@ export class GroupShard implements Shard<GroupShardTypes> {
     return this.#pendingOffsets.isUsedBy(groupId);
   }
 
-  /** Returns the error for a member with an outdated epoch (KIP-848), or undefined. Members with the classic protocol have no epoch. */
+  /**
+   * Returns the error for a member with an outdated epoch (KIP-848), or undefined. Members with the classic
+   * protocol have no epoch.
+   */
   checkEpoch(groupId: GroupId, memberId: MemberId, memberEpoch: number): Failure | undefined {
     const live = this.#consumers.find(groupId);
     // franz-go also sends the member ID and the generation of a classic group, which Kafka ignores.
@@ -359,7 +367,10 @@ export class GroupShard implements Shard<GroupShardTypes> {
     return member !== undefined && member.classic === undefined;
   }
 
-  /** Returns undefined if the member is in this share group. Reads the latest state, so that a new member can fetch at once. */
+  /**
+   * Returns undefined if the member is in this share group. Reads the latest state, so that a new member can
+   * fetch at once.
+   */
   checkShareMember(groupId: GroupId, memberId: MemberId): Failure | undefined {
     const error = this.#notServing();
     if (error !== undefined) return error;
@@ -378,8 +389,8 @@ export class GroupShard implements Shard<GroupShardTypes> {
   }
 
   /**
-   * The partitions that this share group or all share groups wait for, because their share state does not exist. Report them with
-   * `changeShares`.
+   * The partitions that this share group or all share groups wait for, because their share state does not
+   * exist. Report them with `changeShares`.
    */
   uninitializedShares(groupId?: GroupId): readonly UninitializedShares[] {
     return this.#serving === 'active' ? this.#consumers.uninitializedShares(groupId) : [];
@@ -431,8 +442,8 @@ export class GroupShard implements Shard<GroupShardTypes> {
   }
 
   /**
-   * Removes expired offsets. Call it every `offsets.retention.check.interval.ms`, and again at once while it returns records. Use a
-   * smaller `maxRecords` if the records did not fit into one batch.
+   * Removes expired offsets. Call it every `offsets.retention.check.interval.ms`, and again at once while it
+   * returns records. Use a smaller `maxRecords` if the records did not fit into one batch.
    */
   expireOffsets(time: ShardTime, maxRecords = this.#settings.maxRecordsPerWrite): GroupOutput {
     const context = this.#context(time);
@@ -453,8 +464,9 @@ export class GroupShard implements Shard<GroupShardTypes> {
   }
 
   /**
-   * Removes the offsets of a deleted topic, but not those of another topic with the same name. Groups that have had members remember that
-   * they have read it. Call it again while it returns records, as with `expireOffsets`.
+   * Removes the offsets of a deleted topic, but not those of another topic with the same name. Groups that
+   * have had members remember that they have read it. Call it again while it returns records, as with
+   * `expireOffsets`.
    */
   topicDeleted(
     deleted: DeletedTopic,
@@ -480,8 +492,8 @@ export class GroupShard implements Shard<GroupShardTypes> {
   }
 
   /**
-   * Replaces the topics that groups can subscribe to. Call `updateTopics` afterwards. `changed` contains the names of
-   * created, deleted and extended topics; undefined stands for all.
+   * Replaces the topics that groups can subscribe to. Call `updateTopics` afterwards. `changed` contains the
+   * names of created, deleted and extended topics; undefined stands for all.
    */
   useTopics(topics: TopicDirectory, changed?: ReadonlySet<string>): void {
     this.#newTopics.useTopics(topics, changed);
@@ -495,7 +507,10 @@ export class GroupShard implements Shard<GroupShardTypes> {
     this.#consumers.permissionsChanged();
   }
 
-  /** Assigns the partitions of changed topics. Call it again while it returns records, as with `expireOffsets`. */
+  /**
+   * Assigns the partitions of changed topics. Call it again while it returns records, as with
+   * `expireOffsets`.
+   */
   updateTopics(time: ShardTime, maxRecords = this.#settings.maxRecordsPerWrite): GroupOutput {
     const context = this.#context(time);
     if (this.#serving !== 'active') return this.#output(context);
@@ -514,9 +529,9 @@ export class GroupShard implements Shard<GroupShardTypes> {
   }
 
   /**
-   * Prepares the deletion of a group with too many offsets for one write: removes all offsets but one. `deleteGroup` removes the last
-   * one, so that the group exists until then. Has no effect on a group that cannot be deleted. Call it again while it returns records, as
-   * with `expireOffsets`.
+   * Prepares the deletion of a group with too many offsets for one write: removes all offsets but one.
+   * `deleteGroup` removes the last one, so that the group exists until then. Has no effect on a group that
+   * cannot be deleted. Call it again while it returns records, as with `expireOffsets`.
    */
   emptyGroup(groupId: GroupId, time: ShardTime, maxRecords = this.#settings.maxRecordsPerWrite): GroupOutput {
     const context = this.#context(time);

@@ -1,6 +1,7 @@
-// Tracks the topics that were created after a group had subscribed to them, for both protocols. The group reads them from the beginning, even
-// with auto.offset.reset=latest, because all of their records are newer than its subscription (compare KIP-1327). The coordinator stores
-// this, because the member that notices a topic may be gone before the first offset is committed.
+// Tracks the topics that were created after a group had subscribed to them, for both protocols. The group
+// reads them from the beginning, even with auto.offset.reset=latest, because all of their records are newer
+// than its subscription (compare KIP-1327). The coordinator stores this, because the member that notices a
+// topic may be gone before the first offset is committed.
 
 import { isFailure, type TopicId } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from './classic-group.ts';
@@ -47,14 +48,20 @@ export class NewTopicTracker {
     this.#topics = topics;
   }
 
-  /** Classic protocol: a topic can be new if the stored generation subscribes to it and has none of its partitions. */
+  /**
+   * Classic protocol: a topic can be new if the stored generation subscribes to it and has none of its
+   * partitions.
+   */
   checkGeneration(groupId: GroupId, stored: StoredGroup): void {
     let names = this.#unassigned.get(stored);
     if (names === undefined) this.#unassigned.set(stored, (names = unassignedTopics(stored)));
     for (const name of names) this.#addIfCreated(groupId, this.#topics.byName(name));
   }
 
-  /** Consumer protocol: a topic can be new if `assign` adds it to the group's target. Its start offset becomes part of the same write. */
+  /**
+   * Consumer protocol: a topic can be new if `assign` adds it to the group's target. Its start offset becomes
+   * part of the same write.
+   */
   checkAssignment(group: ConsumerGroup, context: GroupContext, assign: () => void): void {
     const { groupId, isShare, epoch, targetEpoch, members } = group;
     // If the two epochs differ, a member has subscribed and has no assignment yet, so a newly assigned topic

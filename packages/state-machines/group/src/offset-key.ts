@@ -1,4 +1,5 @@
-// Encodes a partition as a map key. The partition number comes first, because a committed topic name may be any string, even with a `:`.
+// Encodes a partition as a map key. The partition number comes first, because a committed topic name may be
+// any string, even with a `:`.
 
 import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 

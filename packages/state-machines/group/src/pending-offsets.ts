@@ -1,8 +1,9 @@
-// Offsets that a transaction has committed while it is open (KIP-98). They become the offsets of the group when the transaction commits, and
-// are dropped when it aborts.
+// Offsets that a transaction has committed while it is open (KIP-98). They become the offsets of the group
+// when the transaction commits, and are dropped when it aborts.
 //
-// Contract: the offset that was sent last counts. A commit, with or without a transaction, and a deletion remove the pending offsets that were
-// sent before. Their order is that of their records, so it survives compaction and a change of coordinator.
+// Contract: the offset that was sent last counts. A commit, with or without a transaction, and a deletion
+// remove the pending offsets that were sent before. Their order is that of their records, so it survives
+// compaction and a change of coordinator.
 
 import { type PartitionIndex, TimelineMap, type TopicPartition } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
@@ -20,7 +21,10 @@ export class PendingOffsets {
   readonly #offsets = new TimelineMap<Entry>();
   readonly #groups = new Set<GroupId>();
 
-  /** Whether the group had offsets in a transaction since this state was loaded, or in a record that compaction had not removed by then. */
+  /**
+   * Whether the group had offsets in a transaction since this state was loaded, or in a record that
+   * compaction had not removed by then.
+   */
   isUsedBy(groupId: GroupId): boolean {
     return this.#groups.has(groupId);
   }
@@ -65,7 +69,10 @@ export class PendingOffsets {
     return new Set(keys.filter((key) => key.producerId !== producerId).map(({ place }) => place));
   }
 
-  /** Tombstones for the pending offsets of a partition, or of the whole group, as far as they are below `endOffset`. */
+  /**
+   * Tombstones for the pending offsets of a partition, or of the whole group, as far as they are below
+   * `endOffset`.
+   */
   tombstones(groupId: GroupId, key?: TopicPartition, endOffset = Infinity): readonly PendingOffsetRecord[] {
     const wanted = key === undefined ? undefined : offsetKey(key);
     return [...this.#offsets.latest(groupId)]

@@ -1,4 +1,5 @@
-// Converts the groups of a shard between the classic and the consumer protocol (KIP-848). `consumer/migration.ts` translates their records.
+// Converts the groups of a shard between the classic and the consumer protocol (KIP-848).
+// `consumer/migration.ts` translates their records.
 
 import { failure } from '@tidemark/core';
 import type { ClassicGroup } from './classic-group.ts';
@@ -74,7 +75,10 @@ export class ProtocolConversion {
     }
   }
 
-  /** A classic member can take over an empty group with the consumer protocol. Returns true if that group is removed. */
+  /**
+   * A classic member can take over an empty group with the consumer protocol. Returns true if that group is
+   * removed.
+   */
   toClassicProtocol(
     { type, groupId }: Pick<GroupRequest, 'groupId' | 'type'>,
     context: GroupContext,

@@ -1,4 +1,5 @@
-// The causes of a group's recent rebalances, for `explain`. Kept in memory only, so a new coordinator starts without history.
+// The causes of a group's recent rebalances, for `explain`. Kept in memory only, so a new coordinator starts
+// without history.
 
 import type { TimestampMs } from '@tidemark/core';
 import type { Generation, MemberId } from './group-ids.ts';

@@ -1,9 +1,9 @@
-// The phases of a rebalance: prepare (members join), complete (the leader's assignment is stored), and early ends. Also handles timeouts;
-// requests are handled in `handlers/`.
+// The phases of a rebalance: prepare (members join), complete (the leader's assignment is stored), and early
+// ends. Also handles timeouts; requests are handled in `handlers/`.
 //
-// Contract: a waiting join or sync is completed exactly once, by the first of these events: the phase ends, the member is removed, the
-// request times out, or the member repeats it. A generation starts when the join phase ends, and becomes valid once its assignment is
-// committed.
+// Contract: a waiting join or sync is completed exactly once, by the first of these events: the phase ends,
+// the member is removed, the request times out, or the member repeats it. A generation starts when the join
+// phase ends, and becomes valid once its assignment is committed.
 
 import { failure, type ErrorName, type Failure, type ShardTime } from '@tidemark/core';
 import type { ClassicGroup } from './classic-group.ts';
@@ -40,7 +40,10 @@ export function prepareRebalance(group: ClassicGroup, cause: RebalanceCause, con
   maybeCompleteJoin(group, context);
 }
 
-/** Call this after the membership has changed. Starts a rebalance, or ends the join phase if all members have joined. */
+/**
+ * Call this after the membership has changed. Starts a rebalance, or ends the join phase if all members have
+ * joined.
+ */
 export function rebalanceOrCompleteJoin(
   group: ClassicGroup,
   cause: RebalanceCause,
@@ -65,8 +68,8 @@ function completeJoin(group: ClassicGroup, context: GroupContext): void {
     if (member.parkedJoin === undefined && member.instanceId === undefined) group.remove(member);
   }
   if (group.members.size > 0 && !electJoinedLeader(group)) {
-    // The group has only static members, and none of them has rejoined. Wait for their sessions to expire. A rebalance timeout of 0 would
-    // cause an endless loop.
+    // The group has only static members, and none of them has rejoined. Wait for their sessions to expire. A
+    // rebalance timeout of 0 would cause an endless loop.
     const delayMs = Math.max(group.rebalanceTimeoutMs, context.settings.minSessionTimeoutMs);
     group.joinDeadlineMs = time.nowMs + delayMs;
     return;
@@ -151,7 +154,9 @@ export function failPendingRequests(group: ClassicGroup, failed: Failure, contex
   for (const member of group.members.values()) failJoin(member, failed, context);
 }
 
-/** Restarts all timeouts after a period in which members could not send requests. No deadline becomes earlier. */
+/**
+ * Restarts all timeouts after a period in which members could not send requests. No deadline becomes earlier.
+ */
 export function renewDeadlines(group: ClassicGroup, { nowMs }: ShardTime, settings: GroupSettings): void {
   const { members, pendingMembers, rebalanceTimeoutMs, initialDelayLeftMs } = group;
   const notBefore = (deadlineMs: number, leftMs: number): number => Math.max(deadlineMs, nowMs + leftMs);
@@ -203,7 +208,9 @@ export function respondToSync(group: ClassicGroup, member: GroupMember, context:
   member.deadlineMs = context.time.nowMs + member.sessionTimeoutMs;
 }
 
-/** Removes a member and responds to its waiting requests. The caller decides whether a rebalance is needed. */
+/**
+ * Removes a member and responds to its waiting requests. The caller decides whether a rebalance is needed.
+ */
 export function removeMember(
   group: ClassicGroup,
   member: GroupMember,

@@ -1,7 +1,8 @@
-// Encodes records of `__consumer_offsets` as in Kafka: OffsetCommitKey v0-v1 and value v0-v4, GroupMetadataKey v2 and value v0-v3.
-// `consumer/consumer-group-record-codec.ts` has the records of the consumer protocol, and `share/share-record-codec.ts` those of share groups.
-// Returns UNSUPPORTED_VERSION for other key versions, which belong to other protocols such as streams groups, and CORRUPT_MESSAGE for malformed
-// records.
+// Encodes records of `__consumer_offsets` as in Kafka: OffsetCommitKey v0-v1 and value v0-v4,
+// GroupMetadataKey v2 and value v0-v3. `consumer/consumer-group-record-codec.ts` has the records of the
+// consumer protocol, and `share/share-record-codec.ts` those of share groups. Returns UNSUPPORTED_VERSION for
+// other key versions, which belong to other protocols such as streams groups, and CORRUPT_MESSAGE for
+// malformed records.
 
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
@@ -33,7 +34,10 @@ const GROUP_KEY_VERSION = 2;
 const PENDING_OFFSET_KEY_VERSION = FIRST_OWN_KEY_VERSION;
 /** The last version without tagged fields. */
 const VALUE_VERSION = 3;
-/** Used for offsets with a topic id, as in Kafka 4.1 (KAFKA-19141). Tools of Kafka 3.5 and later can read it and ignore the id. */
+/**
+ * Used for offsets with a topic id, as in Kafka 4.1 (KAFKA-19141). Tools of Kafka 3.5 and later can read it
+ * and ignore the id.
+ */
 const TAGGED_VALUE_VERSION = 4;
 const TOPIC_ID_BYTES = 16;
 

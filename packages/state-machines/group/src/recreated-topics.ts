@@ -1,10 +1,12 @@
-// Remembers which deleted topics a group has read. If a topic with the same name is created, the group reads it from its start, even with
-// auto.offset.reset=latest, because its records are newer than the group's subscription (compare KIP-1327).
+// Remembers which deleted topics a group has read. If a topic with the same name is created, the group reads
+// it from its start, even with auto.offset.reset=latest, because its records are newer than the group's
+// subscription (compare KIP-1327).
 //
 // The same applies to topics that are created after the group has subscribed to them.
 //
-// Only the offset of partition 0 contains this information. When a topic is deleted, the group keeps this offset with the ID of the deleted
-// topic. The first commit for the new topic replaces it and sets `isRecreated`.
+// Only the offset of partition 0 contains this information. When a topic is deleted, the group keeps this
+// offset with the ID of the deleted topic. The first commit for the new topic replaces it and sets
+// `isRecreated`.
 
 import type { PartitionIndex, TimestampMs, TopicId } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
@@ -31,7 +33,10 @@ export function hasReadDeletedTopic(offsets: Offsets, { topic, topicId }: Offset
   return first.topicId !== topicId || first.isRecreated === true;
 }
 
-/** The group has subscribed to the topic before it was created. Without an offset, it reads all partitions from the beginning. */
+/**
+ * The group has subscribed to the topic before it was created. Without an offset, it reads all partitions
+ * from the beginning.
+ */
 export function initialOffsetRecords(
   groupId: GroupId,
   offsets: Offsets,
@@ -50,8 +55,9 @@ export function isInitialOffsetRecord(record: GroupRecord): record is OffsetReco
 }
 
 /**
- * Records that remove the group's offsets of a deleted topic, `maxRecords` at most. Offsets of another topic with the same name stay. With
- * `remembers`, partition 0 keeps an offset, so that the group reads the next topic with this name from its start.
+ * Records that remove the group's offsets of a deleted topic, `maxRecords` at most. Offsets of another topic
+ * with the same name stay. With `remembers`, partition 0 keeps an offset, so that the group reads the next
+ * topic with this name from its start.
  */
 export function deletedTopicOffsetRecords(
   groupId: GroupId,

@@ -9,12 +9,16 @@ import type { GroupSettings } from './group-settings.ts';
 
 const MAX_INT32 = 2 ** 31 - 1;
 /**
- * -2 stands for the start of a partition and -1 for its end, as in ListOffsets. Kafka accepts both, and kafkajs commits them to reset a
- * group or after OFFSET_OUT_OF_RANGE. Other clients treat negative offsets as missing.
+ * -2 stands for the start of a partition and -1 for its end, as in ListOffsets. Kafka accepts both, and
+ * kafkajs commits them to reset a group or after OFFSET_OUT_OF_RANGE. Other clients treat negative offsets as
+ * missing.
  */
 const MIN_OFFSET = -2;
 
-/** As in Kafka, consumers without a group can commit their offsets under an empty group ID. Such a group has no members. */
+/**
+ * As in Kafka, consumers without a group can commit their offsets under an empty group ID. Such a group has
+ * no members.
+ */
 const ALLOW_EMPTY_ID: ReadonlySet<GroupRequest['type']> = new Set([
   'commitOffsets',
   'refreshOffsets',

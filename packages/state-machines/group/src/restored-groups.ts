@@ -1,5 +1,5 @@
-// What a restore keeps of the records of one partition of `__consumer_offsets`. Groups lose their members, so that clients that are still
-// running join again and continue at the restored offsets.
+// What a restore keeps of the records of one partition of `__consumer_offsets`. Groups lose their members, so
+// that clients that are still running join again and continue at the restored offsets.
 
 import type { TimestampMs } from '@tidemark/core';
 import type { GroupRecord } from './group-record.ts';

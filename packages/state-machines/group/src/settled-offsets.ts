@@ -1,4 +1,5 @@
-// What a backup keeps of the offsets that unfinished transactions have sent to one partition of `__consumer_offsets`.
+// What a backup keeps of the offsets that unfinished transactions have sent to one partition of
+// `__consumer_offsets`.
 
 import type { GroupRecord, PendingOffsetRecord } from './group-record.ts';
 import { offsetKey } from './offset-key.ts';

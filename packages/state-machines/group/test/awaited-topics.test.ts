@@ -1,4 +1,5 @@
-// A classic group reads a topic from its start if the topic is created after the group has subscribed, whichever member leads the group.
+// A classic group reads a topic from its start if the topic is created after the group has subscribed,
+// whichever member leads the group.
 import { expect } from 'chai';
 import type { PartitionIndex } from '@tidemark/core';
 import { ClassicMember } from './consumer/classic-member.ts';

@@ -1,5 +1,5 @@
-// Static members (KIP-345) with the cooperative protocol (KIP-429). A member confirms revocations by rejoining, but a static member may
-// restart before that.
+// Static members (KIP-345) with the cooperative protocol (KIP-429). A member confirms revocations by
+// rejoining, but a static member may restart before that.
 
 import { expect } from 'chai';
 import type { PartitionIndex, TopicPartition } from '@tidemark/core';
@@ -23,7 +23,9 @@ import { Coordinator } from './coordinator.ts';
 const groupId = 'g' as GroupId;
 const COUNTS = new Map([['t', 4]]);
 
-/** A static member as implemented by clients: it reports its owned partitions when it joins, and then syncs. */
+/**
+ * A static member as implemented by clients: it reports its owned partitions when it joins, and then syncs.
+ */
 class Instance {
   memberId: MemberId = NO_MEMBER_ID;
   generation = -1 as Generation;
@@ -133,11 +135,13 @@ describe('a static member with the cooperative protocol', () => {
         'the two revoked partitions have no owner until the revocation is confirmed',
       ).deep.equals([0, 1]);
       expect(b.owned).deep.equals([]);
-      // At this point, the member would rejoin without the revoked partitions. Instead, its process ends and is replaced.
+      // At this point, the member would rejoin without the revoked partitions. Instead, its process ends and
+      // is replaced.
       if (moves) scenario.move();
       const again = new Instance('A');
       scenario.join(again);
-      // A rebalance is required. Otherwise, the two partitions that A was about to revoke would stay unassigned.
+      // A rebalance is required. Otherwise, the two partitions that A was about to revoke would stay
+      // unassigned.
       scenario.join(b);
       for (const { joined } of [again, b]) expect(joined?.generation).equals(3);
       scenario.sync(...[again, b].sort((one) => (one.joined!.leader === one.joined!.memberId ? -1 : 1)));

@@ -1,5 +1,6 @@
-// Drives a coordinator like the runtime, with an in-memory log: append, replay, and reply once the high watermark has passed. Records
-// pass through their codec. Tests can delay writes, let them fail before or after the append, and pass the log to a successor.
+// Drives a coordinator like the runtime, with an in-memory log: append, replay, and reply once the high
+// watermark has passed. Records pass through their codec. Tests can delay writes, let them fail before or
+// after the append, and pass the log to a successor.
 
 import { coordinatorFailure, failedReplies, invariant } from '@tidemark/core';
 import type { EncodedRecord, ErrorName, ShardTime } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// Checks the invariants despite lost and repeated requests, failed writes and coordinator changes. Uses only the coordinators' replies
-// and logs, not their internal state.
+// Checks the invariants despite lost and repeated requests, failed writes and coordinator changes. Uses only
+// the coordinators' replies and logs, not their internal state.
 
 import type { PartitionIndex } from '@tidemark/core';
 import {
@@ -19,8 +19,8 @@ export class ModelChecker {
     { readonly request: GroupRequest; readonly reportedGeneration: number }
   >();
   /**
-   * By generation and partition: the member that was assigned the partition. Static members are identified by instance id, which outlives
-   * member ids.
+   * By generation and partition: the member that was assigned the partition. Static members are identified by
+   * instance id, which outlives member ids.
    */
   readonly #owners = new Map<string, string>();
   #reportedGeneration = 0;

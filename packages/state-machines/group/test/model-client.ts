@@ -1,5 +1,5 @@
-// A simulated consumer with the eager protocol: joins, syncs, and sends heartbeats and commits. It repeats requests that got no response and
-// handles errors like Kafka's consumer.
+// A simulated consumer with the eager protocol: joins, syncs, and sends heartbeats and commits. It repeats
+// requests that got no response and handles errors like Kafka's consumer.
 
 import { type ErrorName, invariant, type TopicPartition } from '@tidemark/core';
 import {

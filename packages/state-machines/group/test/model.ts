@@ -1,5 +1,6 @@
-// Simulates a group with lost, delayed and repeated messages, consumers that crash, leave and return, writes that are delayed, fail or
-// are truncated, and coordinators that move. Time is virtual, and each seed determines one run.
+// Simulates a group with lost, delayed and repeated messages, consumers that crash, leave and return, writes
+// that are delayed, fail or are truncated, and coordinators that move. Time is virtual, and each seed
+// determines one run.
 
 import type { ErrorName } from '@tidemark/core';
 import type { GroupId, GroupReply, GroupRequest, MemberId, RequestId } from '@tidemark/group';

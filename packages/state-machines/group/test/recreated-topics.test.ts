@@ -1,4 +1,5 @@
-// A group that has read a deleted topic reads the next topic with the same name from its start, even if another coordinator has taken over.
+// A group that has read a deleted topic reads the next topic with the same name from its start, even if
+// another coordinator has taken over.
 import { expect } from 'chai';
 import { topicIdFromBytes, type PartitionIndex, type RequestId, type TopicId } from '@tidemark/core';
 import {

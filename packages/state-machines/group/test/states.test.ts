@@ -1,5 +1,5 @@
-// Group states: the transcripts cover all transitions of Kafka's classic groups, and no others exist (`ClassicGroupState` and its
-// `validPreviousStates`).
+// Group states: the transcripts cover all transitions of Kafka's classic groups, and no others exist
+// (`ClassicGroupState` and its `validPreviousStates`).
 import { InvariantViolation, type TimestampMs } from '@tidemark/core';
 import type { GroupId, ClassicGroupStateName } from '@tidemark/group';
 import { expect } from 'chai';

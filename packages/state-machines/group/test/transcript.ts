@@ -1,4 +1,5 @@
-// Runs transcripts. Each block has commands, a line `----` and the expected output, and ends with an empty line. Commands:
+// Runs transcripts. Each block has commands, a line `----` and the expected output, and ends with an empty
+// line. Commands:
 //
 //   shard [name=value ...]       restarts with these GroupSettings. Default timeouts: session 10 s, rebalance 60 s
 //   join NAME [id=ID] [instance=I] [protocols=a,b] [metadata=X|topics=t,u] [type=T] [session=MS] [rebalance=MS] [reason=WORD]

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { Transcript } from './transcript.ts';
 
-// Each file is a story: commands and their expected output. REWRITE=1 updates the files with the actual output; review the diff before
-// committing it.
+// Each file is a story: commands and their expected output. REWRITE=1 updates the files with the actual
+// output; review the diff before committing it.
 const folder = new URL('./transcripts/', import.meta.url);
 const rewrites = process.env['REWRITE'] === '1';
 

@@ -7,11 +7,14 @@ import { AVAILABLE, BLOCKED, type RecordStates, type StateRun } from './record-s
 
 /**
  * - `accept`: the record is finished.
- * - `fail`: the attempt counts, and the record is delivered again after a delay. This is what Kafka's clients call release.
- * - `release`: the record was not handled. The delivery does not count, and others can get it at once, or after `retryDelayMs`.
+ * - `fail`: the attempt counts, and the record is delivered again after a delay. This is what Kafka's clients
+ *   call release.
+ * - `release`: the record was not handled. The delivery does not count, and others can get it at once, or
+ *   after `retryDelayMs`.
  * - `reject`: the record cannot be handled, and is not delivered again.
  * - `renew`: the member needs more time.
- * - `start`: the member begins to process the record. From now on, the delivery counts even if the lock is lost.
+ * - `start`: the member begins to process the record. From now on, the delivery counts even if the lock is
+ *   lost.
  * - `report`: only passes on `progress` and `logs`.
  * - `gap`: the batch has no record with this offset.
  */

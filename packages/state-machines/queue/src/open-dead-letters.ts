@@ -13,7 +13,9 @@ export interface DeadLetterSource {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
-  /** The leader epoch of the records. After an unclean election, two dead records can have the same offset. */
+  /**
+   * The leader epoch of the records. After an unclean election, two dead records can have the same offset.
+   */
   readonly leaderEpoch: number;
 }
 

@@ -158,7 +158,10 @@ export class PriorityLevels {
     return levelIn(this.#blockAt(offset), offset);
   }
 
-  /** The priority of `firstAvailable`, plus the levels that it has gained by its age at the wall-clock time `nowMs`. */
+  /**
+   * The priority of `firstAvailable`, plus the levels that it has gained by its age at the wall-clock time
+   * `nowMs`.
+   */
   urgency(nowMs: number): number | undefined {
     const offset = this.firstAvailable;
     if (offset === undefined) return undefined;

@@ -330,7 +330,10 @@ export class RecordStates {
     this.#dropIfAcknowledged(index, block);
   }
 
-  /** Turns all archived records into acknowledged ones, so that finished neighbors are one run. Calls `onChanged` with each former run. */
+  /**
+   * Turns all archived records into acknowledged ones, so that finished neighbors are one run. Calls
+   * `onChanged` with each former run.
+   */
   mergeFinished(onChanged: (run: StateRun) => void): void {
     for (const index of this.#withArchived) {
       const block = this.#blocks.get(index)!;

@@ -1,4 +1,5 @@
-// The transitions between the states of a share partition's records. Each one also updates locks, indexes and the changes to store.
+// The transitions between the states of a share partition's records. Each one also updates locks, indexes and
+// the changes to store.
 //
 // Contract: the caller has checked that a transition is allowed, and advances the window afterwards.
 

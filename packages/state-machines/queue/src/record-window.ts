@@ -1,5 +1,5 @@
-// The window of a share partition runs from its first unfinished record to the last one that was read. Its limits keep the memory and the stored
-// state small, and decide how far the caller may read.
+// The window of a share partition runs from its first unfinished record to the last one that was read. Its
+// limits keep the memory and the stored state small, and decide how far the caller may read.
 
 import { failure, type Failure } from '@tidemark/core';
 import type { AcquisitionLocks } from './acquisition-locks.ts';

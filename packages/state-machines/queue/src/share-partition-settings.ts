@@ -24,9 +24,15 @@ export interface SharePartitionSettings {
    * delivered or expire.
    */
   readonly maxStoredBatches: number;
-  /** Maximum memory for keys, priorities and expirations. While it is used up, only records that were inspected before are delivered. */
+  /**
+   * Maximum memory for keys, priorities and expirations. While it is used up, only records that were
+   * inspected before are delivered.
+   */
   readonly maxIndexBytes: number;
-  /** Maximum memory for the states of records, their delays and their dead letters. While it is used up, no further records are read. */
+  /**
+   * Maximum memory for the states of records, their delays and their dead letters. While it is used up, no
+   * further records are read.
+   */
   readonly maxStateBytes: number;
   /**
    * Whether the caller writes dead letters. If false, records that are given up are only archived and counted
@@ -40,7 +46,10 @@ export interface SharePartitionSettings {
    * Default: 0.
    */
   readonly jitter?: number;
-  /** Whether records can override `deliveryLimit`, `retryDelayMs` and `jitter`. The caller then reports their policies when it inspects them. */
+  /**
+   * Whether records can override `deliveryLimit`, `retryDelayMs` and `jitter`. The caller then reports their
+   * policies when it inspects them.
+   */
   readonly hasPolicies?: boolean;
   /**
    * Set if the caller must inspect records (read their keys and headers) before delivery. The string is a

@@ -1,4 +1,5 @@
-// Finishes records without a delivery: cancelled ones, those that a seek passes over, and offsets without a record.
+// Finishes records without a delivery: cancelled ones, those that a seek passes over, and offsets without a
+// record.
 
 import type { Failure } from '@tidemark/core';
 import type { OffsetRange } from './acquisition.ts';
@@ -74,7 +75,10 @@ export class SkippedRecords {
     this.#window.advance();
   }
 
-  /** Finishes the records that a seek passes over. Pending dead letters are still written. POLICY_VIOLATION if the state would grow too much. */
+  /**
+   * Finishes the records that a seek passes over. Pending dead letters are still written. POLICY_VIOLATION if
+   * the state would grow too much.
+   */
   skip(seek: ShareSeek): Failure | undefined {
     const { offset, skipFrom = 0, keepsLocked, keepsPostponed = false, deadLetter = false } = seek;
     const states = this.#states;

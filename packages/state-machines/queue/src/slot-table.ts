@@ -63,7 +63,10 @@ export class SlotTable {
       .filter(({ count }) => count > 0);
   }
 
-  /** Frees all slots of the partition except `keptCount`. Returns false for a request that is not newer than the last one. */
+  /**
+   * Frees all slots of the partition except `keptCount`. Returns false for a request that is not newer than
+   * the last one.
+   */
   request({ topicId, partition, leaderEpoch, sequence }: SlotRequestId, keptCount: number): boolean {
     const id = { topicId, partition, leaderEpoch, sequence };
     const known = this.#holders.get(partitionKey(id));

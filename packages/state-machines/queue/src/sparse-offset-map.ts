@@ -37,7 +37,10 @@ export class SparseOffsetMap {
     return Number.isNaN(value) ? undefined : value;
   }
 
-  /** The records from `first` to `last` that have an entry, in ascending order. The caller may remove entries meanwhile. */
+  /**
+   * The records from `first` to `last` that have an entry, in ascending order. The caller may remove entries
+   * meanwhile.
+   */
   *offsets(first: number, last: number): Generator<number> {
     const [from, to] = [blockOf(first), blockOf(last)];
     const indexes =

@@ -1,4 +1,5 @@
-// The settings of a group in the model that require an inspection, and the properties of its records, which follow from their offsets.
+// The settings of a group in the model that require an inspection, and the properties of its records, which
+// follow from their offsets.
 
 import type { AcquiredRange, InspectedRecords, OffsetRange } from '@tidemark/queue';
 import type { SeededPrng } from '../../raft/test/seeded-prng.ts';
@@ -71,7 +72,10 @@ export class ModelRules {
     };
   }
 
-  /** Fails if a record overtakes an earlier one with its key, or an available one with a higher priority. `records` are in offset order. */
+  /**
+   * Fails if a record overtakes an earlier one with its key, or an available one with a higher priority.
+   * `records` are in offset order.
+   */
   check(acquired: readonly AcquiredRange[], records: ReadonlyMap<number, KnownRecord>): void {
     if (acquired.length === 0 || !(this.#isOrdered || this.hasPriorities)) return;
     const taken = new Set<number>();

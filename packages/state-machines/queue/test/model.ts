@@ -1,5 +1,5 @@
-// Members that fetch and acknowledge at random, and a simple model of what each record must be. The model follows what the share partition
-// returns, and fails if a result contradicts the rules.
+// Members that fetch and acknowledge at random, and a simple model of what each record must be. The model
+// follows what the share partition returns, and fails if a result contradicts the rules.
 
 import { expect } from 'chai';
 import type { ShardTime } from '@tidemark/core';

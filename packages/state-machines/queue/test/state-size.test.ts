@@ -1,5 +1,5 @@
-// The stored state must fit into one record of `__share_group_state`, however the records of a long window are finished.
-// See also priorities.test.ts.
+// The stored state must fit into one record of `__share_group_state`, however the records of a long window
+// are finished. See also priorities.test.ts.
 
 import { expect } from 'chai';
 import {

@@ -1,4 +1,5 @@
-// Any number of finished records can follow an unfinished one. They count neither against the indexes nor against the stored state.
+// Any number of finished records can follow an unfinished one. They count neither against the indexes nor
+// against the stored state.
 
 import { expect } from 'chai';
 import {

@@ -1,5 +1,6 @@
-// Tracks which log changes were handed to the driver and which of them are on disk. An entry that is truncated while it is being written
-// does not count as persisted, even if the same offsets are appended again.
+// Tracks which log changes were handed to the driver and which of them are on disk. An entry that is
+// truncated while it is being written does not count as persisted, even if the same offsets are appended
+// again.
 
 import { invariant, type Offset } from '@tidemark/core';
 import type { RaftLog } from './raft-log.ts';
@@ -59,7 +60,9 @@ export class DiskWrites {
     this.#writing.push({ ready, upTo: position.endOffset });
   }
 
-  /** Marks `ready` and everything taken before it as persisted. Returns whether the stable offset advanced. */
+  /**
+   * Marks `ready` and everything taken before it as persisted. Returns whether the stable offset advanced.
+   */
   persisted(ready: Ready): boolean {
     const at = this.#writing.findIndex((writing) => writing.ready === ready);
     if (at < 0) return false;

@@ -1,5 +1,6 @@
-// Elections: pre-votes, votes and leadership transfers. A candidate raises its term only after a majority granted its pre-vote (Raft
-// thesis, 9.6; KIP-996). Voters that hear a leader reject other candidates, unless that leader requested the election (3.10, 4.2.3).
+// Elections: pre-votes, votes and leadership transfers. A candidate raises its term only after a majority
+// granted its pre-vote (Raft thesis, 9.6; KIP-996). Voters that hear a leader reject other candidates, unless
+// that leader requested the election (3.10, 4.2.3).
 
 import type { Term } from '@tidemark/core';
 import { isUpToDate } from './entry.ts';

@@ -1,5 +1,5 @@
-// A FIFO cache of consecutive log entries: new entries are added at the end and old ones removed from the front. The array is compacted
-// only occasionally, because compaction moves all remaining entries.
+// A FIFO cache of consecutive log entries: new entries are added at the end and old ones removed from the
+// front. The array is compacted only occasionally, because compaction moves all remaining entries.
 
 import type { Offset } from '@tidemark/core';
 import type { Entry } from './entry.ts';
@@ -60,7 +60,10 @@ export class EntryCache {
     this.#bytes = 0;
   }
 
-  /** Yields the entries that end above `offset`, beginning with the one that contains it. `offset` must not be below the first entry. */
+  /**
+   * Yields the entries that end above `offset`, beginning with the one that contains it. `offset` must not be
+   * below the first entry.
+   */
   *from(offset: Offset): Generator<Entry, undefined> {
     for (let at = this.#indexOf(offset); at < this.#entries.length; at++) {
       const entry = this.#entries[at]!;

@@ -1,14 +1,20 @@
-// Log entries. An entry covers a range of offsets and is committed as a whole. Where the Raft paper uses an index, this code uses an end
-// offset: a log "up to E" holds all entries with `endOffset` at most E.
+// Log entries. An entry covers a range of offsets and is committed as a whole. Where the Raft paper uses an
+// index, this code uses an end offset: a log "up to E" holds all entries with `endOffset` at most E.
 
 import type { Offset, Term } from '@tidemark/core';
 
 export type EntryKind =
   /** Proposed by the caller. */
   | 'data'
-  /** The first entry of every leader. Nothing counts as committed in its term before this entry is (Raft, section 8). One offset. */
+  /**
+   * The first entry of every leader. Nothing counts as committed in its term before this entry is (Raft,
+   * section 8). One offset.
+   */
   | 'leaderChange'
-  /** A voter set. It takes effect as soon as it is in the log, before it is committed (Raft thesis, 4.1). One offset. */
+  /**
+   * A voter set. It takes effect as soon as it is in the log, before it is committed (Raft thesis, 4.1). One
+   * offset.
+   */
   | 'voters';
 
 export interface Entry {

@@ -1,5 +1,6 @@
-// Handles the leader's messages: appends entries, truncates conflicting ones, installs snapshots and acknowledges what is on disk. An
-// acknowledged entry is truncated only if a newer leader's log conflicts with it.
+// Handles the leader's messages: appends entries, truncates conflicting ones, installs snapshots and
+// acknowledges what is on disk. An acknowledged entry is truncated only if a newer leader's log conflicts
+// with it.
 
 import { invariant, type NodeId, type Offset } from '@tidemark/core';
 import type { DiskWrites } from './disk-writes.ts';
@@ -24,7 +25,8 @@ export class Follower {
     this.#follow(message.from, nowMs);
     const { previous, entries, commitOffset } = message;
     const { log, outbox } = this.#state;
-    // Every leader's log contains the committed entries, so they match even if they are only in a snapshot here.
+    // Every leader's log contains the committed entries, so they match even if they are only in a snapshot
+    // here.
     const isCommitted = previous.endOffset < log.commitOffset;
     if (isCommitted) for (const position of [previous, ...entries]) this.#checkCommitted(position);
     if (!isCommitted && log.termAt(previous.endOffset) !== previous.term) {
@@ -98,7 +100,8 @@ export class Follower {
       snapshot,
       round,
     } as const;
-    // Keep a log that already contains the snapshot: entries after it may be acknowledged and must stay (Raft, figure 13, step 6).
+    // Keep a log that already contains the snapshot: entries after it may be acknowledged and must stay
+    // (Raft, figure 13, step 6).
     if (snapshot.endOffset <= log.commitOffset || log.termAt(snapshot.endOffset) === snapshot.term) {
       this.#receiver.reset();
       this.#state.commitTo(snapshot.endOffset);
@@ -143,7 +146,10 @@ export class Follower {
     this.#state.follow(leader, nowMs);
   }
 
-  /** Appends new entries. Only a conflicting entry truncates the log, so that a delayed message cannot undo a later one. */
+  /**
+   * Appends new entries. Only a conflicting entry truncates the log, so that a delayed message cannot undo a
+   * later one.
+   */
   #take(entries: readonly Entry[]): void {
     const { log } = this.#state;
     const firstNew = entries.findIndex(({ endOffset, term }) => log.termAt(endOffset) !== term);

@@ -58,7 +58,9 @@ export class LeaderDiscovery {
     });
   }
 
-  /** The next known voter or bootstrap node, in turn. Bootstrap nodes are addressed without a directory id. */
+  /**
+   * The next known voter or bootstrap node, in turn. Bootstrap nodes are addressed without a directory id.
+   */
   #nextTarget(): ReplicaKey | undefined {
     const { self, voters, options } = this.#state;
     const named = (nodeId: NodeId): ReplicaKey => ({ nodeId, directoryId: NO_DIRECTORY });

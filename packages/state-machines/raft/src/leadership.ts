@@ -1,5 +1,5 @@
-// The leader's responsibilities: replicate the log, advance the commit offset, confirm that it still leads, change voters and transfer leadership.
-// There is one instance per term as leader.
+// The leader's responsibilities: replicate the log, advance the commit offset, confirm that it still leads,
+// change voters and transfer leadership. There is one instance per term as leader.
 
 import { failure, invariant, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
 import type { Entry, LogPosition } from './entry.ts';
@@ -115,7 +115,10 @@ export class Leadership {
     }
   }
 
-  /** Whether the leader's first entry is committed, which makes its commit offset the cluster's (Raft, section 8). */
+  /**
+   * Whether the leader's first entry is committed, which makes its commit offset the cluster's (Raft, section
+   * 8).
+   */
   get isServing(): boolean {
     return this.#context.log.commitOffset >= this.#servesFrom;
   }
@@ -140,7 +143,10 @@ export class Leadership {
     }
   }
 
-  /** Starts the linger time for new entries. They are sent when it ends, when nothing is in flight or when they fill a message. */
+  /**
+   * Starts the linger time for new entries. They are sent when it ends, when nothing is in flight or when
+   * they fill a message.
+   */
   appended(nowMs: number): void {
     if (this.#lingerUntilMs === Infinity) this.#lingerUntilMs = nowMs + this.#context.timing.lingerMs;
   }
@@ -190,8 +196,8 @@ export class Leadership {
   }
 
   /**
-   * Why the voters cannot change now; undefined when they can. Only one change at a time, judged by the commit offset (Raft thesis 4.1,
-   * KAFKA-20740).
+   * Why the voters cannot change now; undefined when they can. Only one change at a time, judged by the
+   * commit offset (Raft thesis 4.1, KAFKA-20740).
    */
   voterChangeRejection(votersEndOffset: Offset): Failure | undefined {
     if (!this.isServing) {
@@ -211,7 +217,10 @@ export class Leadership {
     return progress.matchOffset >= this.#context.log.commitOffset;
   }
 
-  /** Whether the replica is this one or has responded within the check-quorum time. A new leader gives every voter that time. */
+  /**
+   * Whether the replica is this one or has responded within the check-quorum time. A new leader gives every
+   * voter that time.
+   */
   isResponding(replica: ReplicaKey, nowMs: number): boolean {
     const { self, timing } = this.#context;
     if (isSameReplica(replica, self)) return true;
@@ -227,7 +236,10 @@ export class Leadership {
     this.#reads.failAll(cause);
   }
 
-  /** Starts a transfer to node `to`, or to the most up-to-date voter if undefined. Returns a failure if it cannot start. */
+  /**
+   * Starts a transfer to node `to`, or to the most up-to-date voter if undefined. Returns a failure if it
+   * cannot start.
+   */
   transferTo(to: NodeId | undefined, nowMs: number): Failure | undefined {
     const best = this.#furthest(nowMs, to);
     if (best === undefined) {
@@ -243,8 +255,8 @@ export class Leadership {
   }
 
   /**
-   * The leader's own removal is committed. Announces the commit and asks the most up-to-date voter to campaign, which saves an election
-   * timeout.
+   * The leader's own removal is committed. Announces the commit and asks the most up-to-date voter to
+   * campaign, which saves an election timeout.
    */
   leave(nowMs: number): void {
     this.flush(nowMs);
@@ -284,7 +296,8 @@ export class Leadership {
     snapshot.sent = undefined;
     progress.window.confirmed(message.round, nowMs);
     if (message.nextPosition === expected) snapshot.position = message.nextPosition;
-    // The follower has lost earlier pieces or expects another position: send the newest snapshot from its beginning.
+    // The follower has lost earlier pieces or expects another position: send the newest snapshot from its
+    // beginning.
     else progress.beginSnapshot();
   }
 
@@ -293,9 +306,11 @@ export class Leadership {
     const known = this.#progress.get(replicaName(from));
     if (known === undefined && this.#progress.size >= this.#context.limits.maxObservers) return;
     const progress = known ?? this.#ensure(from, nowMs);
-    // A voter that sends a join request does not hear this leader, so it must not count towards the leader's majority.
+    // A voter that sends a join request does not hear this leader, so it must not count towards the leader's
+    // majority.
     if (findVoter(this.#context.voters, from) === undefined) progress.lastContactMs = nowMs;
-    // The replica has lost part of its log. An outdated join request does no harm: the next probe finds the match again.
+    // The replica has lost part of its log. An outdated join request does no harm: the next probe finds the
+    // match again.
     if (last.endOffset < progress.matchOffset) progress.lostLog();
     // A replica sends a join request when it receives nothing from the leader. So assume that the messages in
     // flight are lost, and probe again.
@@ -317,7 +332,10 @@ export class Leadership {
     else progress.isProbeSent = true;
   }
 
-  /** `chunk` is undefined when the snapshot can no longer be read. The transfer then starts again with the newest one. */
+  /**
+   * `chunk` is undefined when the snapshot can no longer be read. The transfer then starts again with the
+   * newest one.
+   */
   snapshotChunk(to: ReplicaKey, chunk: SnapshotChunk | undefined, nowMs: number): void {
     const { self, term, outbox } = this.#context;
     const progress = this.#progress.get(replicaName(to));
@@ -339,7 +357,9 @@ export class Leadership {
     outbox.messages.push({ type: 'snapshot', from: self, to, term, round: this.#round, ...chunk });
   }
 
-  /** Commits up to the largest offset that a majority has on disk, if its entry is of this term (Raft, 5.4.2). */
+  /**
+   * Commits up to the largest offset that a majority has on disk, if its entry is of this term (Raft, 5.4.2).
+   */
   advanceCommit(): void {
     const { log, term } = this.#context;
     const majority = this.#reachedByMajority(log.stableOffset, ({ matchOffset }) => matchOffset) as Offset;
@@ -415,8 +435,9 @@ export class Leadership {
   #onRejected(progress: Progress, previous: LogPosition, conflict: LogPosition): void {
     if (progress.state === 'snapshot') return;
     if (previous.endOffset <= progress.matchOffset) {
-      // The follower has confirmed this position. Either the response is late, or the follower has lost its log since, for example because
-      // it was restored from a copy. A probe at the confirmed offset shows which.
+      // The follower has confirmed this position. Either the response is late, or the follower has lost its
+      // log since, for example because it was restored from a copy. A probe at the confirmed offset shows
+      // which.
       progress.become('probing', progress.matchOffset);
       progress.lostLog();
       return;
@@ -452,7 +473,8 @@ export class Leadership {
       if (entries === 'onDisk') {
         progress.isReading = true;
         const { key: to } = progress;
-        // Read only up to the first cached entry. Entries in memory may not be on disk yet, or the disk may still hold conflicting ones.
+        // Read only up to the first cached entry. Entries in memory may not be on disk yet, or the disk may
+        // still hold conflicting ones.
         const read = { to, from: nextOffset, upTo: log.cachedFrom, maxBytes };
         this.#context.outbox.reads.push(read);
         return;
@@ -521,8 +543,8 @@ export class Leadership {
   }
 
   /**
-   * Sends a message to every replica, even without new entries. It keeps followers from campaigning, and the voters' responses confirm reads.
-   * A round that only confirms reads skips observers.
+   * Sends a message to every replica, even without new entries. It keeps followers from campaigning, and the
+   * voters' responses confirm reads. A round that only confirms reads skips observers.
    */
   #broadcast(to: 'all' | 'voters'): void {
     const { log, voters } = this.#context;

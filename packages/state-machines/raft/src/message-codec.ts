@@ -1,5 +1,5 @@
-// The binary format of messages: version, type, then the fields in order (unsigned varints, lengths before bytes). Messages of other
-// versions are rejected.
+// The binary format of messages: version, type, then the fields in order (unsigned varints, lengths before
+// bytes). Messages of other versions are rejected.
 
 import {
   byteString,

@@ -1,4 +1,5 @@
-// Messages between replicas. Any message may be lost, duplicated, delayed or reordered, and none relies on an earlier one.
+// Messages between replicas. Any message may be lost, duplicated, delayed or reordered, and none relies on an
+// earlier one.
 
 import type { Offset, Term, PeerEndpoint } from '@tidemark/core';
 import type { Entry, LogPosition } from './entry.ts';
@@ -7,11 +8,17 @@ import type { ReplicaKey, VoterSet } from './replica.ts';
 interface Envelope {
   readonly from: ReplicaKey;
   readonly to: ReplicaKey;
-  /** The sender's term. In a pre-vote request and when a pre-vote is granted: the term of the proposed election. */
+  /**
+   * The sender's term. In a pre-vote request and when a pre-vote is granted: the term of the proposed
+   * election.
+   */
   readonly term: Term;
 }
 
-/** Requests a vote. With `pre`, it only asks whether the vote would be granted, and no term changes (Raft thesis, 9.6). */
+/**
+ * Requests a vote. With `pre`, it only asks whether the vote would be granted, and no term changes (Raft
+ * thesis, 9.6).
+ */
 export interface VoteRequest extends Envelope {
   readonly type: 'vote';
   readonly pre: boolean;
@@ -42,7 +49,10 @@ export interface AppendRequest extends Envelope {
 export interface AppendResponse extends Envelope {
   readonly type: 'appendResponse';
   readonly round: number;
-  /** The follower's log matches the leader's up to here and is on disk. Undefined when the request was rejected. */
+  /**
+   * The follower's log matches the leader's up to here and is on disk. Undefined when the request was
+   * rejected.
+   */
   readonly matchOffset: Offset | undefined;
   /**
    * Set if the follower's log does not contain the request's `previous` position, which is echoed here.
@@ -75,7 +85,10 @@ export interface SnapshotRequest extends Envelope {
 export interface SnapshotResponse extends Envelope {
   readonly type: 'snapshotResponse';
   readonly snapshot: SnapshotId;
-  /** Where the next piece must begin, in bytes. Undefined once the follower has the whole snapshot on disk or no longer needs it. */
+  /**
+   * Where the next piece must begin, in bytes. Undefined once the follower has the whole snapshot on disk or
+   * no longer needs it.
+   */
   readonly nextPosition: number | undefined;
   readonly round: number;
 }

@@ -1,5 +1,5 @@
-// Callbacks for metrics and for the simulator, which checks Raft's safety properties after every event. An observer must not change
-// anything and must not throw in production.
+// Callbacks for metrics and for the simulator, which checks Raft's safety properties after every event. An
+// observer must not change anything and must not throw in production.
 
 import type { Offset, Term } from '@tidemark/core';
 import type { Entry, LogPosition } from './entry.ts';

@@ -8,7 +8,9 @@ import type { ReplicaKey, VoterSet } from './replica.ts';
 
 /** The timeouts and intervals of Raft, in milliseconds. */
 export interface RaftTiming {
-  /** A voter without a leader starts an election after this time plus a random part of up to the same length. */
+  /**
+   * A voter without a leader starts an election after this time plus a random part of up to the same length.
+   */
   readonly electionTimeoutMs: number;
   /** The leader sends a message to every replica at least this often. */
   readonly heartbeatIntervalMs: number;
@@ -68,7 +70,10 @@ export interface RaftOptions {
   readonly log: RaftLogState;
   /** Nodes to query for the leader, in addition to the known voters. */
   readonly bootstrapNodes: readonly NodeId[];
-  /** This node leads whenever it is a voter that keeps up: other leaders transfer leadership to it (like DLedger's preferred leader). */
+  /**
+   * This node leads whenever it is a voter that keeps up: other leaders transfer leadership to it (like
+   * DLedger's preferred leader).
+   */
   readonly preferredLeader?: NodeId | undefined;
   readonly observer?: RaftObserver | undefined;
 }

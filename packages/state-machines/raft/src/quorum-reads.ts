@@ -1,6 +1,7 @@
-// Linearizable reads without a log write (Raft thesis, 6.4). A read waits for a round of messages that starts after it and that a majority
-// acknowledges. This proves that no other replica led when the read arrived, so the leader's commit offset covers everything committed by then.
-// One round is in flight at a time. Reads that arrive meanwhile share the next one.
+// Linearizable reads without a log write (Raft thesis, 6.4). A read waits for a round of messages that starts
+// after it and that a majority acknowledges. This proves that no other replica led when the read arrived, so
+// the leader's commit offset covers everything committed by then. One round is in flight at a time. Reads
+// that arrive meanwhile share the next one.
 
 import { failure, invariant, type Failure, type Offset } from '@tidemark/core';
 import type { Outbox } from './ready.ts';

@@ -1,8 +1,8 @@
-// In-memory view of a replica's log: where terms start, the newest entries, and how far the log is committed and on disk. The driver reads
-// older entries from disk.
+// In-memory view of a replica's log: where terms start, the newest entries, and how far the log is committed
+// and on disk. The driver reads older entries from disk.
 //
-// Invariants: base.endOffset <= commitOffset <= end. Committed entries are never truncated. `stableOffset` advances only when the driver
-// confirms a write.
+// Invariants: base.endOffset <= commitOffset <= end. Committed entries are never truncated. `stableOffset`
+// advances only when the driver confirms a write.
 
 import { invariant, type Offset, type Term } from '@tidemark/core';
 import { EntryCache } from './entry-cache.ts';
@@ -86,7 +86,9 @@ export class RaftLog {
     return this.#cache.first?.baseOffset ?? this.#end.endOffset;
   }
 
-  /** The term of the entry that ends at `endOffset`. Undefined if the entry was removed or does not exist yet. */
+  /**
+   * The term of the entry that ends at `endOffset`. Undefined if the entry was removed or does not exist yet.
+   */
   termAt(endOffset: Offset): Term | undefined {
     if (endOffset === 0) return EMPTY_LOG_POSITION.term;
     if (endOffset === this.#floor.endOffset) return this.#floor.term;
@@ -146,7 +148,8 @@ export class RaftLog {
     this.#cache.clear();
     this.#uncommittedBytes = 0;
     this.#commitOffset = snapshot.endOffset;
-    // The driver has not written the snapshot yet. A heartbeat response sent meanwhile must not confirm that it is on disk.
+    // The driver has not written the snapshot yet. A heartbeat response sent meanwhile must not confirm that
+    // it is on disk.
     this.#stableOffset = 0 as Offset;
     this.#end = snapshot;
   }
@@ -185,8 +188,8 @@ export class RaftLog {
   }
 
   /**
-   * Entries from `from` to `upTo`, limited to `maxBytes` but at least one. Returns 'onDisk' if they are no longer in memory. If `from` lies
-   * inside an entry, the whole entry is returned.
+   * Entries from `from` to `upTo`, limited to `maxBytes` but at least one. Returns 'onDisk' if they are no
+   * longer in memory. If `from` lies inside an entry, the whole entry is returned.
    */
   slice(from: Offset, upTo: Offset, maxBytes: number): readonly Entry[] | 'onDisk' {
     if (from >= upTo) return [];
@@ -202,7 +205,10 @@ export class RaftLog {
     return found;
   }
 
-  /** Drops the oldest cached entries below `below` while the cache exceeds `keepBytes` or `MAX_CACHED_ENTRIES`. */
+  /**
+   * Drops the oldest cached entries below `below` while the cache exceeds `keepBytes` or
+   * `MAX_CACHED_ENTRIES`.
+   */
   forget(below: Offset, keepBytes: number): void {
     const cache = this.#cache;
     while ((cache.bytes > keepBytes || cache.count > MAX_CACHED_ENTRIES) && cache.first!.endOffset <= below)

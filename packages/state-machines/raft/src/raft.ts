@@ -1,9 +1,11 @@
-// One replica of the Raft log. Input: messages, ticks and proposals. Output: `takeReady` returns what to write, send and apply, and in
-// which order (ready.ts). The code is synchronous and reads no clock and draws no random numbers of its own, so every run is reproducible.
+// One replica of the Raft log. Input: messages, ticks and proposals. Output: `takeReady` returns what to
+// write, send and apply, and in which order (ready.ts). The code is synchronous and reads no clock and draws
+// no random numbers of its own, so every run is reproducible.
 //
-// Implements the Raft paper and thesis (Ongaro) with pre-vote (9.6), check-quorum, leadership transfer (3.10), read index (6.4) and
-// single-server membership changes (4.1, with the correction of 2015: the leader must first have committed an entry of its own term).
-// Observers, voters and directory ids follow KIP-595, KIP-853 and KIP-996.
+// Implements the Raft paper and thesis (Ongaro) with pre-vote (9.6), check-quorum, leadership transfer
+// (3.10), read index (6.4) and single-server membership changes (4.1, with the correction of 2015: the leader
+// must first have committed an entry of its own term). Observers, voters and directory ids follow KIP-595,
+// KIP-853 and KIP-996.
 
 import { failure, invariant, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
 import { DiskWrites } from './disk-writes.ts';
@@ -153,13 +155,17 @@ export class Raft {
     else this.#search.join(nowMs);
   }
 
-  /** Campaigns at the next tick instead of waiting for the election timeout, for example when a single voter starts for the first time. */
+  /**
+   * Campaigns at the next tick instead of waiting for the election timeout, for example when a single voter
+   * starts for the first time.
+   */
   campaignNow(nowMs: number): void {
     if (!this.#state.isLeading && this.#state.isElectable) this.#state.electionMs = nowMs;
   }
 
   /**
-   * `peer` refuses connections, so its process has ended. If it was the leader, an election starts without waiting for the full timeout.
+   * `peer` refuses connections, so its process has ended. If it was the leader, an election starts without
+   * waiting for the full timeout.
    */
   onConnectionRefused(peer: NodeId, nowMs: number): void {
     if (this.#state.leader?.nodeId === peer) this.#state.leaderGone(nowMs);
@@ -171,8 +177,9 @@ export class Raft {
   }
 
   /**
-   * An operator has replaced the quorum by one whose log starts with a snapshot of `term`. Until this replica has that snapshot, its voters
-   * are those of the old quorum, so it must not lead or campaign. Does nothing if its log already ends in `term` or later.
+   * An operator has replaced the quorum by one whose log starts with a snapshot of `term`. Until this replica
+   * has that snapshot, its voters are those of the old quorum, so it must not lead or campaign. Does nothing
+   * if its log already ends in `term` or later.
    */
   abandonLogBefore(term: Term, nowMs: number): void {
     const state = this.#state;
@@ -182,7 +189,10 @@ export class Raft {
     this.#becomeFollower(Math.max(term, state.term) as Term, undefined, nowMs);
   }
 
-  /** Appends `payload`, which covers `count` offsets. Fails with NOT_CONTROLLER or THROTTLING_QUOTA_EXCEEDED if nothing was proposed. */
+  /**
+   * Appends `payload`, which covers `count` offsets. Fails with NOT_CONTROLLER or THROTTLING_QUOTA_EXCEEDED
+   * if nothing was proposed.
+   */
   propose(payload: Uint8Array, count: number, nowMs: number): AcceptedProposal | Failure {
     this.#nowMs = nowMs;
     const leadership = this.#leadership;
@@ -193,7 +203,10 @@ export class Raft {
     return this.#append(leadership, 'data', payload, count, nowMs);
   }
 
-  /** Adds, removes or updates one voter. A new voter must already follow closely. The failure gives the reason; some are retriable. */
+  /**
+   * Adds, removes or updates one voter. A new voter must already follow closely. The failure gives the
+   * reason; some are retriable.
+   */
   proposeVoters(change: VoterChange | VoterUpdate, nowMs: number): AcceptedProposal | Failure {
     const leadership = this.#leadership;
     if (leadership === undefined) return this.#notLeader();

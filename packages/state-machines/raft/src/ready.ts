@@ -1,18 +1,20 @@
 // The actions that Raft requests. The driver must keep this order:
 //
 //   1. Persist `hardState`. Otherwise a replica could vote twice in a term after a restart.
-//   2. Send `messages`. This may happen before 3, because the leader's own disk is only one of a majority (Raft thesis, 10.2.1).
+//   2. Send `messages`. This may happen before 3, because the leader's own disk is only one of a majority
+//      (Raft thesis, 10.2.1).
 //   3. Persist `install`, `truncateTo` and `entries`, in this order.
 //   4. Call `Raft.persisted(ready)`, then send `messagesAfterPersist`, which confirm that 3 is on disk.
 //   5. Apply `committed`, in order. It only contains entries that an earlier `Ready` has put on this disk.
 //
-// The next `Ready` may be taken after step 2, and its steps 1 and 2 may run while 3 is in progress. A slow disk then does not silence the
-// replica. Steps 3 and 4 must run in the order in which the `Ready` objects were taken, and so must step 5. A driver that takes one `Ready`
-// at a time calls `Raft.takeUrgent` for messages that need not wait for 3: heartbeats, their responses and entries for other replicas.
-// `reads`, `snapshotReads` and read results may be handled in any order.
+// The next `Ready` may be taken after step 2, and its steps 1 and 2 may run while 3 is in progress. A slow
+// disk then does not silence the replica. Steps 3 and 4 must run in the order in which the `Ready` objects
+// were taken, and so must step 5. A driver that takes one `Ready` at a time calls `Raft.takeUrgent` for
+// messages that need not wait for 3: heartbeats, their responses and entries for other replicas. `reads`,
+// `snapshotReads` and read results may be handled in any order.
 //
-// If 1 or 3 fails, the driver must not retry or send anything more, and the process must end. A full disk is not a failure: the driver may
-// repeat the write until there is space.
+// If 1 or 3 fails, the driver must not retry or send anything more, and the process must end. A full disk is
+// not a failure: the driver may repeat the write until there is space.
 
 import type { Failure, Offset, Term } from '@tidemark/core';
 import type { Entry, LogPosition } from './entry.ts';
@@ -42,7 +44,10 @@ export interface EntryRead {
   readonly maxBytes: number;
 }
 
-/** Requests a piece of a snapshot for a replica whose next entries were deleted. Pass the result to `Raft.snapshotChunk`. */
+/**
+ * Requests a piece of a snapshot for a replica whose next entries were deleted. Pass the result to
+ * `Raft.snapshotChunk`.
+ */
 export interface SnapshotRead {
   readonly to: ReplicaKey;
   /** The snapshot that is being sent. If undefined, the driver chooses its newest snapshot. */

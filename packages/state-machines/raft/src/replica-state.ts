@@ -1,5 +1,5 @@
-// The state of a replica in any role: term, vote, role, leader, log, voters and timers. Elections, follower, leadership and leader search
-// share one instance.
+// The state of a replica in any role: term, vote, role, leader, log, voters and timers. Elections, follower,
+// leadership and leader search share one instance.
 
 import { invariant, type Offset, type Term } from '@tidemark/core';
 import type { Entry } from './entry.ts';
@@ -10,7 +10,9 @@ import { Outbox, type HardState } from './ready.ts';
 import { findVoter, isSameReplica, type ReplicaKey } from './replica.ts';
 import { VoterHistory } from './voter-history.ts';
 
-/** A leader that refuses connections is considered gone after this many heartbeat intervals without a message. */
+/**
+ * A leader that refuses connections is considered gone after this many heartbeat intervals without a message.
+ */
 const GONE_AFTER_HEARTBEATS = 1.5;
 
 export interface LastLeaderContact {
@@ -29,7 +31,9 @@ export class ReplicaState {
   vote: ReplicaKey | undefined;
   /** When to start an election, or as an observer to look for the leader. */
   electionMs: number;
-  /** A log that ends in an earlier term belongs to a quorum that was replaced. See `Raft.abandonLogBefore`. */
+  /**
+   * A log that ends in an earlier term belongs to a quorum that was replaced. See `Raft.abandonLogBefore`.
+   */
   firstValidTerm = 0 as Term;
   /** Whether the state has changed since the last `Raft.takeReady`, so that the next call may return work. */
   isDirty = true;
@@ -111,8 +115,9 @@ export class ReplicaState {
   }
 
   /**
-   * The leader's address refuses connections, so its process has probably ended. Shortens the election timeout. If messages from the leader
-   * still arrive, only the path to it is blocked, and the normal timeout applies again.
+   * The leader's address refuses connections, so its process has probably ended. Shortens the election
+   * timeout. If messages from the leader still arrive, only the path to it is blocked, and the normal timeout
+   * applies again.
    */
   leaderGone(nowMs: number): void {
     if (this.#isLeaderGone || this.#leader === undefined || this.isLeading || !this.isElectable) return;
@@ -216,7 +221,10 @@ export class ReplicaState {
     if (!this.isLeading) this.changeRole(this.restingRole, this.#leader);
   }
 
-  /** Advances the commit offset, never back. Returns whether it is now certain that this replica is not a voter. */
+  /**
+   * Advances the commit offset, never back. Returns whether it is now certain that this replica is not a
+   * voter.
+   */
   commitTo(offset: Offset): boolean {
     if (!this.log.commitTo(offset)) return false;
     this.isDirty = true;

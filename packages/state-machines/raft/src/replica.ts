@@ -1,5 +1,5 @@
-// Replica identity: a node id and a directory id. A node that restarts with an empty disk has a new directory id and counts as a new
-// replica, because it has forgotten its votes and log (KIP-853).
+// Replica identity: a node id and a directory id. A node that restarts with an empty disk has a new directory
+// id and counts as a new replica, because it has forgotten its votes and log (KIP-853).
 
 import type { NodeId, PeerEndpoint } from '@tidemark/core';
 
@@ -22,8 +22,8 @@ export const MAX_VOTERS = 9;
 export const MAX_FORMER_ENDPOINTS = 16;
 
 /**
- * The directory id of a voter whose disk is being replaced: the zero UUID. No replica has it, so this voter counts towards the size of the
- * quorum but never votes or acknowledges. See voter-change.ts.
+ * The directory id of a voter whose disk is being replaced: the zero UUID. No replica has it, so this voter
+ * counts towards the size of the quorum but never votes or acknowledges. See voter-change.ts.
  */
 export const VACANT_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAA';
 

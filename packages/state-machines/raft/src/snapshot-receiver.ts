@@ -1,5 +1,5 @@
-// Assembles a snapshot from its pieces. Only one snapshot at a time: another one discards the pieces so far. Out-of-order pieces are
-// ignored.
+// Assembles a snapshot from its pieces. Only one snapshot at a time: another one discards the pieces so far.
+// Out-of-order pieces are ignored.
 
 import type { Term } from '@tidemark/core';
 import type { SnapshotId, SnapshotRequest } from './message.ts';

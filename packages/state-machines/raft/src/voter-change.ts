@@ -1,10 +1,11 @@
-// Computes the voter set after a change, or the reason to reject it. Only one voter changes at a time, so that any majorities of the old
-// and the new set share a voter (Raft thesis, 4.1).
+// Computes the voter set after a change, or the reason to reject it. Only one voter changes at a time, so
+// that any majorities of the old and the new set share a voter (Raft thesis, 4.1).
 //
-// A vote moves to a new directory in two changes: old -> vacant -> new. One change is not safe, because the old disk may return: {A, old}
-// and {B, new} would be disjoint majorities. A majority of the set with the vacancy consists of the other voters only, so it is also a
-// majority of the sets before and after. Unlike a removal, the vacancy keeps in the log that the node is meant to vote: any later leader
-// can finish the move, and an operator can cancel it by removing the voter.
+// A vote moves to a new directory in two changes: old -> vacant -> new. One change is not safe, because the
+// old disk may return: {A, old} and {B, new} would be disjoint majorities. A majority of the set with the
+// vacancy consists of the other voters only, so it is also a majority of the sets before and after. Unlike a
+// removal, the vacancy keeps in the log that the node is meant to vote: any later leader can finish the move,
+// and an operator can cancel it by removing the voter.
 
 import { failure, type Failure } from '@tidemark/core';
 import {
@@ -58,7 +59,10 @@ export function applyVoterChange(
   }
 }
 
-/** Whether every majority of `a` shares a replica with every majority of `b`. Consecutive voter sets must have this property. */
+/**
+ * Whether every majority of `a` shares a replica with every majority of `b`. Consecutive voter sets must have
+ * this property.
+ */
 export function majoritiesOverlap(a: VoterSet, b: VoterSet): boolean {
   const replicas = [...a, ...b.filter((voter) => findVoter(a, voter) === undefined)];
   const count = replicas.filter(({ directoryId }) => directoryId !== VACANT_DIRECTORY).length;

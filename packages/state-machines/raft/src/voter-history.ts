@@ -1,5 +1,5 @@
-// The voter sets in the log. The newest one is in effect, committed or not. If it is truncated, the previous one takes effect again (Raft
-// thesis, 4.1).
+// The voter sets in the log. The newest one is in effect, committed or not. If it is truncated, the previous
+// one takes effect again (Raft thesis, 4.1).
 
 import { invariant, type Offset } from '@tidemark/core';
 import type { Entry } from './entry.ts';

@@ -9,7 +9,10 @@ interface Travelling {
   readonly atMs: number;
 }
 
-/** Time advances only to deadlines and message arrivals, as in a process with a single timer. Returns the number of ticks. */
+/**
+ * Time advances only to deadlines and message arrivals, as in a process with a single timer. Returns the
+ * number of ticks.
+ */
 function live(group: ReplicaGroup, prng: SeededPrng, untilMs: number, lossPercent: number): number {
   let travelling: Travelling[] = [];
   let steps = 0;

@@ -1,5 +1,5 @@
-// A replica's persistent state: hard state, a snapshot and the entries after it. It survives a crash. The test chooses how much of a write
-// in progress survives.
+// A replica's persistent state: hard state, a snapshot and the entries after it. It survives a crash. The
+// test chooses how much of a write in progress survives.
 
 import { invariant, type Offset, type Term } from '@tidemark/core';
 import type {

@@ -1,5 +1,6 @@
-// Runs a group with random faults derived from a seed: lost, duplicated and reordered messages, crashes during writes, one-way link
-// failures and voter changes. After the faults end, the replicas must agree, accept proposals and serve reads.
+// Runs a group with random faults derived from a seed: lost, duplicated and reordered messages, crashes
+// during writes, one-way link failures and voter changes. After the faults end, the replicas must agree,
+// accept proposals and serve reads.
 
 import { invariant, type NodeId } from '@tidemark/core';
 import type { RaftMessage, ReplicaKey } from '@tidemark/raft';

@@ -254,7 +254,8 @@ describe('a leader that some followers cannot hear', () => {
   it('resigns even though they request the log from it', () => {
     const group = groupOf([1, 2, 3, 4]);
     group.elect(1);
-    // Node 1 reaches only node 4, but every node reaches node 1. Node 4 therefore tells 2 and 3 to ask node 1.
+    // Node 1 reaches only node 4, but every node reaches node 1. Node 4 therefore tells 2 and 3 to ask
+    // node 1.
     const isLost = ({ from, to }: RaftMessage): boolean =>
       from.nodeId === 1 && (to.nodeId === 2 || to.nodeId === 3);
     group.run(5000, isLost);

@@ -1,6 +1,6 @@
-// A group of replicas without network, clock or disk. Messages stay in a soup until the test delivers, drops or duplicates them, time is a
-// number, and disks write on request or immediately. The driver follows the order in `ready.ts`, and Raft's safety properties are checked
-// on every event.
+// A group of replicas without network, clock or disk. Messages stay in a soup until the test delivers, drops
+// or duplicates them, time is a number, and disks write on request or immediately. The driver follows the
+// order in `ready.ts`, and Raft's safety properties are checked on every event.
 
 import { invariant, type NodeId, type Offset, type Prng, type Term } from '@tidemark/core';
 import {
@@ -60,8 +60,8 @@ export interface GroupOptions {
   /** If false, a disk writes only when `write` is called. */
   readonly writesAtOnce?: boolean;
   /**
-   * What the driver does during a disk write: take the next `Ready` (pipelined, the default), take only urgent messages (urgent), or send
-   * nothing (taciturn).
+   * What the driver does during a disk write: take the next `Ready` (pipelined, the default), take only
+   * urgent messages (urgent), or send nothing (taciturn).
    */
   readonly driver?: 'pipelined' | 'urgent' | 'taciturn';
   /** A planted fault of drivers or disks, which proves that the checker detects it. */
@@ -309,7 +309,10 @@ export class ReplicaGroup {
     }
   }
 
-  /** Advances time to the next deadline of any replica, at most to `untilMs`, and ticks the replicas that are due. */
+  /**
+   * Advances time to the next deadline of any replica, at most to `untilMs`, and ticks the replicas that are
+   * due.
+   */
   advance(untilMs: number): void {
     let next = untilMs;
     for (const { raft } of this.members.values()) {
@@ -330,7 +333,10 @@ export class ReplicaGroup {
     }
   }
 
-  /** Runs for `durationMs` without faults except `isLost`. Deadlines drive the time, and messages arrive immediately. */
+  /**
+   * Runs for `durationMs` without faults except `isLost`. Deadlines drive the time, and messages arrive
+   * immediately.
+   */
   run(durationMs: number, isLost?: (message: RaftMessage) => boolean): void {
     const untilMs = this.nowMs + durationMs;
     for (let left = 200_000; this.nowMs < untilMs; left--) {
@@ -583,7 +589,10 @@ export class ReplicaGroup {
 
   // --- conditions after recovery ---
 
-  /** All running replicas must follow one leader and have the same log and image. Returns what is wrong, or undefined. */
+  /**
+   * All running replicas must follow one leader and have the same log and image. Returns what is wrong, or
+   * undefined.
+   */
   disagreement(): string | undefined {
     const { leader } = this;
     if (leader === undefined) return 'no leader';

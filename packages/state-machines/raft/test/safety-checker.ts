@@ -1,5 +1,6 @@
-// Checks Raft's safety properties on every event (Raft, figure 3), and the rules they depend on: one vote per term, acknowledged entries
-// are on disk, committed entries are on the disks of a majority. A violation throws with the property's name.
+// Checks Raft's safety properties on every event (Raft, figure 3), and the rules they depend on: one vote per
+// term, acknowledged entries are on disk, committed entries are on the disks of a majority. A violation
+// throws with the property's name.
 
 import type { Offset, Term } from '@tidemark/core';
 import { findVoter, replicaName } from '@tidemark/raft';
@@ -69,7 +70,10 @@ export class SafetyChecker {
     check(complete, 'leader completeness', { name, term, committed: this.committedEnd, end: log.end });
   }
 
-  /** The replica crashed before its term was on disk, so no other replica knows of it. A single voter becomes leader before that write. */
+  /**
+   * The replica crashed before its term was on disk, so no other replica knows of it. A single voter becomes
+   * leader before that write.
+   */
   forgot(self: ReplicaKey, term: Term): void {
     if (this.#leaders.get(term) !== replicaName(self)) return;
     this.#leaders.delete(term);
@@ -177,7 +181,9 @@ export class SafetyChecker {
     });
   }
 
-  /** The log on disk was truncated to `endOffset`. Acknowledged entries may only be truncated in a newer term. */
+  /**
+   * The log on disk was truncated to `endOffset`. Acknowledged entries may only be truncated in a newer term.
+   */
   cut(self: ReplicaKey, endOffset: Offset, diskTerm: Term): void {
     const known = this.#acknowledged.get(replicaName(self));
     const stays = known === undefined || known.term < diskTerm || known.endOffset <= endOffset;

@@ -1,4 +1,5 @@
-// The random number generator of these tests: mulberry32, which gives the same sequence for a seed on every machine.
+// The random number generator of these tests: mulberry32, which gives the same sequence for a seed on every
+// machine.
 
 import { randomBelow, type Prng } from '@tidemark/core';
 

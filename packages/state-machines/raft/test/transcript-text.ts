@@ -1,5 +1,5 @@
-// Formats events and messages for transcripts. `t2@5` is a log up to offset 5 whose last entry has term 2. An entry is named by the
-// position at which it ends. `2B` is node 2 with its second disk.
+// Formats events and messages for transcripts. `t2@5` is a log up to offset 5 whose last entry has term 2. An
+// entry is named by the position at which it ends. `2B` is node 2 with its second disk.
 
 import type { Entry, LogPosition, RaftMessage, ReplicaKey, VoterSet } from '@tidemark/raft';
 import { decodeVoters } from '@tidemark/raft';

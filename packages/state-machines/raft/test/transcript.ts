@@ -1,4 +1,5 @@
-// Runs a transcript. A block consists of commands, a line `----` and the observed events, up to an empty line. One command per line:
+// Runs a transcript. A block consists of commands, a line `----` and the observed events, up to an empty
+// line. One command per line:
 //
 //   group 1 2 3 [observers 4 5] [name=value ...]   creates a new group; names are from RaftTiming and RaftLimits, or preferredLeader
 //   disk 3 term 4 log 1 1 2                        before `start`: the disk's content, one entry for each term

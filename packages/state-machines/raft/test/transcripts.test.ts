@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { Transcript } from './transcript.ts';
 
-// Each file contains commands and the events they must cause. REWRITE=1 replaces the expected events with the observed ones. Review the
-// diff before committing it.
+// Each file contains commands and the events they must cause. REWRITE=1 replaces the expected events with the
+// observed ones. Review the diff before committing it.
 const folder = new URL('./transcripts/', import.meta.url);
 const rewrites = process.env['REWRITE'] === '1';
 

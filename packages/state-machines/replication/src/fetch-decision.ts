@@ -1,8 +1,9 @@
-// Decides whether a follower can continue from its position (rules 1 and 2; KIP-101, KIP-279, KIP-595; Kafka's Partition.readRecords).
+// Decides whether a follower can continue from its position (rules 1 and 2; KIP-101, KIP-279, KIP-595;
+// Kafka's Partition.readRecords).
 //
-// The leader looks up the follower's last epoch in its own log. If that epoch ended there before the follower's position, or does not
-// exist, the logs have diverged. The response then contains the leader's largest epoch that is not above the follower's, and its end
-// offset.
+// The leader looks up the follower's last epoch in its own log. If that epoch ended there before the
+// follower's position, or does not exist, the logs have diverged. The response then contains the leader's
+// largest epoch that is not above the follower's, and its end offset.
 
 import {
   failure,
@@ -46,20 +47,25 @@ export interface FetchOutOfRange {
   readonly type: 'outOfRange';
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
-  /** The state of producers at `logStartOffset`, encoded by the log. `validateFetchPosition` does not set it. */
+  /**
+   * The state of producers at `logStartOffset`, encoded by the log. `validateFetchPosition` does not set it.
+   */
   readonly producers?: Uint8Array | undefined;
 }
 
 /**
- * Errors: FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, STALE_BROKER_EPOCH, NOT_LEADER_OR_FOLLOWER (the broker has no replica of this
- * partition).
+ * Errors: FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, STALE_BROKER_EPOCH, NOT_LEADER_OR_FOLLOWER (the broker
+ * has no replica of this partition).
  */
 export interface FetchRejected {
   readonly type: 'rejected';
   readonly failure: Failure;
 }
 
-/** The follower may have missed a tombstone or a transaction marker that compaction has removed. It must delete its log. */
+/**
+ * The follower may have missed a tombstone or a transaction marker that compaction has removed. It must
+ * delete its log.
+ */
 export interface FullResyncRequired {
   readonly type: 'copyAgain';
 }
@@ -87,21 +93,23 @@ export function validateFetchPosition(
   log: LeaderLog,
 ): FetchDecision {
   const { logStartOffset, logEndOffset } = log;
-  // The follower's epochs do not matter here, because the leader has deleted the next records that the follower needs.
+  // The follower's epochs do not matter here, because the leader has deleted the next records that the
+  // follower needs.
   if (fetchOffset < logStartOffset) return { type: 'outOfRange', logStartOffset, logEndOffset };
   if (lastFetchedEpoch < 0) {
     return fetchOffset > logEndOffset ? { type: 'outOfRange', logStartOffset, logEndOffset } : ACCEPTED;
   }
   const known = log.endOffsetForEpoch(lastFetchedEpoch as LeaderEpoch);
   if (known === undefined) {
-    // A follower in the current epoch cannot have batches of a later one. If it does, do not truncate its log based on a guess.
+    // A follower in the current epoch cannot have batches of a later one. If it does, do not truncate its log
+    // based on a guess.
     const message = `The follower has batches of leader epoch ${lastFetchedEpoch}, which this leader does not know.`;
     return { type: 'rejected', failure: failure('UNKNOWN_LEADER_EPOCH', message) };
   }
   const { epoch, endOffset } = known;
   if (epoch < lastFetchedEpoch || endOffset < fetchOffset) return { type: 'diverging', epoch, endOffset };
-  // The leader has deleted its records at the follower's log end, with their epoch. The follower may have uncommitted records there, so it
-  // must restart at the log start offset. No committed record is lost.
+  // The leader has deleted its records at the follower's log end, with their epoch. The follower may have
+  // uncommitted records there, so it must restart at the log start offset. No committed record is lost.
   const first = log.epochAt(logStartOffset) ?? -1;
   return fetchOffset === logStartOffset && lastFetchedEpoch < first
     ? { type: 'outOfRange', logStartOffset, logEndOffset }

@@ -1,10 +1,11 @@
 // The leader's view of one follower: its position, its lag, and whether it can be in sync.
 //
-// A follower counts as caught up when it reaches a mark: a log end offset that the leader had at an earlier time (rule 5). A new mark is
-// set whenever the follower reaches the old one. Compared with the current log end offset, no follower of a busy leader would ever be
-// caught up. Kafka uses the log end offset at the previous fetch. Here several batches can be in flight, and an acknowledgement can belong
-// to a batch sent several acknowledgements ago, so the mark stays until it is reached. A lag of up to half the limit never counts as
-// exceeding it, and a lag above the limit is always detected.
+// A follower counts as caught up when it reaches a mark: a log end offset that the leader had at an earlier
+// time (rule 5). A new mark is set whenever the follower reaches the old one. Compared with the current log
+// end offset, no follower of a busy leader would ever be caught up. Kafka uses the log end offset at the
+// previous fetch. Here several batches can be in flight, and an acknowledgement can belong to a batch sent
+// several acknowledgements ago, so the mark stays until it is reached. A lag of up to half the limit never
+// counts as exceeding it, and a lag above the limit is always detected.
 
 import type { BrokerEpoch, BrokerId } from '@tidemark/core';
 import type { BrokerView } from './partition-view.ts';
@@ -54,8 +55,8 @@ export class FollowerProgress {
   }
 
   /**
-   * Whether the last request came from the registered incarnation and the broker is active. Only then can the follower join the ISR
-   * (KIP-903).
+   * Whether the last request came from the registered incarnation and the broker is active. Only then can the
+   * follower join the ISR (KIP-903).
    */
   get isEligible(): boolean {
     return this.isActive && this.brokerEpoch === this.registeredEpoch;
@@ -94,7 +95,10 @@ export class FollowerProgress {
     }
   }
 
-  /** Called when the leader appends. A caught-up follower begins to lag now, regardless of how long the leader was idle. */
+  /**
+   * Called when the leader appends. A caught-up follower begins to lag now, regardless of how long the leader
+   * was idle.
+   */
   leaderAppended(previousEndOffset: number, endOffset: number, nowMs: number): void {
     if (this.acknowledgedOffset < previousEndOffset) return;
     this.#caughtUpMs = nowMs;

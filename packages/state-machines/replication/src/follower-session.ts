@@ -1,9 +1,9 @@
-// The follower's side of a fetch session with one leader broker, for all partitions followed there. Collects changes into messages, assigns
-// responses to partitions, and opens a new session when the leader has lost the old one, a message is missing, or the leader is silent for
-// too long.
+// The follower's side of a fetch session with one leader broker, for all partitions followed there. Collects
+// changes into messages, assigns responses to partitions, and opens a new session when the leader has lost
+// the old one, a message is missing, or the leader is silent for too long.
 //
-// Contract: the cost depends on the number of changes, not of partitions, except once when a session is lost. At most `windowBytes` plus
-// one read of the leader wait here to be appended.
+// Contract: the cost depends on the number of changes, not of partitions, except once when a session is lost.
+// At most `windowBytes` plus one read of the leader wait here to be appended.
 
 import { invariant, totalByteLength, type BrokerEpoch, type Offset } from '@tidemark/core';
 import type { RequestedPosition } from './partition-follower.ts';
@@ -25,7 +25,10 @@ export interface FollowerSessionOptions {
   readonly windowBytes: number;
   /** An empty message is sent after this time without another one, in ms. */
   readonly keepAliveMs: number;
-  /** A new session is opened after this time without a message from the leader, in ms. Several times `keepAliveMs`. */
+  /**
+   * A new session is opened after this time without a message from the leader, in ms. Several times
+   * `keepAliveMs`.
+   */
   readonly timeoutMs: number;
   readonly nowMs: number;
 }
@@ -147,7 +150,10 @@ export class FollowerSession<P> {
     if (slot.isSent) this.#logStarts.add(slot);
   }
 
-  /** Called when `bytes` of received batches were appended or discarded. Allows the leader to send the same amount again. */
+  /**
+   * Called when `bytes` of received batches were appended or discarded. Allows the leader to send the same
+   * amount again.
+   */
   consumed(bytes: number): void {
     invariant(bytes <= this.#waitingBytes, 'received bytes are consumed once', {
       bytes,

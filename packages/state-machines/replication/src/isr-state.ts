@@ -1,9 +1,10 @@
-// The leader's view of a partition's in-sync replicas: the ISR committed by the controller, and at most one pending proposal (KIP-497,
-// Kafka's PartitionState).
+// The leader's view of a partition's in-sync replicas: the ISR committed by the controller, and at most one
+// pending proposal (KIP-497, Kafka's PartitionState).
 //
-// While the outcome of a proposal is unknown, the members of both the committed and the proposed ISR count as in sync. This is the maximal
-// ISR, and the high watermark waits for all of it. A definite rejection ends the proposal. After a timeout or a lost response, the same
-// proposal is sent again. If an error shows that the controller has a newer state, the leader waits for the metadata.
+// While the outcome of a proposal is unknown, the members of both the committed and the proposed ISR count as
+// in sync. This is the maximal ISR, and the high watermark waits for all of it. A definite rejection ends the
+// proposal. After a timeout or a lost response, the same proposal is sent again. If an error shows that the
+// controller has a newer state, the leader waits for the metadata.
 
 import {
   invariant,
@@ -52,7 +53,10 @@ export const PROPOSAL_BACKOFF_MS = 200;
 
 interface Pending {
   readonly proposal: IsrProposal;
-  /** Time of the next attempt: -Infinity before the first one, Infinity while it is in flight or waits for new metadata. */
+  /**
+   * Time of the next attempt: -Infinity before the first one, Infinity while it is in flight or waits for new
+   * metadata.
+   */
   sendAtMs: number;
 }
 
@@ -118,9 +122,10 @@ export class IsrState {
   }
 
   /**
-   * Whether commits and deletions must wait for this replica. This applies to the maximal ISR. It also applies to a replica removed by a
-   * controller response that arrived before the corresponding metadata: if min.insync.replicas was raised just before, the controller may
-   * keep the replica eligible, which requires that it has all committed records.
+   * Whether commits and deletions must wait for this replica. This applies to the maximal ISR. It also
+   * applies to a replica removed by a controller response that arrived before the corresponding metadata: if
+   * min.insync.replicas was raised just before, the controller may keep the replica eligible, which requires
+   * that it has all committed records.
    */
   holdsBack(id: BrokerId): boolean {
     return this.isMaximal(id) || this.#leaving.includes(id);
@@ -159,7 +164,10 @@ export class IsrState {
     if (view.partitionEpoch === this.#partitionEpoch) this.#leaving = [];
   }
 
-  /** Adopts a newer state and drops the pending proposal, which can no longer be accepted. Returns false if the state is not newer. */
+  /**
+   * Adopts a newer state and drops the pending proposal, which can no longer be accepted. Returns false if
+   * the state is not newer.
+   */
   #adopt({
     isr,
     partitionEpoch,

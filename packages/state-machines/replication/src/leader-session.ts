@@ -1,9 +1,11 @@
-// The leader's side of a fetch session with one follower broker, for all partitions that it follows here. Selects the next partition to
-// read, round-robin, while the follower has credit. Collects batches, high watermarks and log start offsets into messages.
+// The leader's side of a fetch session with one follower broker, for all partitions that it follows here.
+// Selects the next partition to read, round-robin, while the follower has credit. Collects batches, high
+// watermarks and log start offsets into messages.
 //
-// Contract: the cost depends on the number of partitions with something to send, not of all partitions. Each partition gets one read per
-// turn. A read returns at least one batch, so the credit can be exceeded by the reads in progress, but not by more.
-// Partitions that catch up take about half of the credit at most, and their reads pass through a `CatchUpQueue`.
+// Contract: the cost depends on the number of partitions with something to send, not of all partitions. Each
+// partition gets one read per turn. A read returns at least one batch, so the credit can be exceeded by the
+// reads in progress, but not by more. Partitions that catch up take about half of the credit at most, and
+// their reads pass through a `CatchUpQueue`.
 
 import { invariant, totalByteLength, type BrokerEpoch, type LeaderEpoch, type Offset } from '@tidemark/core';
 import { CatchUpQueue, type Piece } from './catch-up-queue.ts';
@@ -27,7 +29,9 @@ export interface LeaderSessionOptions<P> {
   readonly isCatchingUp: (partition: P) => boolean;
   /** Maximum size of one read in bytes, unless a single batch is larger (`replica.fetch.max.bytes`). */
   readonly maxReadBytes: number;
-  /** A message is complete when it contains this many bytes of batches (`replica.fetch.response.max.bytes`). */
+  /**
+   * A message is complete when it contains this many bytes of batches (`replica.fetch.response.max.bytes`).
+   */
   readonly maxMessageBytes: number;
   /** An empty message is sent after this time without another one, in ms. */
   readonly keepAliveMs: number;
@@ -250,8 +254,8 @@ export class LeaderSession<P> {
   }
 
   /**
-   * Returns the next read, if there is one and the follower has credit. Several reads can be in progress, but only one per partition. A
-   * partition for which `mayRead` returns false keeps its turn.
+   * Returns the next read, if there is one and the follower has credit. Several reads can be in progress, but
+   * only one per partition. A partition for which `mayRead` returns false keeps its turn.
    */
   nextRead(mayRead: (partition: P) => boolean = always): LogReadRequest<P> | undefined {
     const session = this.#session;
@@ -343,7 +347,10 @@ export class LeaderSession<P> {
     return session.catchUp.sent(message.sequence, nowMs) ? { ...message, wantsReceipt: true } : message;
   }
 
-  /** Ends the session if the follower was silent for too long. Returns the partitions that are no longer followed. */
+  /**
+   * Ends the session if the follower was silent for too long. Returns the partitions that are no longer
+   * followed.
+   */
   tick(nowMs: number): readonly P[] {
     const session = this.#session;
     if (session === undefined || nowMs - session.lastHeardMs < this.#options.timeoutMs) return [];

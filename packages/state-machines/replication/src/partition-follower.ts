@@ -1,10 +1,11 @@
-// The follower state machine of one partition during one leader epoch: determines the fetch position, handles the leader's responses and
-// tracks the high watermark. Every epoch gets a new instance even if the leader stays the same (KAFKA-7164), so that the position is
-// validated again.
+// The follower state machine of one partition during one leader epoch: determines the fetch position, handles
+// the leader's responses and tracks the high watermark. Every epoch gets a new instance even if the leader
+// stays the same (KAFKA-7164), so that the position is validated again.
 //
-// Contract: every input returns the next step. The steps that take time (truncate, truncateFully, startInside, copyAgain) end with `truncated`, and
-// nothing is fetched or appended before. The high watermark never exceeds the durably replicated records. It only decreases if records
-// below it are truncated, which the step indicates.
+// Contract: every input returns the next step. The steps that take time (truncate, truncateFully,
+// startInside, copyAgain) end with `truncated`, and nothing is fetched or appended before. The high watermark
+// never exceeds the durably replicated records. It only decreases if records below it are truncated, which
+// the step indicates.
 
 import { invariant, type ErrorName, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import type {
@@ -60,11 +61,20 @@ export type FollowerStep =
   | { readonly type: 'append' }
   /** Nothing to do. */
   | { readonly type: 'none' }
-  /** Call `resume` at this monotonic time, not earlier. Infinity: wait for metadata with a new epoch, or until this broker is removed. */
+  /**
+   * Call `resume` at this monotonic time, not earlier. Infinity: wait for metadata with a new epoch, or until
+   * this broker is removed.
+   */
   | { readonly type: 'wait'; readonly untilMs: number; readonly failure: Failure | undefined }
-  /** Remove everything at and above `to`, and the epochs that begin there even if there are no records. Then call `truncated`. */
+  /**
+   * Remove everything at and above `to`, and the epochs that begin there even if there are no records. Then
+   * call `truncated`.
+   */
   | { readonly type: 'truncate'; readonly to: Offset; readonly losesCommitted: boolean }
-  /** Remove everything and restart the log at `to`, with the leader's state of producers. Then call `truncated`. */
+  /**
+   * Remove everything and restart the log at `to`, with the leader's state of producers. Then call
+   * `truncated`.
+   */
   | {
       readonly type: 'truncateFully';
       readonly to: Offset;
@@ -130,7 +140,10 @@ export class PartitionFollower {
     this.#backoffMs = backoffMs;
   }
 
-  /** Records below this offset are committed. It never exceeds the records that this replica has durably replicated. */
+  /**
+   * Records below this offset are committed. It never exceeds the records that this replica has durably
+   * replicated.
+   */
   get highWatermark(): Offset {
     return this.#highWatermark;
   }
@@ -162,8 +175,8 @@ export class PartitionFollower {
   }
 
   /**
-   * Handles the leader's response to `requested`. Responses to earlier requests are ignored: the log has changed since, and truncating it based
-   * on an old response would lose records.
+   * Handles the leader's response to `requested`. Responses to earlier requests are ignored: the log has
+   * changed since, and truncating it based on an old response would lose records.
    */
   onResponse(
     requested: RequestedPosition,
@@ -190,14 +203,17 @@ export class PartitionFollower {
     }
   }
 
-  /** Called when the log rejected the batches, because the disk is full or they do not follow the log end. They will be requested again. */
+  /**
+   * Called when the log rejected the batches, because the disk is full or they do not follow the log end.
+   * They will be requested again.
+   */
   appendFailed(nowMs: number): FollowerStep {
     return this.#wait(nowMs, undefined);
   }
 
   /**
-   * Called when this replica has durably replicated everything below `acknowledgeableEnd`, and after responses. Returns whether the high
-   * watermark advanced.
+   * Called when this replica has durably replicated everything below `acknowledgeableEnd`, and after
+   * responses. Returns whether the high watermark advanced.
    */
   advance(acknowledgeableEnd: Offset): boolean {
     if (this.#leader === undefined || this.#state.type === 'truncating') return false;
@@ -208,8 +224,8 @@ export class PartitionFollower {
   }
 
   /**
-   * The offset below which records can be deleted because the leader has deleted them, limited to committed records. Undefined if there are
-   * none.
+   * The offset below which records can be deleted because the leader has deleted them, limited to committed
+   * records. Undefined if there are none.
    */
   deletableBefore(log: FollowerLog): Offset | undefined {
     if (this.#leader === undefined || this.#state.type === 'truncating') return undefined;
@@ -217,7 +233,10 @@ export class PartitionFollower {
     return offset > log.logStartOffset ? offset : undefined;
   }
 
-  /** Called when a truncation or restart of the log is durable. The log removes whole batches, so it may end below the requested offset. */
+  /**
+   * Called when a truncation or restart of the log is durable. The log removes whole batches, so it may end
+   * below the requested offset.
+   */
   truncated(log: FollowerLog): FollowerStep {
     if (this.#state.type !== 'truncating') return NOTHING;
     const { logStartOffset, nextOffset } = log;
@@ -243,7 +262,8 @@ export class PartitionFollower {
     if (baseOffset < nextOffset) return NOTHING;
     if (!isIntact || baseOffset > nextOffset || lastEpoch > this.leaderEpoch)
       return this.#wait(nowMs, undefined);
-    // DeleteRecords can move the start of the leader's log into a batch. A log that is not empty always ends at a batch boundary.
+    // DeleteRecords can move the start of the leader's log into a batch. A log that is not empty always ends
+    // at a batch boundary.
     const isInside = firstBatchOffset < nextOffset;
     // DeleteRecords can also empty a log while a transaction is open. The leader assumes that a follower with
     // an empty log needs no earlier transaction's marker, and compaction may have removed the marker. So the
@@ -264,8 +284,8 @@ export class PartitionFollower {
     nowMs: number,
   ): FollowerStep {
     const { nextOffset } = log;
-    // Either the leader has deleted everything up to the end of this log, or this log is empty and starts above the leader's end, at the
-    // start offset of another leader.
+    // Either the leader has deleted everything up to the end of this log, or this log is empty and starts
+    // above the leader's end, at the start offset of another leader.
     const isBehind = nextOffset <= logStartOffset;
     const isBeyond = nextOffset > logEndOffset && log.logStartOffset === nextOffset;
     if (!isBehind && !isBeyond) return this.#wait(nowMs, undefined);

@@ -1,8 +1,10 @@
-// The leader state machine of one partition during one leader epoch: tracks the followers' progress, the in-sync replicas and the high
-// watermark. Inputs are events with their time. Outputs are high watermark changes and proposals for the controller.
+// The leader state machine of one partition during one leader epoch: tracks the followers' progress, the
+// in-sync replicas and the high watermark. Inputs are events with their time. Outputs are high watermark
+// changes and proposals for the controller.
 //
-// Contract: every member of the maximal ISR has durably replicated everything below the high watermark. The high watermark never decreases.
-// It does not advance while the committed ISR is smaller than min.insync.replicas or the leader is isolated from the controller.
+// Contract: every member of the maximal ISR has durably replicated everything below the high watermark. The
+// high watermark never decreases. It does not advance while the committed ISR is smaller than
+// min.insync.replicas or the leader is isolated from the controller.
 
 import {
   failure,
@@ -52,7 +54,10 @@ export interface PartitionLeaderOptions {
   readonly view: PartitionView;
   readonly brokers: BrokerLookup;
   readonly settings: LeaderSettings;
-  /** The log end offset, where this epoch begins. No write may be queued, because a failed write would change the log end. */
+  /**
+   * The log end offset, where this epoch begins. No write may be queued, because a failed write would change
+   * the log end.
+   */
   readonly epochStartOffset: Offset;
   readonly acknowledgeableEndOffset: Offset;
   readonly logStartOffset: Offset;
@@ -77,7 +82,8 @@ const NOTHING: LeaderOutput = { highWatermarkMoved: false, proposal: undefined }
 const MOVED: LeaderOutput = { highWatermarkMoved: true, proposal: undefined };
 
 /**
- * The high watermark waits for a follower that lags by at most replica.lag.time.max.ms divided by this number, so that it can join the ISR.
+ * The high watermark waits for a follower that lags by at most replica.lag.time.max.ms divided by this
+ * number, so that it can join the ISR.
  */
 const JOINING_LAG_DIVISOR = 10;
 
@@ -93,7 +99,10 @@ export class PartitionLeader {
   #logEndOffset: Offset;
   #acknowledgeable: Offset;
   #highWatermark: Offset;
-  /** Records below this offset are deleted, and clients may have been notified. A replica that still has them cannot join the ISR. */
+  /**
+   * Records below this offset are deleted, and clients may have been notified. A replica that still has them
+   * cannot join the ISR.
+   */
   #deletedBefore: Offset;
   #eligible: readonly BrokerId[] = [];
   #isIsolated = false;
@@ -127,8 +136,8 @@ export class PartitionLeader {
   }
 
   /**
-   * Whether the high watermark has reached that of earlier leaders. Until then, the end of the committed records is unknown (KIP-207,
-   * OFFSET_NOT_AVAILABLE).
+   * Whether the high watermark has reached that of earlier leaders. Until then, the end of the committed
+   * records is unknown (KIP-207, OFFSET_NOT_AVAILABLE).
    */
   get isHighWatermarkKnown(): boolean {
     return this.#highWatermark >= this.epochStartOffset;
@@ -163,7 +172,10 @@ export class PartitionLeader {
     return this.#advance(nowMs) ? MOVED : NOTHING;
   }
 
-  /** Handles a follower's request to continue from its position. Its progress is recorded only if the position is accepted. */
+  /**
+   * Handles a follower's request to continue from its position. Its progress is recorded only if the position
+   * is accepted.
+   */
   onFollowerFetch(
     request: FollowerFetchRequest,
     log: LeaderLog,
@@ -183,8 +195,9 @@ export class PartitionLeader {
   }
 
   /**
-   * Whether the follower, which has everything below `offset`, may need a tombstone or a transaction marker that compaction has removed from
-   * `log`. If so, it must not be sent batches across a gap below `log.purgeOffset`, and must copy the partition again instead.
+   * Whether the follower, which has everything below `offset`, may need a tombstone or a transaction marker
+   * that compaction has removed from `log`. If so, it must not be sent batches across a gap below
+   * `log.purgeOffset`, and must copy the partition again instead.
    */
   mayMissPurges(broker: BrokerId, offset: Offset, log: LeaderLog): boolean {
     if (offset >= log.purgeOffset) return false;
@@ -205,7 +218,10 @@ export class PartitionLeader {
     return this.#followers.some(({ id, isEligible }) => isEligible && !this.#isr.isCommitted(id));
   }
 
-  /** Handles an acknowledgement. Ignored if the follower's position was not accepted or if it acknowledges more than the log contains. */
+  /**
+   * Handles an acknowledgement. Ignored if the follower's position was not accepted or if it acknowledges
+   * more than the log contains.
+   */
   followerAcknowledged(acknowledgement: FollowerAcknowledgement, nowMs: number): LeaderOutput {
     const follower = this.#followerOf(acknowledgement);
     if (!(follower instanceof FollowerProgress)) return NOTHING;
@@ -225,7 +241,10 @@ export class PartitionLeader {
     return this.#onFollowerProgress(follower, nowMs);
   }
 
-  /** Called when records below `offset` were deleted here on request. Replicas that still have them can no longer join the ISR. */
+  /**
+   * Called when records below `offset` were deleted here on request. Replicas that still have them can no
+   * longer join the ISR.
+   */
   deletedBefore(offset: Offset): void {
     const highWatermark = this.#highWatermark;
     invariant(offset <= highWatermark, 'only committed records are deleted', { offset, highWatermark });
@@ -233,8 +252,9 @@ export class PartitionLeader {
   }
 
   /**
-   * Whether every replica that can become the leader has deleted the records below `offset`, so that they cannot reappear. This requires
-   * that all in-sync replicas have deleted them, and that there are enough of them that no replica outside the ISR is eligible (KIP-966).
+   * Whether every replica that can become the leader has deleted the records below `offset`, so that they
+   * cannot reappear. This requires that all in-sync replicas have deleted them, and that there are enough of
+   * them that no replica outside the ISR is eligible (KIP-966).
    */
   isDeletedBefore(offset: Offset): boolean {
     if (!this.#hasEnough()) return false;
@@ -243,7 +263,10 @@ export class PartitionLeader {
     );
   }
 
-  /** Removes lagging followers from the ISR, stops waiting for slow ones, and repeats proposals that got no response. */
+  /**
+   * Removes lagging followers from the ISR, stops waiting for slow ones, and repeats proposals that got no
+   * response.
+   */
   tick(nowMs: number): LeaderOutput {
     return this.#output(nowMs);
   }
@@ -265,7 +288,10 @@ export class PartitionLeader {
     return deadlineMs;
   }
 
-  /** Called when the partition's metadata, one of its brokers or the settings have changed. Older metadata is ignored. */
+  /**
+   * Called when the partition's metadata, one of its brokers or the settings have changed. Older metadata is
+   * ignored.
+   */
   metadataChanged(
     view: PartitionView,
     brokers: BrokerLookup,
@@ -289,8 +315,8 @@ export class PartitionLeader {
   }
 
   /**
-   * Isolated means that the controller has not responded for longer than the session timeout. Another broker may lead by now, so this leader
-   * accepts and acknowledges nothing (rule 10).
+   * Isolated means that the controller has not responded for longer than the session timeout. Another broker
+   * may lead by now, so this leader accepts and acknowledges nothing (rule 10).
    */
   setIsolated(isIsolated: boolean, nowMs: number): LeaderOutput {
     this.#isIsolated = isIsolated;
@@ -315,7 +341,10 @@ export class PartitionLeader {
     return failure('NOT_ENOUGH_REPLICAS', this.#shortfall());
   }
 
-  /** Called when the high watermark has passed an append with acks=all. If too few replicas are in sync by then, the outcome is unknown. */
+  /**
+   * Called when the high watermark has passed an append with acks=all. If too few replicas are in sync by
+   * then, the outcome is unknown.
+   */
   checkCommitted(): Failure | undefined {
     return this.#hasEnough() ? undefined : failure('NOT_ENOUGH_REPLICAS_AFTER_APPEND', this.#shortfall());
   }
@@ -374,7 +403,8 @@ export class PartitionLeader {
   }
 
   #output(nowMs: number): LeaderOutput {
-    // Evaluate proposals first: a replica that qualifies for the ISR with the current high watermark must hold back the next one.
+    // Evaluate proposals first: a replica that qualifies for the ISR with the current high watermark must
+    // hold back the next one.
     this.#reconsider(nowMs);
     const proposal = this.#isr.takeProposal(nowMs);
     const highWatermarkMoved = this.#advance(nowMs);

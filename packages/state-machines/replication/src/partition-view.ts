@@ -1,5 +1,5 @@
-// Inputs of a replica: the partition and brokers in the metadata, its log, and its settings. The types are subsets of the controller's
-// images and of the log, which can be passed directly.
+// Inputs of a replica: the partition and brokers in the metadata, its log, and its settings. The types are
+// subsets of the controller's images and of the log, which can be passed directly.
 
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch } from '@tidemark/core';
 
@@ -36,7 +36,10 @@ export interface EpochEnd {
   readonly endOffset: Offset;
 }
 
-/** The parts of its log that a leader uses. The leader's own epoch is assigned in the log even before the first append. */
+/**
+ * The parts of its log that a leader uses. The leader's own epoch is assigned in the log even before the
+ * first append.
+ */
 export interface LeaderLog {
   readonly logStartOffset: Offset;
   /** End of the written and readable data. */

@@ -1,5 +1,5 @@
-// Binary encoding of the fetch session messages: version, type, then the fields in order (unsigned varints, with a length before bytes).
-// Batches are sent unchanged. Messages of another version are rejected.
+// Binary encoding of the fetch session messages: version, type, then the fields in order (unsigned varints,
+// with a length before bytes). Batches are sent unchanged. Messages of another version are rejected.
 
 import {
   byteString,
@@ -155,8 +155,8 @@ const slotList = listOf(count);
 const subscriptionList = listOf(subscription);
 const logStartList = listOf(struct<SlotLogStart>({ slot: count, logStartOffset: offset }));
 
-// These messages are sent for every batch and follower, in both directions. Their common fields are encoded explicitly, because a struct
-// looks up fields by name, which would cost more than the rest of the message.
+// These messages are sent for every batch and follower, in both directions. Their common fields are encoded
+// explicitly, because a struct looks up fields by name, which would cost more than the rest of the message.
 
 function readOffset(reader: FieldReader): Offset {
   return reader.unsigned() as Offset;
@@ -295,8 +295,9 @@ function readLeader(reader: FieldReader): LeaderMessage {
 }
 
 /**
- * Returns the parts of the encoded message. Large batches are not copied. The first part starts with `prefixBytes` zero bytes for the caller to fill in.
- * `allocate` is called once, for the memory of the other fields.
+ * Returns the parts of the encoded message. Large batches are not copied. The first part starts with
+ * `prefixBytes` zero bytes for the caller to fill in. `allocate` is called once, for the memory of the other
+ * fields.
  */
 export function encodeSessionMessage(
   message: SessionMessage,

@@ -1,8 +1,10 @@
-// Messages between a follower broker and a leader broker, for all partitions that the one follows and the other leads. They form a session
-// in which only changes are sent. Both directions are numbered, so that a missing message is detected and a new session opened.
+// Messages between a follower broker and a leader broker, for all partitions that the one follows and the
+// other leads. They form a session in which only changes are sent. Both directions are numbered, so that a
+// missing message is detected and a new session opened.
 //
-// A slot identifies one position of one partition and is never reused. To continue from another position, after a truncation or in a new
-// epoch, the follower uses a new slot. Late responses for the old slot are thereby recognized.
+// A slot identifies one position of one partition and is never reused. To continue from another position,
+// after a truncation or in a new epoch, the follower uses a new slot. Late responses for the old slot are
+// thereby recognized.
 
 import type { BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, TopicId } from '@tidemark/core';
 import type {
@@ -125,7 +127,10 @@ export interface ResetMessage {
 
 export type SessionMessage = FollowerMessage | LeaderMessage | ResetMessage;
 
-/** Maximum number of subscriptions, acknowledgements or responses without batches per message. The rest is sent with the next one. */
+/**
+ * Maximum number of subscriptions, acknowledgements or responses without batches per message. The rest is
+ * sent with the next one.
+ */
 export const MAX_MESSAGE_ENTRIES = 4096;
 
 /** Positive if `one` is the later session of the same broker. */

@@ -1,5 +1,6 @@
-// A log reduced to what replication needs: the epoch and value of each record, and the assigned epochs. Lookups work like LeaderEpochCache
-// of the log package. Truncation is per record, as with batches of one record.
+// A log reduced to what replication needs: the epoch and value of each record, and the assigned epochs.
+// Lookups work like LeaderEpochCache of the log package. Truncation is per record, as with batches of one
+// record.
 
 import type { LeaderEpoch, Offset } from '@tidemark/core';
 import type { EpochEnd, FollowerLog, LeaderLog } from '@tidemark/replication';

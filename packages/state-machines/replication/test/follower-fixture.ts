@@ -78,7 +78,9 @@ export class FollowerFixture {
     return this.take(this.follower.onResponse(requested, response, this.log, this.nowMs));
   }
 
-  /** Exchanges messages with the leader until the follower has all records. `highWatermark` is the leader's. */
+  /**
+   * Exchanges messages with the leader until the follower has all records. `highWatermark` is the leader's.
+   */
   follow(leader: EpochLog, highWatermark: number = leader.logEndOffset): this {
     for (let round = 0; round < 20; round++) {
       const decision = validateFetchPosition(this.position!, leader);

@@ -76,7 +76,8 @@ describe('the high watermark of a leader (rule 4)', () => {
       .pass(LAG_MS + 1)
       .tick();
     expect(fixture.proposed).to.deep.equal([1]);
-    // min.insync.replicas was raised to 2 just before, so the controller keeps broker 2 eligible. Its response arrives before the metadata.
+    // min.insync.replicas was raised to 2 just before, so the controller keeps broker 2 eligible. Its
+    // response arrives before the metadata.
     fixture.commit();
     expect(fixture.isr).to.deep.equal([1]);
     expect(fixture.hw, '2 may have everything').to.equal(10);

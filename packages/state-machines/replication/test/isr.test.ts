@@ -98,7 +98,8 @@ describe('joining the ISR (rule 5)', () => {
 
   it('requires the same of a replica that was in sync recently', () => {
     const fixture = new LeaderFixture({ logEnd: 10, highWatermark: 3 });
-    // Broker 3 was fenced and returns in the same incarnation, before it has fetched everything that earlier leaders may have committed.
+    // Broker 3 was fenced and returns in the same incarnation, before it has fetched everything that earlier
+    // leaders may have committed.
     fixture.brokers.get(3)!.fenced = true;
     fixture.controllerSays([1, 2]);
     fixture.brokers.get(3)!.fenced = false;
@@ -205,7 +206,8 @@ describe('leaving the ISR (rule 5)', () => {
   it('does not happen to a follower that always reaches the log end offset of its previous fetch', () => {
     const fixture = new LeaderFixture({ replicas: [1, 2], logEnd: 10 });
     fixture.send(2, 10);
-    // For ten minutes, the leader appends continuously and the follower acknowledges the log end offset of 100 ms ago.
+    // For ten minutes, the leader appends continuously and the follower acknowledges the log end offset of
+    // 100 ms ago.
     for (let step = 0; step < 6000; step++) {
       const end = fixture.log.logEndOffset;
       fixture.pass(100).append(1).ack(2, end).tick();
@@ -218,7 +220,8 @@ describe('leaving the ISR (rule 5)', () => {
   it('does not happen to healthy followers of a busy leader, even with many batches in flight', () => {
     const fixture = new LeaderFixture({ replicas: [1, 2], logEnd: 10 });
     fixture.send(2, 10);
-    // An acknowledgement every 10 ms, always for the log end offset of 50 acknowledgements ago and never for that of the previous one.
+    // An acknowledgement every 10 ms, always for the log end offset of 50 acknowledgements ago and never for
+    // that of the previous one.
     for (let step = 0; step < 12_000; step++) {
       const end = fixture.pass(10).append(1).log.logEndOffset;
       if (step >= 50) fixture.ack(2, end - 50).tick();

@@ -1,4 +1,5 @@
-// A leader with its metadata and log. Tests drive it step by step, and the scene keeps the state that the runtime would keep.
+// A leader with its metadata and log. Tests drive it step by step, and the scene keeps the state that the
+// runtime would keep.
 
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch } from '@tidemark/core';
 import { failure, type ErrorName } from '@tidemark/core';
@@ -108,7 +109,10 @@ export class LeaderFixture {
     return this.take(this.leader.acknowledgeable(this.log.logEndOffset, this.nowMs));
   }
 
-  /** A fetch request from `offset`. `lastEpoch` is the epoch of the follower's last batch and defaults to that of the leader's log. */
+  /**
+   * A fetch request from `offset`. `lastEpoch` is the epoch of the follower's last batch and defaults to that
+   * of the leader's log.
+   */
   send(
     id: number,
     offset: number,

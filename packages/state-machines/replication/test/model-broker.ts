@@ -1,5 +1,6 @@
-// One broker of the model: its disk, which keeps synced data after a crash, and its process. Uses the state machines like the runtime: a
-// new one for each leader epoch, truncations that take time, and batches sent with or without a request.
+// One broker of the model: its disk, which keeps synced data after a crash, and its process. Uses the state
+// machines like the runtime: a new one for each leader epoch, truncations that take time, and batches sent
+// with or without a request.
 
 import { ModelController } from './model-controller.ts';
 import type { MetadataImage } from '@tidemark/controller';
@@ -75,7 +76,9 @@ export class ModelBroker {
   leader: PartitionLeader | undefined;
   follower: PartitionFollower | undefined;
   followed = -1;
-  /** The broker crashed and lost records that it may have acknowledged, and has not registered again since. */
+  /**
+   * The broker crashed and lost records that it may have acknowledged, and has not registered again since.
+   */
   isDamaged = false;
   isIsolated = false;
   hw = 0;

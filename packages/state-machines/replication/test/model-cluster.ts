@@ -1,8 +1,8 @@
-// A partition with three to five replicas, the real controller, and a network that loses, duplicates and reorders messages. Runs random
-// steps and checks the invariants P1, P2, P7, P8, P9 and P10 after each one.
+// A partition with three to five replicas, the real controller, and a network that loses, duplicates and
+// reorders messages. Runs random steps and checks the invariants P1, P2, P7, P8, P9 and P10 after each one.
 //
-// `committed` contains all records that were ever below a leader's high watermark. It never changes, and everything else is compared with
-// it.
+// `committed` contains all records that were ever below a leader's high watermark. It never changes, and
+// everything else is compared with it.
 
 import { failure, type BrokerId, type Offset } from '@tidemark/core';
 import type { IsrProposal, PartitionLeader } from '@tidemark/replication';
@@ -273,7 +273,10 @@ export class ModelCluster implements ModelWorld {
     this.#knownHw.delete(broker);
   }
 
-  /** If a crash can lose acknowledged records, only one broker may be down, and another eligible replica must exist. */
+  /**
+   * If a crash can lose acknowledged records, only one broker may be down, and another eligible replica must
+   * exist.
+   */
   #mayCrash(broker: ModelBroker): boolean {
     if (this.isFlushed) return true;
     if (this.brokers.some(({ brokerEpoch }) => brokerEpoch === undefined)) return false;
@@ -400,7 +403,10 @@ export class ModelCluster implements ModelWorld {
     }
   }
 
-  /** Starts all brokers and delivers all messages. All replicas must then agree, and no acknowledged record may be missing (P1). */
+  /**
+   * Starts all brokers and delivers all messages. All replicas must then agree, and no acknowledged record
+   * may be missing (P1).
+   */
   #heal(): void {
     this.#faultsStopped = true;
     this.#soup = [];

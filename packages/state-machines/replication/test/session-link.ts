@@ -1,5 +1,5 @@
-// Both sides of a fetch session with their logs, and a network that can lose, duplicate and delay messages. Records are one byte each. Byte
-// `i` of partition `p` is `p + i`, so that misplaced records are detected.
+// Both sides of a fetch session with their logs, and a network that can lose, duplicate and delay messages.
+// Records are one byte each. Byte `i` of partition `p` is `p + i`, so that misplaced records are detected.
 
 import type { BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, TopicId } from '@tidemark/core';
 import {

@@ -34,7 +34,8 @@ function histories(prng: SeededPrng): readonly EpochLog[] {
 
 describe('truncation by leader epochs, never by the high watermark (rule 1)', () => {
   it('KIP-101, scenario 1: a follower that restarts with an outdated high watermark keeps committed records', () => {
-    // A leads in epoch 0 and both records are committed, but B knows this only for the first one. B restarts, and A fails immediately.
+    // A leads in epoch 0 and both records are committed, but B knows this only for the first one. B restarts,
+    // and A fails immediately.
     const b = new FollowerFixture(logOf('0x2'), 0, 1);
     b.begin();
     expect(b.transcript, 'B does not truncate on its own').to.deep.equal(['asks from 2, epoch 0']);
@@ -47,7 +48,8 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
   });
 
   it('KIP-101, scenario 2: different logs of the same length are detected and aligned', () => {
-    // Both restart after a power failure. B had one record on disk, leads in epoch 1 and appends another. A has two records of epoch 0.
+    // Both restart after a power failure. B had one record on disk, leads in epoch 1 and appends another. A
+    // has two records of epoch 0.
     const b = logOf('0x1 1x1');
     const a = new FollowerFixture(logOf('0x2'), 1, 1).begin().follow(b, 2);
     expect(a.transcript).to.deep.equal([
@@ -61,7 +63,8 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
   });
 
   it('KIP-279: after fast leader changes the follower truncates epoch by epoch', () => {
-    // The follower led in epoch 4, which the leader never saw. The leader was a follower in epoch 3 and leads in epoch 5.
+    // The follower led in epoch 4, which the leader never saw. The leader was a follower in epoch 3 and leads
+    // in epoch 5.
     const leader = logOf('1x4 3x6 5x3');
     const follower = new FollowerFixture(logOf('1x4 2x5 4x3'), 5, 4).begin().follow(leader);
     expect(follower.transcript).to.deep.equal([
@@ -98,7 +101,8 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
   });
 
   it('rule 2, KAFKA-7164: a new epoch is validated even if the leader is the same broker', () => {
-    // A leads in epoch 1 and loses unsynced records. No other broker takes over, and A leads again in epoch 2.
+    // A leads in epoch 1 and loses unsynced records. No other broker takes over, and A leads again in
+    // epoch 2.
     const leader = logOf('1x10');
     const follower = new FollowerFixture(logOf('1x4'), 1).begin().follow(leader, 6);
     expect(follower.hw).to.equal(6);
@@ -161,8 +165,8 @@ describe("a follower outside its leader's offset range", () => {
   });
 
   it('discards its diverging records if the leader has already deleted that part of the log', () => {
-    // The follower led in epoch 1, and its records from 50 on were never committed. The next leader appended its own records and removed
-    // them by retention.
+    // The follower led in epoch 1, and its records from 50 on were never committed. The next leader appended
+    // its own records and removed them by retention.
     const leader = logOf('1x50 2x60');
     leader.deleteBefore(90);
     const follower = new FollowerFixture(logOf('1x100'), 2, 50).begin().follow(leader);

@@ -1,8 +1,8 @@
-// The due times of a recurring record: a Quartz or Unix cron expression in a time zone. `croner` calculates the times. This file accepts only what
-// Quartz accepts, and translates what `croner` writes differently.
+// The due times of a recurring record: a Quartz or Unix cron expression in a time zone. `croner` calculates
+// the times. This file accepts only what Quartz accepts, and translates what `croner` writes differently.
 //
-// Daylight-saving changes: times of day fire once, at the end of the gap if they are skipped. Expressions with `*` or a step in second, minute
-// or hour follow elapsed time.
+// Daylight-saving changes: times of day fire once, at the end of the gap if they are skipped. Expressions
+// with `*` or a step in second, minute or hour follow elapsed time.
 
 import { Cron } from 'croner';
 import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
@@ -33,7 +33,9 @@ const MONTH_LENGTHS = [28, 29, 30, 31];
 /** The largest n in `L-n` (n days before the last day of the month). Up to 27, every month has such a day. */
 const MAX_BEFORE_LAST = 27;
 
-/** A part of a schedule. `croner` has no `L-3`, so such an expression has a part for each length of a month. */
+/**
+ * A part of a schedule. `croner` has no `L-3`, so such an expression has a part for each length of a month.
+ */
 interface Part<T> {
   readonly cron: T;
   /** Set if the part applies only to some months. */
@@ -56,9 +58,9 @@ export class CronSchedule {
   }
 
   /**
-   * `expression`: second, minute, hour, day of month, month, day of week and, optionally, year; or the five fields of Unix cron.
-   * `timeZone`: an IANA name, such as `Europe/Berlin`.
-   * Returns INVALID_REQUEST if one of them is not valid, or if the expression never fires after `nowMs`.
+   * `expression`: second, minute, hour, day of month, month, day of week and, optionally, year; or the five
+   * fields of Unix cron. `timeZone`: an IANA name, such as `Europe/Berlin`. Returns INVALID_REQUEST if one of
+   * them is not valid, or if the expression never fires after `nowMs`.
    */
   static parse(expression: string, timeZone: string, nowMs: TimestampMs): ParsedCron {
     const translated = translate(expression);
@@ -86,8 +88,8 @@ export class CronSchedule {
   }
 
   /**
-   * The first time after `timestampMs`, in milliseconds since the Unix epoch; undefined if there is none. After an outage, pass the current
-   * time, so that missed times are not made up for.
+   * The first time after `timestampMs`, in milliseconds since the Unix epoch; undefined if there is none.
+   * After an outage, pass the current time, so that missed times are not made up for.
    */
   nextAfter(timestampMs: TimestampMs): TimestampMs | undefined {
     const firstMs = Math.min(...this.#parts.map((part) => nextOf(part, timestampMs) ?? Infinity));

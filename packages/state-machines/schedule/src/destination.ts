@@ -14,7 +14,10 @@ export interface Destination extends TopicIdPartition {
   readonly origin?: TopicIdPartition | undefined;
 }
 
-/** Where the record is in the log of its topic. Positions increase in the order of the log, also after an unclean election. */
+/**
+ * Where the record is in the log of its topic. Positions increase in the order of the log, also after an
+ * unclean election.
+ */
 export interface SourcePosition {
   /** The leader epoch of the record's batch, or -1 if there is none. */
   readonly leaderEpoch: LeaderEpoch;
@@ -55,9 +58,15 @@ export interface DestinationState {
    */
   readonly cancelled: Set<Offset>;
   progress: DeliveryProgress;
-  /** What `progress` says is being delivered. These records are not in `waiting`. A recurring record has offset -1. */
+  /**
+   * What `progress` says is being delivered. These records are not in `waiting`. A recurring record has
+   * offset -1.
+   */
   delivering: readonly WaitingRecord[];
-  /** Whether the shard waits for the request `admit`. No delivery begins until then, so that the records stay in order. */
+  /**
+   * Whether the shard waits for the request `admit`. No delivery begins until then, so that the records stay
+   * in order.
+   */
   isAdmitting: boolean;
 }
 

@@ -67,7 +67,10 @@ export function putRecurring(
   };
 }
 
-/** Returns POLICY_VIOLATION if the request would give its owner more than `limit` recurring records in this shard. */
+/**
+ * Returns POLICY_VIOLATION if the request would give its owner more than `limit` recurring records in this
+ * shard.
+ */
 export function checkOwnerLimit(
   state: ScheduleState,
   { destination, name, owner }: ScheduleRequestOf<'repeat'>,
@@ -97,8 +100,8 @@ export function cancelRecurring(
 }
 
 /**
- * Moves a delivered record to its next time, or removes it if there is none. Times that were missed in an outage are skipped: the delivery
- * that has just ended stands for all of them.
+ * Moves a delivered record to its next time, or removes it if there is none. Times that were missed in an
+ * outage are skipped: the delivery that has just ended stands for all of them.
  */
 export function endOccurrence(
   state: DestinationState,

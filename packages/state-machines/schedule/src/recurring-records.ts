@@ -23,7 +23,9 @@ export interface RecurringRecord {
   readonly owner: Owner | undefined;
 }
 
-/** Why a due record is not delivered now. Pauses are not stored: the next coordinator finds the same reason. */
+/**
+ * Why a due record is not delivered now. Pauses are not stored: the next coordinator finds the same reason.
+ */
 export interface RecurringPause {
   readonly reason: Failure;
   /** `owner`: the reason applies to all records of the same owner. */

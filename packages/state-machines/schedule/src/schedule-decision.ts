@@ -1,5 +1,5 @@
-// Decides on requests: which records to write, and the response. If nothing changes but the state is not committed yet, the progress of the
-// destination is written again, so that the response waits for it.
+// Decides on requests: which records to write, and the response. If nothing changes but the state is not
+// committed yet, the progress of the destination is written again, so that the response waits for it.
 
 import { type Offset, type TopicIdPartition, failure } from '@tidemark/core';
 import {
@@ -30,7 +30,8 @@ import type { ScheduleState } from './schedule-state.ts';
 
 export interface ScheduleSettings {
   /**
-   * A delivery begins this long before it is due, because it takes time to store it. The caller waits for the rest of the time. In ms.
+   * A delivery begins this long before it is due, because it takes time to store it. The caller waits for the
+   * rest of the time. In ms.
    */
   readonly aheadMs: number;
   /** Maximum size of a delivery in bytes. A larger record is delivered alone. */
@@ -172,7 +173,10 @@ function accept(
   return { records, response: { ...response, ownerCounts } };
 }
 
-/** All records get the same due time in the past, so they are delivered at once and in the order of their offsets, whatever the clocks say. */
+/**
+ * All records get the same due time in the past, so they are delivered at once and in the order of their
+ * offsets, whatever the clocks say.
+ */
 function forward(
   state: DestinationState,
   request: ScheduleRequestOf<'forward'>,

@@ -1,5 +1,5 @@
-// The records of `__schedules` and their encoding: a key that starts with its type, and a value that starts with its version. Compaction
-// keeps the last record of each key.
+// The records of `__schedules` and their encoding: a key that starts with its type, and a value that starts
+// with its version. Compaction keeps the last record of each key.
 
 import {
   byteString,
@@ -81,7 +81,9 @@ export type ScheduleRecord =
   | ({ readonly type: 'recurring' } & OfRecurring & RecurringContents)
   /** The tombstone of a recurring record. */
   | ({ readonly type: 'recurringRemoved' } & OfRecurring)
-  /** The next time of a recurring record. Undefined for a tombstone. `lastMs`: when its last delivery ended. */
+  /**
+   * The next time of a recurring record. Undefined for a tombstone. `lastMs`: when its last delivery ended.
+   */
   | ({
       readonly type: 'occurrence';
       readonly dueMs: TimestampMs | undefined;

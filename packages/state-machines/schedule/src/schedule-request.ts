@@ -62,7 +62,10 @@ interface Requests {
      */
     readonly forwarded?: SourcePosition | undefined;
   };
-  /** Like `accept`, for a destination with an origin. Returns THROTTLING_QUOTA_EXCEEDED while `maxWaiting` records wait. */
+  /**
+   * Like `accept`, for a destination with an origin. Returns THROTTLING_QUOTA_EXCEEDED while `maxWaiting`
+   * records wait.
+   */
   readonly forward: {
     readonly destination: Destination;
     readonly records: readonly Pick<ScheduledRecord, 'offset' | 'payload' | 'source'>[];
@@ -97,12 +100,18 @@ interface Requests {
     /** An IANA name, such as `Europe/Berlin`. */
     readonly timeZone: string;
     readonly payload: Uint8Array;
-    /** The offset of a record in `__schedules` with the same payload, if the caller has found one. The shard does not keep payloads. */
+    /**
+     * The offset of a record in `__schedules` with the same payload, if the caller has found one. The shard
+     * does not keep payloads.
+     */
     readonly samePayloadAt?: number | undefined;
     readonly owner?: Owner | undefined;
   };
   readonly cancelRecurring: Change & { readonly destination: TopicIdPartition; readonly name: string };
-  /** The decision on `onRecurringDue`: begins the delivery of the record, unless there is a `pause` or the record has changed. */
+  /**
+   * The decision on `onRecurringDue`: begins the delivery of the record, unless there is a `pause` or the
+   * record has changed.
+   */
   readonly admit: {
     readonly destination: TopicIdPartition;
     readonly record: RecurringRecord;
@@ -112,7 +121,9 @@ interface Requests {
   readonly forget: { readonly destination: Destination };
   /** The records of this delivery are committed in the log of the topic. */
   readonly delivered: { readonly destination: Destination } & DeliveryId;
-  /** The log of the topic has lost earlier deliveries, and rejects this one with OUT_OF_ORDER_SEQUENCE_NUMBER. */
+  /**
+   * The log of the topic has lost earlier deliveries, and rejects this one with OUT_OF_ORDER_SEQUENCE_NUMBER.
+   */
   readonly restartSequence: { readonly destination: Destination } & DeliveryId;
 }
 

@@ -1,6 +1,8 @@
-// The scheduled records of one partition of `__schedules` while this broker leads it, and the entry point of this package.
+// The scheduled records of one partition of `__schedules` while this broker leads it, and the entry point of
+// this package.
 //
-// Contract: that of `Shard`, and `ScheduleEvents`. Due times are compared with the wall clock, because they are set by clients.
+// Contract: that of `Shard`, and `ScheduleEvents`. Due times are compared with the wall clock, because they
+// are set by clients.
 
 import {
   type Failure,
@@ -52,11 +54,15 @@ export interface DestinationContents {
 }
 
 export interface ScheduleEvents {
-  /** A delivery is committed, and must be carried out outside this call. Called again by the next coordinator if it has not ended. */
+  /**
+   * A delivery is committed, and must be carried out outside this call. Called again by the next coordinator
+   * if it has not ended.
+   */
   readonly onDeliver: (delivery: ScheduledDelivery) => void;
   /**
-   * A recurring record is next. The caller must decide promptly, outside this call, whether it may be written, and send `admit` once. A delivery
-   * that has begun cannot be abandoned, because an earlier attempt may still arrive and use its sequence.
+   * A recurring record is next. The caller must decide promptly, outside this call, whether it may be
+   * written, and send `admit` once. A delivery that has begun cannot be abandoned, because an earlier attempt
+   * may still arrive and use its sequence.
    */
   readonly onRecurringDue: (destination: TopicIdPartition, record: RecurringRecord) => void;
 }
@@ -180,7 +186,10 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
     return count;
   }
 
-  /** When the first waiting record is due, also if a delivery is in progress, in milliseconds since the Unix epoch. Infinity if there is none. */
+  /**
+   * When the first waiting record is due, also if a delivery is in progress, in milliseconds since the Unix
+   * epoch. Infinity if there is none.
+   */
   get nextDueMs(): number {
     let first = Infinity;
     for (const { waiting, delivering } of this.#withoutOrigin) {
@@ -201,7 +210,9 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
       .map(({ destination, waiting, recurring }) => ({ destination, waiting, recurring: recurring.list() }));
   }
 
-  /** The waiting record with this offset. May be a few milliseconds ahead of the committed state, like `list`. */
+  /**
+   * The waiting record with this offset. May be a few milliseconds ahead of the committed state, like `list`.
+   */
   find(destination: TopicIdPartition, offset: Offset): WaitingRecord | undefined {
     return this.#state.of(destination).waiting.get(offset);
   }
@@ -217,8 +228,8 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
   }
 
   /**
-   * The scheduled records that wait or are being delivered, without recurring ones, and the sequence of the first one. Records in the topic's log
-   * from this sequence on are already delivered.
+   * The scheduled records that wait or are being delivered, without recurring ones, and the sequence of the
+   * first one. Records in the topic's log from this sequence on are already delivered.
    */
   count(destination: Destination): {
     count: number;

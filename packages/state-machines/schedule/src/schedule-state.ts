@@ -1,4 +1,5 @@
-// The state of a partition of `__schedules`: what its records say about each destination. Contains uncommitted changes, which can be undone.
+// The state of a partition of `__schedules`: what its records say about each destination. Contains
+// uncommitted changes, which can be undone.
 
 import { DeadlineQueue, partitionName, type ProducerId } from '@tidemark/core';
 import {
@@ -49,7 +50,10 @@ export class ScheduleState {
     return this.#destinations.get(nameOf(destination)) ?? newDestinationState(destination);
   }
 
-  /** Returns a destination with due records and without a delivery. It is not returned again before `expect`, or a change. */
+  /**
+   * Returns a destination with due records and without a delivery. It is not returned again before `expect`,
+   * or a change.
+   */
   takeDue(timestampMs: number): DestinationState | undefined {
     if (this.nextDueMs > timestampMs) return undefined;
     const name = this.#deadlines.takeDue(timestampMs);

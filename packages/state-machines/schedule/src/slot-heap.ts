@@ -45,7 +45,10 @@ export class SlotHeap {
     }
   }
 
-  /** Call this after the order of a slot has changed. Adds the slot if it is not in the heap. Takes linear time. */
+  /**
+   * Call this after the order of a slot has changed. Adds the slot if it is not in the heap. Takes linear
+   * time.
+   */
   move(slot: number): void {
     const at = this.#slots.subarray(0, this.#size).indexOf(slot);
     if (at < 0) this.push(slot);
@@ -53,7 +56,10 @@ export class SlotHeap {
     else this.#sink(at, slot);
   }
 
-  /** Keeps these slots and gives them the numbers from 0 in this order. `isBefore` must already expect the new numbers. */
+  /**
+   * Keeps these slots and gives them the numbers from 0 in this order. `isBefore` must already expect the new
+   * numbers.
+   */
   renumber(kept: Int32Array, slotCount: number): void {
     const numbers = new Int32Array(slotCount).fill(-1);
     for (let at = 0; at < kept.length; at++) numbers[kept[at]!] = at;

@@ -1,11 +1,14 @@
-// Takes the scheduled records out of a produce request. They wait in control records, which clients skip, until `__schedules` has accepted them.
+// Takes the scheduled records out of a produce request. They wait in control records, which clients skip,
+// until `__schedules` has accepted them.
 //
 // - A batch with only scheduled records becomes a control batch with the same producer ID and sequence.
-// - Otherwise, the batch keeps its other records, with gaps between them. One control batch in front of the request contains the scheduled ones.
+// - Otherwise, the batch keeps its other records, with gaps between them. One control batch in front of the
+//   request contains the scheduled ones.
 // - Records that are due already stay where they are, without the header of their schedule.
 // - Unroutable records for another topic are staged like scheduled ones, with their target.
 //
-// Contract: offsets and sequences do not change, so retries are recognized as usual. All batches are appended together.
+// Contract: offsets and sequences do not change, so retries are recognized as usual. All batches are appended
+// together.
 
 import {
   byteString,
@@ -77,7 +80,10 @@ export interface RequestedRecord extends ScheduledRecord {
   readonly target?: TopicIdPartition | undefined;
 }
 
-/** The unroutable records of a request that go to another topic. A scheduled record stays in its own topic until it is due. */
+/**
+ * The unroutable records of a request that go to another topic. A scheduled record stays in its own topic
+ * until it is due.
+ */
 export interface Forwarding {
   /** The positions of the unroutable records within the request, counted from 0. */
   readonly indexes: ReadonlySet<number>;
@@ -106,7 +112,10 @@ interface StagedRecord {
   readonly isDelay: boolean;
   readonly timeMs: number;
   readonly payload: Uint8Array;
-  /** The principal of the producer. Only the first record of a batch has it, because it can be longer than the records. */
+  /**
+   * The principal of the producer. Only the first record of a batch has it, because it can be longer than the
+   * records.
+   */
   readonly owner?: string | undefined;
   readonly target?: TopicIdPartition | undefined;
 }
@@ -121,8 +130,8 @@ interface ScheduledInBatch {
 const NONE_SCHEDULED: ScheduledInBatch = { staged: new Map(), hasDue: false };
 
 /**
- * Maximum size of key, value and headers of a scheduled record, in bytes. They are sent between brokers, whose requests are limited to twice this
- * size.
+ * Maximum size of key, value and headers of a scheduled record, in bytes. They are sent between brokers,
+ * whose requests are limited to twice this size.
  */
 export const MAX_SCHEDULED_BYTES = 8 * 1_024 * 1_024;
 
@@ -158,7 +167,8 @@ const stagedCodec = struct<Omit<StagedRecord, 'target'>>({
 
 /**
  * `requested`: the valid batches of one producer. `nowMs`: milliseconds since the Unix epoch. Returns
- * INVALID_RECORD for an invalid schedule, and MESSAGE_TOO_LARGE for a scheduled record above `MAX_SCHEDULED_BYTES`.
+ * INVALID_RECORD for an invalid schedule, and MESSAGE_TOO_LARGE for a scheduled record above
+ * `MAX_SCHEDULED_BYTES`.
  */
 export function stageScheduledRecords(
   requested: readonly RequestedBatch[],
@@ -216,7 +226,8 @@ export function stageScheduledRecords(
     }
     first += header.lastOffsetDelta + 1;
   }
-  // Some clients, such as kafkajs 2.2.4, request the offset after the last record again and again. A control record lets them continue.
+  // Some clients, such as kafkajs 2.2.4, request the offset after the last record again and again. A control
+  // record lets them continue.
   if (endsWithGap) batches.push(endOfGap(nowMs));
   if (apart.length === 0) return { ok: true, batches, shift: 0, count, payloadBytes };
   const { length: shift } = apart;
@@ -231,8 +242,9 @@ export function stageScheduledRecords(
 }
 
 /**
- * Reads a control batch that `stageScheduledRecords` has returned, from the log. A record counts only if its offset has the leader epoch of the control batch,
- * because the log can have been cut between the two. Delays are counted from the append. Errors: those of `RecordCursor`.
+ * Reads a control batch that `stageScheduledRecords` has returned, from the log. A record counts only if its
+ * offset has the leader epoch of the control batch, because the log can have been cut between the two. Delays
+ * are counted from the append. Errors: those of `RecordCursor`.
  */
 export function readStagedRecords(staged: Uint8Array, codecs: Codecs): readonly RequestedRecord[] | Failure {
   const records: RequestedRecord[] = [];
@@ -264,8 +276,9 @@ export function readStagedRecords(staged: Uint8Array, codecs: Codecs): readonly 
 }
 
 /**
- * The batch of a delivery. `payloads`: those of its records, in the same order. The timestamp of a record is its due time, or `nowMs` if that is more
- * than a minute later or the record is forwarded. `areJobs`: the destination is the topic of a queue, whose jobs keep their IDs.
+ * The batch of a delivery. `payloads`: those of its records, in the same order. The timestamp of a record is
+ * its due time, or `nowMs` if that is more than a minute later or the record is forwarded. `areJobs`: the
+ * destination is the topic of a queue, whose jobs keep their IDs.
  */
 export function deliveryBatch(
   delivery: ScheduledDelivery,

@@ -1,5 +1,5 @@
-// How to undo the changes of records that are not committed yet. `TimelineMap` of `core` keeps two versions of the state for this, which would
-// take too much memory for millions of records.
+// How to undo the changes of records that are not committed yet. `TimelineMap` of `core` keeps two versions
+// of the state for this, which would take too much memory for millions of records.
 
 import { invariant } from '@tidemark/core';
 

@@ -1,7 +1,9 @@
-// Translates the five fields of Unix cron (crontab(5)) to Quartz expressions: minute, hour, day of month, month and day of week.
+// Translates the five fields of Unix cron (crontab(5)) to Quartz expressions: minute, hour, day of month,
+// month and day of week.
 //
-// Sunday is 0 or 7. If both days are restricted, a day matches if either does. Quartz cannot express that, so there are then two expressions.
-// A field is restricted unless it is `*` or `*/1`. Vixie cron also treats `*/2` as unrestricted, but POSIX and most libraries do not.
+// Sunday is 0 or 7. If both days are restricted, a day matches if either does. Quartz cannot express that, so
+// there are then two expressions. A field is restricted unless it is `*` or `*/1`. Vixie cron also treats
+// `*/2` as unrestricted, but POSIX and most libraries do not.
 
 const MACROS: ReadonlyMap<string, string> = new Map([
   ['@YEARLY', '0 0 1 1 *'],
@@ -18,7 +20,10 @@ const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT'];
 export const isUnixCron = (expression: string): boolean =>
   expression.trim().startsWith('@') || expression.trim().split(/\s+/).length === 5;
 
-/** Returns the expressions, or the end of a sentence that says what is wrong. The caller checks the first four fields. */
+/**
+ * Returns the expressions, or the end of a sentence that says what is wrong. The caller checks the first four
+ * fields.
+ */
 export function toQuartz(expression: string): readonly string[] | string {
   const text = expression.trim().toUpperCase();
   const fields = text.startsWith('@') ? MACROS.get(text) : text;

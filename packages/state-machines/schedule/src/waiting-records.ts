@@ -1,5 +1,5 @@
-// The scheduled records of one partition, ordered by due time and then by offset. Each takes 40 bytes in typed arrays, so that millions can
-// wait. Removed records keep their slot until `shrink`.
+// The scheduled records of one partition, ordered by due time and then by offset. Each takes 40 bytes in
+// typed arrays, so that millions can wait. Removed records keep their slot until `shrink`.
 
 import { HELD_DUE_MS } from '@tidemark/record';
 import { PrincipalIds } from './principal-ids.ts';

@@ -1,8 +1,9 @@
 import { invariant, type Offset } from '@tidemark/core';
 import { orders, record, Schedules, type Appended } from './schedules.ts';
 
-// Random schedules with failed writes, lost responses, failovers and compaction: every record is delivered exactly once or cancelled, never
-// early, and in order. SEED=n replays a run, ROUNDS=n sets the number of runs.
+// Random schedules with failed writes, lost responses, failovers and compaction: every record is delivered
+// exactly once or cancelled, never early, and in order. SEED=n replays a run, ROUNDS=n sets the number of
+// runs.
 
 const ROUNDS = Number(process.env['ROUNDS'] ?? 100);
 const SEED = Number(process.env['SEED'] ?? 1);

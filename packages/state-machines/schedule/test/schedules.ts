@@ -1,5 +1,5 @@
-// Drives a shard like the runtime, with `__schedules` and the log of one partition in memory. Records pass through their codec. A delivery
-// waits in `deliveries` until the test carries it out.
+// Drives a shard like the runtime, with `__schedules` and the log of one partition in memory. Records pass
+// through their codec. A delivery waits in `deliveries` until the test carries it out.
 
 import {
   decodeUtf8,
@@ -186,7 +186,10 @@ export class Schedules {
     this.nowMs = endMs;
   }
 
-  /** Carries out all deliveries, again if their end is not committed yet. `isLost`: the coordinator does not learn about it. */
+  /**
+   * Carries out all deliveries, again if their end is not committed yet. `isLost`: the coordinator does not
+   * learn about it.
+   */
   deliver(isLost = false): void {
     for (const delivery of this.deliveries.splice(0)) {
       const { destination, producerEpoch, baseSequence } = delivery;

@@ -1,4 +1,5 @@
-// What a rule decides about a request: the next state of the transactional ID, if it changes, and the response.
+// What a rule decides about a request: the next state of the transactional ID, if it changes, and the
+// response.
 
 import { failure, type Failure, type ShardTime } from '@tidemark/core';
 import type { ProducerIdAndEpoch } from './transaction-request.ts';
@@ -21,7 +22,9 @@ export interface RuleContext {
   readonly canPrepare: boolean;
 }
 
-/** Not an error: the caller gets an unused producer ID from the controller and repeats the request with it. */
+/**
+ * Not an error: the caller gets an unused producer ID from the controller and repeats the request with it.
+ */
 export const NEEDS_PRODUCER_ID = failure('CONCURRENT_TRANSACTIONS', 'a new producer ID is needed');
 
 export const SUCCESS_DECISION: TransactionDecision = { response: { ok: true } };

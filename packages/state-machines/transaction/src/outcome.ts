@@ -1,5 +1,6 @@
-// The end of a transaction in two steps. First the decision: PrepareCommit or PrepareAbort, with the epoch that the markers in the partitions
-// carry. When all markers are written: CompleteCommit or CompleteAbort. A transaction without partitions needs no markers.
+// The end of a transaction in two steps. First the decision: PrepareCommit or PrepareAbort, with the epoch
+// that the markers in the partitions carry. When all markers are written: CompleteCommit or CompleteAbort. A
+// transaction without partitions needs no markers.
 
 import { invariant, type ProducerEpoch, type ProducerId, type ShardTime } from '@tidemark/core';
 import { NO_PARTITIONS } from './transaction-partitions.ts';
@@ -46,8 +47,9 @@ export function prepareCommitOrAbort(
 }
 
 /**
- * Aborts an open transaction for another producer or because it timed out. The epoch rises for every client, which fences the producer.
- * `isOwn`: the producer itself requested it, and may therefore repeat its request with the old epoch.
+ * Aborts an open transaction for another producer or because it timed out. The epoch rises for every client,
+ * which fences the producer. `isOwn`: the producer itself requested it, and may therefore repeat its request
+ * with the old epoch.
  */
 export function prepareCoordinatorAbort(current: Transaction, isOwn: boolean, time: ShardTime): Transaction {
   const { nextProducerId } = current;

@@ -1,5 +1,5 @@
-// Encodes records of `__transaction_state` as in Kafka: TransactionLogKey v0 and TransactionLogValue v0-v1. Returns UNSUPPORTED_VERSION for
-// other versions, and CORRUPT_MESSAGE for malformed records.
+// Encodes records of `__transaction_state` as in Kafka: TransactionLogKey v0 and TransactionLogValue v0-v1.
+// Returns UNSUPPORTED_VERSION for other versions, and CORRUPT_MESSAGE for malformed records.
 
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
@@ -60,7 +60,10 @@ const transaction = struct({
    * a change of coordinator.
    */
   lastProducerEpoch: producerEpoch.or(NO_PRODUCER_EPOCH).tagged(10_000),
-  /** `transaction.timeout.ms` of a prepared transaction. Other readers see an ongoing transaction with the maximum timeout (KIP-939). */
+  /**
+   * `transaction.timeout.ms` of a prepared transaction. Other readers see an ongoing transaction with the
+   * maximum timeout (KIP-939).
+   */
   preparedTimeoutMs: tag(10_001, int32),
   commitMetadata: tag(10_002, bytes),
   sessionTimeoutMs: tag(10_003, int32),

@@ -14,7 +14,10 @@ export interface ProducerIdAndEpoch {
   readonly producerEpoch: ProducerEpoch;
 }
 
-/** A request that may need another producer ID. The response is then `NEEDS_PRODUCER_ID`, and the caller repeats it with an unused ID. */
+/**
+ * A request that may need another producer ID. The response is then `NEEDS_PRODUCER_ID`, and the caller
+ * repeats it with an unused ID.
+ */
 interface MayNeedProducerId {
   readonly newProducerId?: ProducerId | undefined;
 }
@@ -26,7 +29,10 @@ export interface InitProducerIdRequest extends PendingRequest<'initProducerId'>,
    * `Transaction.sessionTimeoutMs`.
    */
   readonly sessionTimeoutMs?: number | undefined;
-  /** The ID and epoch with which a producer continues after an error (KIP-360). Undefined for a new producer, which fences earlier ones. */
+  /**
+   * The ID and epoch with which a producer continues after an error (KIP-360). Undefined for a new producer,
+   * which fences earlier ones.
+   */
   readonly expected: ProducerIdAndEpoch | undefined;
   /** Reject the request with INVALID_TXN_STATE if there is a prepared transaction, instead of aborting it. */
   readonly keepPrepared?: boolean;
@@ -38,12 +44,17 @@ export interface AddPartitionsRequest
   readonly clientVersion: ClientTransactionVersion;
 }
 
-/** Checks that partitions belong to the open transaction, before a broker appends records of older clients. */
+/**
+ * Checks that partitions belong to the open transaction, before a broker appends records of older clients.
+ */
 export interface VerifyPartitionsRequest extends PendingRequest<'verifyPartitions'>, ProducerIdAndEpoch {
   readonly partitions: readonly TopicPartition[];
 }
 
-/** Prepares the open transaction, or an empty one. It then waits for EndTransactionRequest without the ordinary timeout. */
+/**
+ * Prepares the open transaction, or an empty one. It then waits for EndTransactionRequest without the
+ * ordinary timeout.
+ */
 export interface PrepareTransactionRequest
   extends PendingRequest<'prepareTransaction'>, ProducerIdAndEpoch, MayNeedProducerId {}
 
@@ -60,7 +71,10 @@ export interface HeartbeatRequest extends PendingRequest<'heartbeat'>, ProducerI
   readonly isLeaving: boolean;
 }
 
-/** Sent by the coordinator itself when the outcome is written to all partitions. Identifies the transaction by its decided state. */
+/**
+ * Sent by the coordinator itself when the outcome is written to all partitions. Identifies the transaction by
+ * its decided state.
+ */
 export interface MarkersWrittenRequest extends PendingRequest<'markersWritten'>, ProducerIdAndEpoch {}
 
 export type TransactionRequest =

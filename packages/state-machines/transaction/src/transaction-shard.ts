@@ -1,7 +1,8 @@
-// The transactional IDs of one partition of `__transaction_state` while this broker leads it, and the entry point of this package.
+// The transactional IDs of one partition of `__transaction_state` while this broker leads it, and the entry
+// point of this package.
 //
-// Contract: that of `Shard`, and `TransactionEvents`. When the caller has written the markers of a transaction, it sends `onMarkersWritten`.
-// Reads return committed state.
+// Contract: that of `Shard`, and `TransactionEvents`. When the caller has written the markers of a
+// transaction, it sends `onMarkersWritten`. Reads return committed state.
 
 import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import {
@@ -62,15 +63,20 @@ export interface ListedTransaction {
 export type TransactionFilter = (transactionalId: string, transaction: Transaction) => boolean;
 
 export interface TransactionEvents {
-  /** The outcome of a transaction is decided and committed. Its markers must be written, outside this call. */
+  /**
+   * The outcome of a transaction is decided and committed. Its markers must be written, outside this call.
+   */
   readonly onDecided: (decided: ListedTransaction) => void;
-  /** A prepared transaction is being aborted because of its age. Called again if that could not be written. */
+  /**
+   * A prepared transaction is being aborted because of its age. Called again if that could not be written.
+   */
   readonly onAbandoned: (prepared: ListedTransaction) => void;
 }
 
 /**
- * A new coordinator waits at least this long for the outcome of a prepared transaction, or for the maximum age if that is shorter. The wall clock of
- * the previous one may have been behind, or the cluster may have been down, and then the outcome could not arrive. In ms.
+ * A new coordinator waits at least this long for the outcome of a prepared transaction, or for the maximum
+ * age if that is shorter. The wall clock of the previous one may have been behind, or the cluster may have
+ * been down, and then the outcome could not arrive. In ms.
  */
 const MIN_PREPARED_MS = 60 * 60_000;
 
@@ -185,7 +191,8 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
     }
     const isCertain = current === this.#committed(transactionalId);
     if (isCertain || response === NEEDS_PRODUCER_ID) return this.#onResponse(request, response);
-    // The response is based on a state that is not committed yet and may be reverted. Repeat its record, so that a success waits for it.
+    // The response is based on a state that is not committed yet and may be reverted. Repeat its record, so
+    // that a success waits for it.
     if (response.ok && current !== undefined) return this.#onResponse(request, response, current);
     return this.#onResponse(
       request,
@@ -193,7 +200,10 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
     );
   }
 
-  /** Aborts the next transaction that has exceeded its timeout, its session or, if it is prepared, its maximum age. */
+  /**
+   * Aborts the next transaction that has exceeded its timeout, its session or, if it is prepared, its maximum
+   * age.
+   */
   tick(time: ShardTime): TransactionOutput {
     if (this.#serving !== 'active') return NO_OUTPUT;
     const takeDue = () => this.#deadlines.takeDue(time.nowMs) ?? this.#sessions.takeDue(time.nowMs);
@@ -215,8 +225,9 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   }
 
   /**
-   * Removes transactional IDs that were not used for `transactional.id.expiration.ms`, except those with an unfinished transaction. Call it
-   * again while it returns records. `isDeleted` selects further IDs, regardless of their last use.
+   * Removes transactional IDs that were not used for `transactional.id.expiration.ms`, except those with an
+   * unfinished transaction. Call it again while it returns records. `isDeleted` selects further IDs,
+   * regardless of their last use.
    */
   expire(
     { timestampMs }: ShardTime,
@@ -241,8 +252,8 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   }
 
   /**
-   * Returns prepared transactions whose producer has not ended them in time, to ask another producer about their outcome. Each one is
-   * returned again after a backoff, until it has ended. `nowMs` is monotonic.
+   * Returns prepared transactions whose producer has not ended them in time, to ask another producer about
+   * their outcome. Each one is returned again after a backoff, until it has ended. `nowMs` is monotonic.
    */
   pollCheckBacks(
     nowMs: number,

@@ -1,4 +1,5 @@
-// The state of a transactional ID: its producer, and its current or last transaction. One record of `__transaction_state` holds all of it.
+// The state of a transactional ID: its producer, and its current or last transaction. One record of
+// `__transaction_state` holds all of it.
 
 import type { Brand, ProducerEpoch, ProducerId, TimestampMs } from '@tidemark/core';
 import type { TransactionPartitions } from './transaction-partitions.ts';
@@ -17,30 +18,38 @@ export const transactionStates = [
 ] as const;
 
 /**
- * Prepared: the application decides about the commit in another system, such as a database, and the timeout does not apply any more. In
- * the log and for Kafka's clients, such a transaction is Ongoing.
+ * Prepared: the application decides about the commit in another system, such as a database, and the timeout
+ * does not apply any more. In the log and for Kafka's clients, such a transaction is Ongoing.
  */
 export type TransactionState = (typeof transactionStates)[number] | 'Prepared';
 
 /**
- * How the client uses epochs, from the versions of its requests. 2: every transaction raises the epoch (KIP-890). 0: only InitProducerId
- * does (KIP-98).
+ * How the client uses epochs, from the versions of its requests. 2: every transaction raises the epoch
+ * (KIP-890). 0: only InitProducerId does (KIP-98).
  */
 export type ClientTransactionVersion = 0 | 2;
 
 export const NO_PRODUCER_ID = -1 as ProducerId;
 export const NO_PRODUCER_EPOCH = -1 as ProducerEpoch;
-/** The last epoch that producers use. The one above is left for the coordinator, which fences a producer with it. */
+/**
+ * The last epoch that producers use. The one above is left for the coordinator, which fences a producer with
+ * it.
+ */
 export const LAST_PRODUCER_EPOCH = 2 ** 15 - 2;
 
 export interface Transaction {
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
-  /** The epoch before the last increase, with which the producer may repeat its request. -1 if it must not. */
+  /**
+   * The epoch before the last increase, with which the producer may repeat its request. -1 if it must not.
+   */
   readonly lastProducerEpoch: ProducerEpoch;
   /** The producer ID before the current one; -1 if there was none. */
   readonly previousProducerId: ProducerId;
-  /** Replaces the producer ID when the transaction ends, because its epochs are used up or it was restored from a backup. -1 if not needed. */
+  /**
+   * Replaces the producer ID when the transaction ends, because its epochs are used up or it was restored
+   * from a backup. -1 if not needed.
+   */
   readonly nextProducerId: ProducerId;
   /** `transaction.timeout.ms` of the producer. */
   readonly timeoutMs: number;
@@ -57,7 +66,10 @@ export interface Transaction {
   /** In state Prepared, the time at which the transaction was prepared. */
   readonly updateTimestampMs: TimestampMs;
   readonly clientVersion: ClientTransactionVersion;
-  /** What a producer has stored with the last commit that had metadata. It tells the next producer what was committed. */
+  /**
+   * What a producer has stored with the last commit that had metadata. It tells the next producer what was
+   * committed.
+   */
   readonly commitMetadata?: Uint8Array;
 }
 

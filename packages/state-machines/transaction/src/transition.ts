@@ -1,5 +1,6 @@
-// What must hold for every change of a transactional ID (Kafka's TransactionMetadata.completeTransitionTo). It is asserted before the change
-// is written, because partitions and producers act on a written state, and a wrong one can commit a part of a transaction.
+// What must hold for every change of a transactional ID (Kafka's TransactionMetadata.completeTransitionTo).
+// It is asserted before the change is written, because partitions and producers act on a written state, and a
+// wrong one can commit a part of a transaction.
 
 import { invariant } from '@tidemark/core';
 import {

@@ -1,5 +1,5 @@
-// Drives a shard like the runtime, with an in-memory log. Records pass through their codec. A transaction whose outcome is decided waits in
-// `decided` until the test writes its markers.
+// Drives a shard like the runtime, with an in-memory log. Records pass through their codec. A transaction
+// whose outcome is decided waits in `decided` until the test writes its markers.
 
 import {
   failedReplies,
@@ -70,7 +70,10 @@ export class Coordinator {
     this.#take(this.shard.activate(this.#time));
   }
 
-  /** Sends a request for `id`, with a new producer ID if the coordinator needs one. Returns undefined while the response is held back. */
+  /**
+   * Sends a request for `id`, with a new producer ID if the coordinator needs one. Returns undefined while
+   * the response is held back.
+   */
   send(request: Unnumbered<TransactionRequest>, transactionalId = id): Response | undefined {
     const response = this.#send(request, transactionalId);
     if (response !== NEEDS_PRODUCER_ID) return response;

@@ -25,7 +25,8 @@ function coordinatorIn(state: TransactionState, clientVersion: 0 | 2 = 2): Coord
 }
 
 describe('EndTxn', () => {
-  // State, epoch of the request, and the responses to commit and abort. A number is the epoch in a successful response.
+  // State, epoch of the request, and the responses to commit and abort. A number is the epoch in a successful
+  // response.
   const table: readonly (readonly [TransactionState, number, string | number, string | number])[] = [
     ['Empty', 3, INVALID, 4],
     ['Empty', 2, FENCED, FENCED],

@@ -1,5 +1,5 @@
-// The service definitions of all proto files and the descriptor set for reflection. Both are generated at build time, so that a running
-// process does not parse .proto files.
+// The service definitions of all proto files and the descriptor set for reflection. Both are generated at
+// build time, so that a running process does not parse .proto files.
 import { descriptorSetBase64 } from './generated/descriptor-set.ts';
 import { rootJson } from './generated/root-json.ts';
 import type { HealthDefinition } from './generated/grpc/health/v1/Health.ts';

@@ -1,6 +1,6 @@
-// The parts of the protobuf wire format that the performance-critical messages and the descriptor index need. The writer collects small
-// fields in a buffer and keeps references to large ones, so that record batches are copied only once, into the outgoing frame. The reader
-// returns `bytes` fields as views of the message.
+// The parts of the protobuf wire format that the performance-critical messages and the descriptor index need.
+// The writer collects small fields in a buffer and keeps references to large ones, so that record batches are
+// copied only once, into the outgoing frame. The reader returns `bytes` fields as views of the message.
 
 import { TidemarkError } from '@tidemark/core';
 import type { CopiedMessage } from './grpc-internals/copied-message.ts';
@@ -91,8 +91,8 @@ export class GatheredMessage implements CopiedMessage {
 }
 
 /**
- * Writes one message, including its nested messages. As in proto3, default values (0, '', empty) are omitted, except in methods named
- * `present...`.
+ * Writes one message, including its nested messages. As in proto3, default values (0, '', empty) are omitted,
+ * except in methods named `present...`.
  */
 export class MessageWriter {
   #fields = Buffer.allocUnsafe(256);
@@ -165,7 +165,10 @@ export class MessageWriter {
     this.#open.push({ at: this.#at, referencedBytes: this.#referencedBytes });
   }
 
-  /** Fills in the length of the nested message. `begin` has left one byte for it, so the fields are moved if it needs more. */
+  /**
+   * Fills in the length of the nested message. `begin` has left one byte for it, so the fields are moved if
+   * it needs more.
+   */
   end(): void {
     const { at, referencedBytes } = this.#open.pop()!;
     const length = this.#at - at + this.#referencedBytes - referencedBytes;
@@ -201,7 +204,10 @@ export class MessageWriter {
   }
 }
 
-/** Reads a message field by field: `while (reader.next()) switch (reader.field) ...`. Every branch must read or skip the field. */
+/**
+ * Reads a message field by field: `while (reader.next()) switch (reader.field) ...`. Every branch must read
+ * or skip the field.
+ */
 export class MessageReader {
   readonly #bytes: Buffer;
   #at: number;
@@ -224,7 +230,10 @@ export class MessageReader {
     return true;
   }
 
-  /** Reads a varint as a signed 64-bit number. Values beyond ±(2^53 - 1) are not safe integers and must be rejected by the caller. */
+  /**
+   * Reads a varint as a signed 64-bit number. Values beyond ±(2^53 - 1) are not safe integers and must be
+   * rejected by the caller.
+   */
   int(): number {
     let low = 0;
     let high = 0;

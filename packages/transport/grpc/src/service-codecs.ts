@@ -1,6 +1,6 @@
-// Creates gRPC service definitions from a protobufjs root, with the same codecs as `@grpc/proto-loader`. proto-loader also builds a
-// descriptor for every message, which is not needed here and takes half of a process's startup time. protobufjs compiles each codec when
-// the first message of its type is processed.
+// Creates gRPC service definitions from a protobufjs root, with the same codecs as `@grpc/proto-loader`.
+// proto-loader also builds a descriptor for every message, which is not needed here and takes half of a
+// process's startup time. protobufjs compiles each codec when the first message of its type is processed.
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs/light.js';
 

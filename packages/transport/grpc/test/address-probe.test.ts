@@ -42,7 +42,10 @@ describe('probeAddress', () => {
   const serverTls = ServerCredentials.createSsl(null, [
     { private_key: Buffer.from(selfSigned.key), cert_chain: Buffer.from(selfSigned.certificate) },
   ]);
-  /** Interprets the first four bytes as the size of a request, like Kafka, and closes the connection if it is too large. */
+  /**
+   * Interprets the first four bytes as the size of a request, like Kafka, and closes the connection if it is
+   * too large.
+   */
   const sizedRequests = (respond: (request: Buffer) => Buffer): NetServer =>
     createServer((socket) => {
       socket.on('error', () => undefined);

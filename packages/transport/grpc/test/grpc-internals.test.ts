@@ -1,5 +1,5 @@
-// One test for each internal of grpc-js that packages/transport/grpc/src/grpc-internals uses. If one fails after an upgrade of grpc-js, the module that
-// it names has to be adapted.
+// One test for each internal of grpc-js that packages/transport/grpc/src/grpc-internals uses. If one fails
+// after an upgrade of grpc-js, the module that it names has to be adapted.
 import { once } from 'node:events';
 import { createSecureServer } from 'node:http2';
 import type { AddressInfo, Socket } from 'node:net';

@@ -1,4 +1,5 @@
-// Replaces the DNS lookups of this process: every name is 127.0.0.1, but only when the test releases the lookup.
+// Replaces the DNS lookups of this process: every name is 127.0.0.1, but only when the test releases the
+// lookup.
 import dns from 'node:dns';
 import { syncBuiltinESMExports } from 'node:module';
 

@@ -16,7 +16,9 @@ import {
 } from '@tidemark/grpc';
 import { ReceiveMemory } from '@tidemark/net';
 
-/** Counts the output of all decompression streams in this process, and reports when the last one has ended. */
+/**
+ * Counts the output of all decompression streams in this process, and reports when the last one has ended.
+ */
 function countInflated(): { bytes(): number; idle(): Promise<void>; stop(): void } {
   const prototype = Object.getPrototypeOf(createGunzip()) as Pick<Gunzip, 'push'>;
   const inflaters = new Set<Gunzip>();
@@ -280,7 +282,8 @@ describe('listener limits', () => {
       return Buffer.concat([head, bytes]);
     };
     try {
-      // All messages are in one frame. The large one is still being decompressed while the small ones start and finish.
+      // All messages are in one frame. The large one is still being decompressed while the small ones start
+      // and finish.
       const small = packed(Buffer.alloc(0));
       stream.end(Buffer.concat([packed(Buffer.alloc(10_000_000)), small, small]));
       const [headers] = (await once(stream, 'response')) as [Record<string, string>];

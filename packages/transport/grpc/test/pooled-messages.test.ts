@@ -1,4 +1,5 @@
-// The pools of these tests overwrite released buffers, so a release that comes too early changes the bytes of a message.
+// The pools of these tests overwrite released buffers, so a release that comes too early changes the bytes of
+// a message.
 import { once } from 'node:events';
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { gzipSync } from 'node:zlib';

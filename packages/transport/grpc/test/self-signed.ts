@@ -1,4 +1,5 @@
-// A self-signed certificate for 127.0.0.1 and localhost, valid for 100 years. Only for tests, because the key is public.
+// A self-signed certificate for 127.0.0.1 and localhost, valid for 100 years. Only for tests, because the key
+// is public.
 export const selfSigned = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBnDCCAUGgAwIBAgIUbGF7FXx72Mnmoycs99Q/05zjFkgwCgYIKoZIzj0EAwIw

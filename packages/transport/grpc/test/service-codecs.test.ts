@@ -40,7 +40,8 @@ describe('service definitions', () => {
         for (const field of ['path', 'requestStream', 'responseStream', 'originalName'] as const) {
           expect(own[field], `${method}.${field}`).to.equal(other[field]);
         }
-        // An empty message contains all defaults in the form that handlers expect: null, 0, '', [] or the first name of an enum.
+        // An empty message contains all defaults in the form that handlers expect: null, 0, '', [] or the
+        // first name of an enum.
         const empty = Buffer.alloc(0);
         expect(own.requestDeserialize(empty)).to.deep.equal(other.requestDeserialize(empty));
         expect(own.responseDeserialize(empty)).to.deep.equal(other.responseDeserialize(empty));

@@ -1,6 +1,6 @@
-// Accepts the TCP connections of a client or PEER listener within its limits and, if it uses TLS, performs the handshake. The port is bound
-// and known before the node is ready to serve. Connections that arrive earlier wait briefly and are then closed, so that clients try another
-// node instead of waiting for minutes.
+// Accepts the TCP connections of a client or PEER listener within its limits and, if it uses TLS, performs
+// the handshake. The port is bound and known before the node is ready to serve. Connections that arrive
+// earlier wait briefly and are then closed, so that clients try another node instead of waiting for minutes.
 
 import type { X509Certificate } from 'node:crypto';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
@@ -49,7 +49,10 @@ export const normalizeIpAddress = (remoteAddress: string): string => remoteAddre
 
 type OnConnection = (socket: Socket, peer: PeerConnection) => void;
 
-/** Returns how long to delay a new connection from an address before it is closed, in ms. 0 accepts the connection. */
+/**
+ * Returns how long to delay a new connection from an address before it is closed, in ms. 0 accepts the
+ * connection.
+ */
 export type ConnectionThrottle = (remoteAddress: string) => number;
 
 /** Time that a connection waits for `serve`, in ms. */
@@ -106,7 +109,10 @@ export class ConnectionAcceptor {
     if (this.#server !== undefined) this.#server.maxConnections = counts.maxConnections;
   }
 
-  /** Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is EADDRINUSE, EACCES etc.). */
+  /**
+   * Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is
+   * EADDRINUSE, EACCES etc.).
+   */
   listen(host: string, port: number): Promise<number> {
     const { onNotAccepted } = this.#options;
     const server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
@@ -152,7 +158,8 @@ export class ConnectionAcceptor {
     }
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
-    // Until the protocol takes over the socket, this is its only error listener. A 'close' event follows each error.
+    // Until the protocol takes over the socket, this is its only error listener. A 'close' event follows each
+    // error.
     socket.on('error', () => socket.destroy());
     const delayMs = this.#throttle?.(normalizeIpAddress(socket.remoteAddress ?? '')) ?? 0;
     if (delayMs > 0) {

@@ -1,5 +1,5 @@
-// Assembles one message from the chunks of a connection, in a pooled buffer. Contract: the buffer grows with the received data, so a peer cannot
-// claim memory by announcing a length.
+// Assembles one message from the chunks of a connection, in a pooled buffer. Contract: the buffer grows with
+// the received data, so a peer cannot claim memory by announcing a length.
 
 import { occupiedBytesOf, releaseBytes, unpoolBytes, type BufferPool } from '@tidemark/core';
 
@@ -51,8 +51,8 @@ export class FrameAssembler {
   #filled = 0;
 
   /**
-   * The buffer occupies at most `maxBytes`, the receiver's limit for a message, or `length` if that is more. Above `maxFastGrowthBytes`, it
-   * grows by doubling.
+   * The buffer occupies at most `maxBytes`, the receiver's limit for a message, or `length` if that is more.
+   * Above `maxFastGrowthBytes`, it grows by doubling.
    */
   constructor(buffers: BufferPool, length: number, maxBytes: number, maxFastGrowthBytes = Infinity) {
     this.#maxBytes = maxBytes;

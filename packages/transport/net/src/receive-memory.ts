@@ -1,7 +1,8 @@
-// Limits the memory for incoming requests over all connections: incomplete messages, decompressed messages, and complete ones that no
-// handler has read yet. At the limit, the largest call is ended: first the address with the most memory is determined, then its largest
-// connection, then the largest call. Clients with typical requests are therefore not affected. No call ever waits for memory, so that
-// incomplete messages cannot block each other.
+// Limits the memory for incoming requests over all connections: incomplete messages, decompressed messages,
+// and complete ones that no handler has read yet. At the limit, the largest call is ended: first the address
+// with the most memory is determined, then its largest connection, then the largest call. Clients with
+// typical requests are therefore not affected. No call ever waits for memory, so that incomplete messages
+// cannot block each other.
 
 import { BufferPool } from '@tidemark/core';
 import { ReceiveWindows } from './receive-windows.ts';
@@ -73,7 +74,10 @@ export class ReceiveMemory {
     return this.#abandoned;
   }
 
-  /** Sets the memory that the call holds now, in bytes. If that exceeds the limit, ends the largest calls, which can include this one. */
+  /**
+   * Sets the memory that the call holds now, in bytes. If that exceeds the limit, ends the largest calls,
+   * which can include this one.
+   */
   hold(call: ReceiveAllocation, bytes: number): void {
     const addedBytes = bytes - (this.#calls.of.get(call) ?? 0);
     if (addedBytes === 0) return;

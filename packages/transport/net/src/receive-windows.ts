@@ -7,8 +7,8 @@
 export const MIN_WINDOW_BYTES = 65_535;
 const MAX_WINDOW_BYTES = 64 * MIN_WINDOW_BYTES;
 /**
- * A window doubles if it was used up within this time. On a slow link, a larger one would only make the sender's
- * pings and heartbeats wait behind more data.
+ * A window doubles if it was used up within this time. On a slow link, a larger one would only make the
+ * sender's pings and heartbeats wait behind more data.
  */
 const BUSY_MS = 1_000;
 /** A connection that has not been busy for this time gives up its window when another one needs it. */

@@ -1,12 +1,16 @@
-// Reads a socket without allocating a buffer for each chunk. Node offers this as the option `onread`, but only for outgoing connections. This file
-// sets the internal properties behind that option on an accepted one, and uses 'data' events if it does not find them, or with TLS.
+// Reads a socket without allocating a buffer for each chunk. Node offers this as the option `onread`, but
+// only for outgoing connections. This file sets the internal properties behind that option on an accepted
+// one, and uses 'data' events if it does not find them, or with TLS.
 
 import type { Socket } from 'node:net';
 
 export interface ChunkReceiver {
   /** `chunk` is valid only during the call. */
   readonly receive: (chunk: Buffer) => void;
-  /** Called after `receive`. Returns memory for the next chunk, which must stay reserved until that has arrived or the socket has closed. */
+  /**
+   * Called after `receive`. Returns memory for the next chunk, which must stay reserved until that has
+   * arrived or the socket has closed.
+   */
   readonly target?: (() => Uint8Array | undefined) | undefined;
 }
 

@@ -1,4 +1,5 @@
-// Messages between nodes as bytes on a connection: what the queue writes, the reader returns, however the data is split.
+// Messages between nodes as bytes on a connection: what the queue writes, the reader returns, however the
+// data is split.
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { BufferPool, releaseBytes, retainBytes } from '@tidemark/core';

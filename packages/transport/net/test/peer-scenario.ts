@@ -1,4 +1,5 @@
-// What the tests of the network between nodes share: networks with listeners on local ports, and connections that misbehave.
+// What the tests of the network between nodes share: networks with listeners on local ports, and connections
+// that misbehave.
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import type { Clock, Network, NodeId, Timer, PeerEndpoint } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
@@ -66,7 +67,9 @@ export function responseTo(port: number, ...data: readonly Uint8Array[]): Promis
   });
 }
 
-/** Resends until the message arrives, like the protocols above the network. Earlier messages may arrive first. */
+/**
+ * Resends until the message arrives, like the protocols above the network. Earlier messages may arrive first.
+ */
 export async function sendUntilHeard(from: Network, to: Network, byte: number): Promise<void> {
   const arrived = new Promise<void>((resolve) => {
     to.onMessage(({ payload }) => {

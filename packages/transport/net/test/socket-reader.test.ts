@@ -1,4 +1,5 @@
-// Fails if a version of Node has changed the internals that `readSocket` uses. Brokers then still work, but allocate for each read.
+// Fails if a version of Node has changed the internals that `readSocket` uses. Brokers then still work, but
+// allocate for each read.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';

@@ -1,4 +1,5 @@
-// Measures a server or cluster with `tidemark bench`. With the defaults it takes a few minutes on a small machine.
+// Measures a server or cluster with `tidemark bench`. With the defaults it takes a few minutes on a small
+// machine.
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { defineScenario, progress, type Verdict } from '@tidemark/harness';
 import { type CellResult } from '../cell.ts';

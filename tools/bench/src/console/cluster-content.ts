@@ -1,4 +1,5 @@
-// Fills a cluster so that the first page of each list is expensive: all of its topics, groups and queues have a backlog.
+// Fills a cluster so that the first page of each list is expensive: all of its topics, groups and queues have
+// a backlog.
 import { connect, Producer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 

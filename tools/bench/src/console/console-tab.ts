@@ -1,4 +1,5 @@
-// Opens pages of the console in Chromium. Times are taken inside the browser, so they do not include its remote control.
+// Opens pages of the console in Chromium. Times are taken inside the browser, so they do not include its
+// remote control.
 import { execFileSync } from 'node:child_process';
 import { chromium, type Browser, type Page } from 'playwright-core';
 

@@ -1,4 +1,5 @@
-// Measures the web console of a cluster with many topics and groups: how soon its pages appear, and how much CPU time the brokers need for it.
+// Measures the web console of a cluster with many topics and groups: how soon its pages appear, and how much
+// CPU time the brokers need for it.
 import { setTimeout as delay } from 'node:timers/promises';
 import { Admin } from '@tidemark/client/admin';
 import {

@@ -4,7 +4,10 @@ import { Consumer, Producer } from '@tidemark/client';
 
 const MEMBERS = 12;
 const BETWEEN_RECORDS_MS = 20;
-/** The group has settled after this number of checks in a row in which every member had a record within `CALM_MS`. */
+/**
+ * The group has settled after this number of checks in a row in which every member had a record within
+ * `CALM_MS`.
+ */
 const CALM_CHECKS = 25;
 const CALM_MS = 500;
 const SETTLED_WITHIN_MS = 90_000;

@@ -1,4 +1,5 @@
-// The same as load/QueueLoad.java, with Tidemark's own client: `queue-load.js SERVERS TOPIC GROUP JOBS MAX_POLL_RECORDS`.
+// The same as load/QueueLoad.java, with Tidemark's own client:
+// `queue-load.js SERVERS TOPIC GROUP JOBS MAX_POLL_RECORDS`.
 import { setTimeout as delay } from 'node:timers/promises';
 import { Producer, ShareConsumer } from '@tidemark/client';
 

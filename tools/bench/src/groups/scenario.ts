@@ -1,5 +1,5 @@
-// Measures how long a new member of a group of twelve waits for its first record, and how much of the time of 100 queue workers is used.
-// Each system has three brokers.
+// Measures how long a new member of a group of twelve waits for its first record, and how much of the time of
+// 100 queue workers is used. Each system has three brokers.
 import { fileURLToPath } from 'node:url';
 import { defineScenario, option, progress, type OptionValues } from '@tidemark/harness';
 import type { Cell } from '../cell.ts';

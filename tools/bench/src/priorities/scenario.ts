@@ -1,4 +1,5 @@
-// Measures the time from `send` of an urgent record to the worker, with one partition and a worker that needs 1 ms for each job.
+// Measures the time from `send` of an urgent record to the worker, with one partition and a worker that needs
+// 1 ms for each job.
 import { setTimeout as delay } from 'node:timers/promises';
 import { Producer, ShareConsumer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';

@@ -1,6 +1,6 @@
 // A work queue of NATS JetStream behind the interface of the benchmark. Each queue is a stream on disk with a
-// durable consumer, and the server confirms every acknowledgement. JetStream keeps no results, so a worker sends
-// the result of a request as a plain message, which is neither stored nor replicated.
+// durable consumer, and the server confirms every acknowledgement. JetStream keeps no results, so a worker
+// sends the result of a request as a plain message, which is neither stored nor replicated.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { installPackages } from '../npm-packages.ts';

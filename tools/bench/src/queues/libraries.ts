@@ -1,5 +1,5 @@
-// Tidemark's `Queue` and BullMQ behind one interface. Jobs have three attempts, 50 ms apart. Other options have their defaults,
-// so both keep finished jobs with their results.
+// Tidemark's `Queue` and BullMQ behind one interface. Jobs have three attempts, 50 ms apart. Other options
+// have their defaults, so both keep finished jobs with their results.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { ClientLibrary } from '../client-library.ts';
@@ -76,7 +76,10 @@ interface BullMq {
 export const BULLMQ_VERSION = '6.9.0';
 export const RETRIES = { attempts: 3, backoff: 50 };
 
-/** BullMQ is not a dependency of the repository, because one of its dependencies has an install script. Its native part comes prebuilt. */
+/**
+ * BullMQ is not a dependency of the repository, because one of its dependencies has an install script. Its
+ * native part comes prebuilt.
+ */
 export async function installBullMq(folder: string): Promise<void> {
   await installPackages(folder, [`bullmq@${BULLMQ_VERSION}`, 'ioredis@6.2.0']);
 }

@@ -1,4 +1,5 @@
-// The loads of the queue benchmark. Each uses new queues. Those that add jobs for a worker fail unless each job succeeds exactly once.
+// The loads of the queue benchmark. Each uses new queues. Those that add jobs for a worker fail unless each
+// job succeeds exactly once.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Countdown } from '../side-by-side/countdown.ts';
 import { closedLoop, type Figures, type Meter } from '../side-by-side/meter.ts';
@@ -92,7 +93,10 @@ async function request({ newQueue, meter, seconds }: LoadContext): Promise<Figur
   return closedLoop(meter, seconds, [(sequence) => queue.request(job(sequence))]);
 }
 
-/** Works off a backlog of `jobsPerSecond` for each second. Measures from the start of the first job to the end of the last one. */
+/**
+ * Works off a backlog of `jobsPerSecond` for each second. Measures from the start of the first job to the end
+ * of the last one.
+ */
 async function work(
   { newQueue, meter, seconds }: LoadContext,
   concurrency: number,
@@ -113,7 +117,10 @@ async function work(
   return meter.stop(jobs);
 }
 
-/** Adds one flow after the other. Latency runs from the add to the start of the parent. The first flow has one child, and is not measured. */
+/**
+ * Adds one flow after the other. Latency runs from the add to the start of the parent. The first flow has one
+ * child, and is not measured.
+ */
 async function flow({ newQueue, meter, seconds, children }: LoadContext): Promise<Figures> {
   const [parentQueue, childQueue] = [newQueue(), newQueue()];
   let finished: Countdown;
@@ -141,7 +148,10 @@ interface Trickle {
   readonly failsOnce?: (sequence: number) => boolean;
 }
 
-/** Adds jobs at a fixed rate, once every queue has processed a first job. Latency runs from when a job should start to its successful attempt. */
+/**
+ * Adds jobs at a fixed rate, once every queue has processed a first job. Latency runs from when a job should
+ * start to its successful attempt.
+ */
 async function trickle(
   { newQueue, meter, seconds }: LoadContext,
   { queueCount = 1, delayMs, failsOnce }: Trickle,
@@ -174,7 +184,10 @@ async function trickle(
   return meter.stop(jobs);
 }
 
-/** Leaves jobs of about 50 bytes waiting. A worker takes some more, so that the memory includes what the server needs to serve them. */
+/**
+ * Leaves jobs of about 50 bytes waiting. A worker takes some more, so that the memory includes what the
+ * server needs to serve them.
+ */
 export async function backlog({ newQueue, meter }: LoadContext, jobs: number): Promise<Figures> {
   const queue = newQueue();
   meter.start();
@@ -190,8 +203,9 @@ export async function backlog({ newQueue, meter }: LoadContext, jobs: number): P
 }
 
 /**
- * Completes jobs of about 50 bytes, and looks up the first one, so that the memory includes an index by ID. The measurement begins after 5 % more
- * of them, so that the added memory does not include what a server needs to work at this rate.
+ * Completes jobs of about 50 bytes, and looks up the first one, so that the memory includes an index by ID.
+ * The measurement begins after 5 % more of them, so that the added memory does not include what a server
+ * needs to work at this rate.
  */
 export async function finishedJobs({ newQueue, meter }: LoadContext, jobs: number): Promise<Figures> {
   const queue = newQueue();

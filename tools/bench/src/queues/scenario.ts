@@ -1,4 +1,5 @@
-// Compares the `Queue` of the client with BullMQ on Redis and with NATS JetStream. Installs their clients in a temporary folder.
+// Compares the `Queue` of the client with BullMQ on Redis and with NATS JetStream. Installs their clients in
+// a temporary folder.
 import {
   defineScenario,
   isInstalled,

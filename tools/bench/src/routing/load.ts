@@ -1,4 +1,5 @@
-// The load of the routing benchmark: one publisher, and one consumer for each queue. Every record matches the binding of every queue.
+// The load of the routing benchmark: one publisher, and one consumer for each queue. Every record matches the
+// binding of every queue.
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export const EXCHANGE = 'orders';
@@ -31,7 +32,10 @@ export class RoutingLoad {
   #published = 0;
   #confirmed = 0;
 
-  /** `window` limits the unconfirmed records. The publisher is also at most two windows ahead of the consumers, so no backlog builds up. */
+  /**
+   * `window` limits the unconfirmed records. The publisher is also at most two windows ahead of the
+   * consumers, so no backlog builds up.
+   */
   constructor(queues: number, value: Buffer, window: number) {
     this.#delivered = new Array<number>(queues).fill(0);
     this.#value = value;
@@ -43,7 +47,10 @@ export class RoutingLoad {
     this.#deliveries += 1;
   };
 
-  /** Publishes for `seconds`, and waits for all deliveries. Returns their number. Throws if a queue gets too many or too few. */
+  /**
+   * Publishes for `seconds`, and waits for all deliveries. Returns their number. Throws if a queue gets too
+   * many or too few.
+   */
   async run(system: RoutingSystem, seconds: number): Promise<number> {
     const before = this.#deliveries;
     const endMs = performance.now() + seconds * 1_000;

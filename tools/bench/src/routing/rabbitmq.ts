@@ -1,4 +1,5 @@
-// RabbitMQ in the routing benchmark: a topic exchange and quorum queues, with publisher confirms and manual acknowledgements.
+// RabbitMQ in the routing benchmark: a topic exchange and quorum queues, with publisher confirms and manual
+// acknowledgements.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,5 @@
-// Compares share groups with bindings to RabbitMQ's quorum queues, one server each. Installs amqplib in a temporary folder.
+// Compares share groups with bindings to RabbitMQ's quorum queues, one server each. Installs amqplib in a
+// temporary folder.
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import {

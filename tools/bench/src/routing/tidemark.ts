@@ -1,4 +1,5 @@
-// Tidemark in the routing benchmark: a topic with one partition, and a share group with a binding for each queue.
+// Tidemark in the routing benchmark: a topic with one partition, and a share group with a binding for each
+// queue.
 import { Producer, ShareConsumer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { startSingleBroker } from '../tidemark-system.ts';

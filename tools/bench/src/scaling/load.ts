@@ -22,7 +22,9 @@ export interface LoadResult {
   readonly records: number;
 }
 
-/** Writes to an existing topic. `onWarm` is called after a tenth of the time, when the figures begin to count. */
+/**
+ * Writes to an existing topic. `onWarm` is called after a tenth of the time, when the figures begin to count.
+ */
 export async function steadyLoad(address: string, load: Load, onWarm: () => void): Promise<LoadResult> {
   const { partitions, rate, seconds, consumers } = load;
   const acknowledged = new LatencyHistogram();

@@ -1,4 +1,5 @@
-// Runs the series of series.ts. All of them take about ten minutes, 11 GB of disk space and 5,000 file descriptors.
+// Runs the series of series.ts. All of them take about ten minutes, 11 GB of disk space and 5,000 file
+// descriptors.
 import {
   defineScenario,
   drawPlot,

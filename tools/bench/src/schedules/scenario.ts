@@ -61,7 +61,10 @@ async function startTidemark(): Promise<MeasuredBroker> {
   };
 }
 
-/** By name. RocketMQ moves due records once per `timerPrecisionMs`, which is 1,000 by default and at least 100. */
+/**
+ * By name. RocketMQ moves due records once per `timerPrecisionMs`, which is 1,000 by default and at
+ * least 100.
+ */
 function systemsOf({ rocketmq, precisions }: Options): ReadonlyMap<string, () => Promise<MeasuredBroker>> {
   const systems = new Map([['tidemark', startTidemark]]);
   if (rocketmq === undefined) return systems;

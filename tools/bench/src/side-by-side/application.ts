@@ -1,4 +1,5 @@
-// The process that runs the loads of one system. It stays warm from one load to the next, and is replaced after a failure.
+// The process that runs the loads of one system. It stays warm from one load to the next, and is replaced
+// after a failure.
 import { fork, type ChildProcess } from 'node:child_process';
 import { messageOf } from '@tidemark/harness';
 import type { Figures } from './meter.ts';
@@ -36,7 +37,10 @@ export class Application<Request extends { readonly seconds: number }> {
   }
 }
 
-/** Runs in the application's process. `measure` need not clean up after a failure, because the process is then killed. */
+/**
+ * Runs in the application's process. `measure` need not clean up after a failure, because the process is then
+ * killed.
+ */
 export function serveLoads(measure: (request: never) => Promise<Figures>): void {
   const respond = (response: Response): void => void process.send!(response);
   const fail = (error: unknown): void => respond({ problem: messageOf(error) });

@@ -65,7 +65,10 @@ export class Meter {
   }
 }
 
-/** Measures callers that each wait for one call before they make the next. A call counts as `perCall` operations. */
+/**
+ * Measures callers that each wait for one call before they make the next. A call counts as `perCall`
+ * operations.
+ */
 export async function closedLoop(
   meter: Meter,
   seconds: number,

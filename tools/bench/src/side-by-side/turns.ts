@@ -1,4 +1,5 @@
-// Warms the systems up, lets them take turns, and reports. A failed load is listed in the report, and the run continues.
+// Warms the systems up, lets them take turns, and reports. A failed load is listed in the report, and the run
+// continues.
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { messageOf, option, progress, type OptionValues, type RunContext } from '@tidemark/harness';
@@ -45,8 +46,8 @@ export async function* takeTurns(
 const WARM_TURNS = 3;
 
 /**
- * Like `takeTurns`, but finishes one load before the next, so that no system pauses for long. Node discards much of its optimized code when a process
- * is idle for about 40 s. The first system must have all loads.
+ * Like `takeTurns`, but finishes one load before the next, so that no system pauses for long. Node discards
+ * much of its optimized code when a process is idle for about 40 s. The first system must have all loads.
  */
 export async function* takeTurnsByLoad(
   contenders: readonly Contender[],

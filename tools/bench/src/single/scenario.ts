@@ -1,4 +1,5 @@
-// Measures the median time from `send` to the acknowledgement, with three brokers, acks=all, linger.ms=0 and flush.policy=os.
+// Measures the median time from `send` to the acknowledgement, with three brokers, acks=all, linger.ms=0 and
+// flush.policy=os.
 import type * as client from '@tidemark/client';
 import { defineScenario, option, type OptionValues } from '@tidemark/harness';
 import { clientOf } from '../client-library.ts';

@@ -1,4 +1,5 @@
-// Starts all systems, warms them up and lets them take turns. The systems that wait are frozen, because idle brokers use CPU time too.
+// Starts all systems, warms them up and lets them take turns. The systems that wait are frozen, because idle
+// brokers use CPU time too.
 import { availableParallelism } from 'node:os';
 import { descendantsOf, familyOf, messageOf, signalOwn } from '@tidemark/harness';
 import { count, significant } from '../report.ts';
@@ -47,7 +48,10 @@ function summaryOf({ figures, problem }: Outcome): string {
   return problem === undefined ? result : `${result}: ${problem}`;
 }
 
-/** Yields all results so far after every load. Ends early if `signal` is aborted. A system that does not start is skipped. */
+/**
+ * Yields all results so far after every load. Ends early if `signal` is aborted. A system that does not start
+ * is skipped.
+ */
 export async function* compare(options: StreamOptions, signal: AbortSignal): AsyncGenerator<Results> {
   const { loads, rounds, seconds } = options;
   const progress = (text: string): void => {

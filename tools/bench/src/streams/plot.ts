@@ -1,5 +1,5 @@
-// Plots the results of the stream benchmark. Each load has a row with its main figure and its CPU time. Bars are medians and start at zero;
-// lines are ranges.
+// Plots the results of the stream benchmark. Each load has a row with its main figure and its CPU time. Bars
+// are medians and start at zero; lines are ranges.
 import { significant } from '../report.ts';
 import { median } from '../rounds.ts';
 import { baseLoad, CLIENTS } from './clients.ts';

@@ -1,20 +1,27 @@
-// One turn of a client: runs each load on a new, healthy topic. A failure becomes the outcome of its load, and the turn continues.
+// One turn of a client: runs each load on a new, healthy topic. A failure becomes the outcome of its load,
+// and the turn continues.
 import { randomUUID } from 'node:crypto';
 import { messageOf } from '@tidemark/harness';
 import { isReplay, type Load } from './clients.ts';
 import type { Outcome } from './results.ts';
 
-/** A thawed cluster looks healthy until it notices its expired timers. This exceeds the heartbeat interval and Kafka's quorum timeout of 2 s. */
+/**
+ * A thawed cluster looks healthy until it notices its expired timers. This exceeds the heartbeat interval and
+ * Kafka's quorum timeout of 2 s.
+ */
 const THAWED_STABLE_MS = 3_000;
 /**
- * The brokers delete the files of a topic after this time, for which the next load waits. With 0, an idle Kafka
- * broker would look for such files every millisecond.
+ * The brokers delete the files of a topic after this time, for which the next load waits. With 0, an idle
+ * Kafka broker would look for such files every millisecond.
  */
 export const DELETE_DELAY_MS = 100;
 const CREATE_ATTEMPTS = 3;
 
 export interface LoadTarget {
-  /** Resolves when all brokers were available for `stableMs`, the leaders are spread evenly and all replicas are in sync. */
+  /**
+   * Resolves when all brokers were available for `stableMs`, the leaders are spread evenly and all replicas
+   * are in sync.
+   */
   createTopic(topic: string, stableMs: number): Promise<void>;
   measure(topic: string, load: Load, seconds: number): Promise<Outcome>;
   deleteTopic(topic: string): Promise<void>;

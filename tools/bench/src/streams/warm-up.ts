@@ -14,7 +14,10 @@ export interface WarmUpSeries {
   readonly rates: readonly number[];
   /** The rate rose by this share in the last passes; 0.1 means 10 %. It is undefined with too few passes. */
   readonly rise: number | undefined;
-  /** The rounds were faster than the last passes by this share. A high value shows that the warm-up ended early. */
+  /**
+   * The rounds were faster than the last passes by this share. A high value shows that the warm-up ended
+   * early.
+   */
   readonly laterRise: number | undefined;
 }
 

@@ -1,5 +1,5 @@
-// A process that sends a small record every 5 ms and consumes it. It responds to each message with the latencies since the last one, in ms.
-// Arguments: TOPIC BROKER...
+// A process that sends a small record every 5 ms and consumes it. It responds to each message with the
+// latencies since the last one, in ms. Arguments: TOPIC BROKER...
 import { Consumer, Producer } from '@tidemark/client';
 import { PARTITIONS } from './tiered-cluster.ts';
 

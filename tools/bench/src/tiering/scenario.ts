@@ -1,4 +1,5 @@
-// What tiered storage costs and saves, each compared within the run: writes, remote reads, the latency of live traffic, and a new broker.
+// What tiered storage costs and saves, each compared within the run: writes, remote reads, the latency of
+// live traffic, and a new broker.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';

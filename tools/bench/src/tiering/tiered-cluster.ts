@@ -1,4 +1,5 @@
-// Three brokers and a spare one on a real store, with the loads of both tiering benchmarks. Sizes are in bytes.
+// Three brokers and a spare one on a real store, with the loads of both tiering benchmarks. Sizes are in
+// bytes.
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Consumer, Producer } from '@tidemark/client';

@@ -1,4 +1,5 @@
-// Sends much more data through brokers than their disks keep. Three clients read it back, before and after the loss of the whole cluster.
+// Sends much more data through brokers than their disks keep. Three clients read it back, before and after
+// the loss of the whole cluster.
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,4 +1,5 @@
-// Reads the output of load/TransactionLoad.java and formats the results of several rounds: medians with their range.
+// Reads the output of load/TransactionLoad.java and formats the results of several rounds: medians with their
+// range.
 import { alignedTable, count, fixed } from '../report.ts';
 import { median, range } from '../rounds.ts';
 
@@ -37,7 +38,10 @@ export function parseLoad(system: string, output: string): readonly Measurement[
   return lines.map((line) => ({ system, ...(JSON.parse(line) as Omit<Measurement, 'system'>) }));
 }
 
-/** One row for each size and system. The overhead is the median time of a transaction compared with the same records without one. */
+/**
+ * One row for each size and system. The overhead is the median time of a transaction compared with the same
+ * records without one.
+ */
 export function renderTransactions(results: readonly Measurement[]): string {
   const measurementKey = ({ records, system }: Measurement): string => `${records} ${system}`;
   const groups = [...new Set(results.map(measurementKey))].map((key) =>

@@ -1,4 +1,5 @@
-// Compares transactions with as many records without a transaction, with three brokers of each system and Kafka's Java client.
+// Compares transactions with as many records without a transaction, with three brokers of each system and
+// Kafka's Java client.
 import { fileURLToPath } from 'node:url';
 import { defineScenario, option, type OptionValues } from '@tidemark/harness';
 import type { Cell } from '../cell.ts';

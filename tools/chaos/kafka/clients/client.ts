@@ -11,7 +11,8 @@ const kafka = new Kafka({
   retry: { maxRetryTime: 1000, retries: 100 },
 });
 
-// After the loss of its coordinator, kafkajs joins as a new member. The group then waits until the session of the previous one expires.
+// After the loss of its coordinator, kafkajs joins as a new member. The group then waits until the session of
+// the previous one expires.
 const consumer = kafka.consumer({ groupId: topic, sessionTimeout: 10_000 });
 await consumer.connect();
 await consumer.subscribe({ topic, fromBeginning: true });
@@ -26,8 +27,8 @@ await producer.connect();
 const waiting: string[][] = [[], [], []];
 
 /**
- * One call of `send` for each partition: if a call contains several partitions and a leader changes meanwhile, kafkajs 2.2.4 can report
- * success without having written the records of one of them.
+ * One call of `send` for each partition: if a call contains several partitions and a leader changes
+ * meanwhile, kafkajs 2.2.4 can report success without having written the records of one of them.
  */
 async function write(partition: number): Promise<void> {
   while (!input.readableEnded || waiting[partition]!.length > 0) {

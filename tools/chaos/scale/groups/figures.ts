@@ -1,5 +1,6 @@
-// Measures consumer groups in a cluster of three: the pause of each partition when a member joins (eager and cooperative), a rebalance with
-// many members, commits per second, and how long offsets are unavailable after their coordinator was killed. Run it on an idle machine.
+// Measures consumer groups in a cluster of three: the pause of each partition when a member joins (eager and
+// cooperative), a rebalance with many members, commits per second, and how long offsets are unavailable after
+// their coordinator was killed. Run it on an idle machine.
 //
 // The results depend on the machine, so there is no pass or fail. All members run in this process.
 import { loadavg } from 'node:os';

@@ -1,4 +1,5 @@
-// A group member in its own process. It prints processed records before they can be committed, and its assignments:
+// A group member in its own process. It prints processed records before they can be committed, and its
+// assignments:
 //   `d PARTITION FIRST NEXT`   records are done        `a`, `r`, `l` PARTITIONS   assigned, revoked, lost
 //   `g GENERATION`             joined                   `e TEXT`                  an error
 import { Consumer, type ConfigOptions } from '@tidemark/client';

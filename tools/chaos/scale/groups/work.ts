@@ -1,7 +1,8 @@
-// Runs a consumer group with faults and real processes. Twelve members share 48 partitions of a cluster of three while records are written.
-// Members are killed, or frozen for longer than their session, brokers are restarted one after another, and the coordinator is killed.
-// Checks the rules of at-least-once processing: every record is processed, commits never exceed the processed records, and committed
-// offsets never decrease.
+// Runs a consumer group with faults and real processes. Twelve members share 48 partitions of a cluster of
+// three while records are written. Members are killed, or frozen for longer than their session, brokers are
+// restarted one after another, and the coordinator is killed. Checks the rules of at-least-once processing:
+// every record is processed, commits never exceed the processed records, and committed offsets never
+// decrease.
 //
 // The exit code is 1 if a rule is violated. Duplicates are allowed and counted.
 import { setTimeout as sleep } from 'node:timers/promises';

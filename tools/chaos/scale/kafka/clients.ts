@@ -1,5 +1,5 @@
-// Thousands of Kafka clients in a separate process with its own event loop. A message selects what they do next. The process responds when it is
-// done.
+// Thousands of Kafka clients in a separate process with its own event loop. A message selects what they do
+// next. The process responds when it is done.
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorName } from '@tidemark/core';
 import {

@@ -1,8 +1,8 @@
-// Measures a broker with many connections of Kafka clients: most are idle, some are group members, and some wait for records. A healthy
-// producer runs beside them. Run it on an idle machine.
+// Measures a broker with many connections of Kafka clients: most are idle, some are group members, and some
+// wait for records. A healthy producer runs beside them. Run it on an idle machine.
 //
-// CPU times are those of the broker process, in percent of one core. The results depend on the machine, so there is no pass or fail. The exit
-// code is 1 if a request failed.
+// CPU times are those of the broker process, in percent of one core. The results depend on the machine, so
+// there is no pass or fail. The exit code is 1 if a request failed.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

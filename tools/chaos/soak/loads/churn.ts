@@ -1,5 +1,6 @@
-// Things that come and go, each with a name that is never used again: users, ACLs, quotas, connections, topics, queues, groups, producers and
-// transactional IDs. What has no retention time is deleted, and the rest is left to expire.
+// Things that come and go, each with a name that is never used again: users, ACLs, quotas, connections,
+// topics, queues, groups, producers and transactional IDs. What has no retention time is deleted, and the
+// rest is left to expire.
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
 import { applicationAcls, TIERED, USER, type SoakCluster } from '../soak-cluster.ts';

@@ -1,4 +1,5 @@
-// A compacted topic with keys that come and go. After each series of changes, its content must equal that of a map with the same changes.
+// A compacted topic with keys that come and go. After each series of changes, its content must equal that of
+// a map with the same changes.
 import { isDeepStrictEqual } from 'node:util';
 import { Consumer, Producer } from '@tidemark/client';
 import { eventually } from '../../../../test/eventually.ts';

@@ -1,4 +1,5 @@
-// Jobs of all kinds, flows, scheduled records and a cron schedule. Handlers write their effect in the transaction of their job.
+// Jobs of all kinds, flows, scheduled records and a cron schedule. Handlers write their effect in the
+// transaction of their job.
 import { connect, UnrecoverableError, type Tidemark } from '@tidemark/client';
 import { RETENTION_MS } from '../soak-cluster.ts';
 import { EFFECTS, ON_PURPOSE, PARTITIONS, type Effect, type Workload } from '../workload.ts';

@@ -24,11 +24,13 @@ export async function startKafka(load: Workload): Promise<void> {
     const used =
       producer ?? kafka.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner });
     const isNew = producer === undefined;
-    // After an error, kafkajs would use the sequence number of the failed record again, so the producer is replaced.
+    // After an error, kafkajs would use the sequence number of the failed record again, so the producer is
+    // replaced.
     producer = undefined;
     try {
       if (isNew) await used.connect();
-      // Without a partition, kafkajs chooses another one for each retry, which stores the record twice and loses a later one.
+      // Without a partition, kafkajs chooses another one for each retry, which stores the record twice and
+      // loses a later one.
       await used.send({
         topic: TOPIC,
         messages: [{ partition: number % PARTITIONS.length, value: `${number}` }],

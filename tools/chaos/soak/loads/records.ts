@@ -1,4 +1,5 @@
-// Records in a tiered topic. One consumer reads them at once. Another one reads them again when the disks no longer have them.
+// Records in a tiered topic. One consumer reads them at once. Another one reads them again when the disks no
+// longer have them.
 import { Consumer, Producer } from '@tidemark/client';
 import { TIERED } from '../soak-cluster.ts';
 import { effectIn, PARTITIONS, type Workload } from '../workload.ts';

@@ -1,5 +1,6 @@
-// The changes that one cluster has made to the keys of a compacted topic and of its journal, and the values that
-// each key may have afterwards. Each key has one writer, which makes one change at a time. Values are unique.
+// The changes that one cluster has made to the keys of a compacted topic and of its journal, and the values
+// that each key may have afterwards. Each key has one writer, which makes one change at a time. Values are
+// unique.
 
 import type { CheckerName } from '../cluster/checkers/violations.ts';
 import { ACCOUNTS, JOURNAL } from './backup-options.ts';
@@ -17,7 +18,10 @@ export interface Change {
   readonly key: string;
   readonly value: Value;
   offset?: number;
-  /** When the change became certain, by the wall clock. Without this, it may take effect at any time, or never. */
+  /**
+   * When the change became certain, by the wall clock. Without this, it may take effect at any time, or
+   * never.
+   */
   acknowledgedMs?: number;
 }
 

@@ -1,5 +1,6 @@
-// An application that keeps its state in a compacted topic. It updates and deletes keys, also in transactions that
-// it commits, aborts or prepares. It reads and checks the whole state when it starts, and again when it stops.
+// An application that keeps its state in a compacted topic. It updates and deletes keys, also in transactions
+// that it commits, aborts or prepares. It reads and checks the whole state when it starts, and again when it
+// stops.
 
 import { Consumer, Producer } from '@tidemark/client';
 import { decodeUtf8 } from '@tidemark/core';
@@ -22,7 +23,9 @@ export class AccountLoad extends ApplicationLoad {
   readonly #history = new AccountHistory();
   readonly #process = this.process('accounts');
   readonly #plain = new Producer({ ...this.#process.options, config: PRODUCER_CONFIG });
-  /** The prepared transactions that the application has decided to commit. Its database outlives the cluster. */
+  /**
+   * The prepared transactions that the application has decided to commit. Its database outlives the cluster.
+   */
   #committedTokens = new Set<string>();
   #transactional: Producer | undefined;
 
@@ -121,8 +124,8 @@ export class AccountLoad extends ApplicationLoad {
   async #readAndCheck(): Promise<Table> {
     const read = () => this.until(this.#process, () => this.#read());
     const first = await read();
-    // A reader that takes longer than `delete.retention.ms` can see a value and miss its tombstone. The value is
-    // gone by then, so a second reader does not see it.
+    // A reader that takes longer than `delete.retention.ms` can see a value and miss its tombstone. The value
+    // is gone by then, so a second reader does not see it.
     const table = this.#history.check(first) === undefined ? first : await read();
     const broken = this.#history.check(table);
     if (broken !== undefined) this.world.violations.report(...broken);

@@ -28,7 +28,10 @@ export const READER_CONFIG = {
 } as const;
 export const MAX_DELAY_MS = 500;
 
-/** A delivered record that `__schedules` has not confirmed, or a decided transaction whose offsets are still pending. */
+/**
+ * A delivered record that `__schedules` has not confirmed, or a decided transaction whose offsets are still
+ * pending.
+ */
 export type Stall = 'delivery' | 'offsets';
 
 export interface BackupScenario {
@@ -53,11 +56,17 @@ export interface BackupScenario {
   readonly isLostInOutage: boolean;
   /** Whether the last cluster runs until it must have deleted all obsolete objects. */
   readonly awaitsCleanup: boolean;
-  /** One for each cluster. Each but the last loses all disks when its faults end, and the next is restored from the bucket. */
+  /**
+   * One for each cluster. Each but the last loses all disks when its faults end, and the next is restored
+   * from the bucket.
+   */
   readonly clusters: readonly FaultSchedule[];
 }
 
-/** Without jumps of wall clocks, because the checks compare the time of a backup with that of acknowledgements. */
+/**
+ * Without jumps of wall clocks, because the checks compare the time of a backup with that of
+ * acknowledgements.
+ */
 const FAULT_TYPES: ReadonlySet<Fault['type']> = new Set([
   'partition',
   'network',

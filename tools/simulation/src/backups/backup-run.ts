@@ -1,5 +1,6 @@
-// One run of the profile `backups`: under load and faults, a cluster takes backups and loses all its disks. Another one is restored from the bucket,
-// also under faults, and the applications continue. The seed and the scenario determine the whole run.
+// One run of the profile `backups`: under load and faults, a cluster takes backups and loses all its disks.
+// Another one is restored from the bucket, also under faults, and the applications continue. The seed and the
+// scenario determine the whole run.
 
 import type { RunResult } from '../cluster/run-seed.ts';
 import { addRunStats, emptyRunStats } from '../cluster/run-stats.ts';

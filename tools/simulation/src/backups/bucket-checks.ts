@@ -23,7 +23,9 @@ export class BucketChecks {
     return this.latest?.takenMs ?? -Infinity;
   }
 
-  /** A backup needs all its objects in its own history, because the operator deletes those of lost clusters. */
+  /**
+   * A backup needs all its objects in its own history, because the operator deletes those of lost clusters.
+   */
   check(): void {
     const {
       objectStore: { bucket },
@@ -37,8 +39,8 @@ export class BucketChecks {
   }
 
   /**
-   * For an idle cluster, names what the bucket must still give up: one of `oldKeys` that the latest backup does not
-   * need, or a copy that is larger than its log.
+   * For an idle cluster, names what the bucket must still give up: one of `oldKeys` that the latest backup
+   * does not need, or a copy that is larger than its log.
    */
   findExcess(oldKeys: readonly string[]): string | undefined {
     if (this.latest === undefined) return undefined;
@@ -62,7 +64,8 @@ export class BucketChecks {
     this.#backups.set(backup.key, backup);
     this.#cuts.check(backup);
     if (backup.takenMs < this.takenMs) return backup;
-    // A broker can crash after it has written a manifest. That backup was never confirmed, so later ones ignore it.
+    // A broker can crash after it has written a manifest. That backup was never confirmed, so later ones
+    // ignore it.
     const registered = this.#world.furthest()?.serving?.node.metadata.image.backups() ?? [];
     const confirmed = registered.findLast(
       ({ prefix, isComplete }) => isComplete && `${prefix}manifest` < backup.key,

@@ -140,7 +140,9 @@ export class ClusterLife {
     for (const application of this.#applications) application.start();
   }
 
-  /** The histories come first, because the cluster can take a backup and be lost before the command returns. */
+  /**
+   * The histories come first, because the cluster can take a backup and be lost before the command returns.
+   */
   async #restore(source: ClusterLife, backup: StoredBackup): Promise<void> {
     this.#history.restored(source.#history, backup);
     this.#accounts.restored(source.#accounts, backup);
@@ -208,7 +210,10 @@ export class ClusterLife {
     return stalledMs ?? this.#bucket.takenMs;
   }
 
-  /** The rules must hold for longer than any delay, because a scheduled record is not visible before it is due. */
+  /**
+   * The rules must hold for longer than any delay, because a scheduled record is not visible before it is
+   * due.
+   */
   async #finishWork(): Promise<void> {
     const { clock, violations } = this.world;
     let sinceMs = clock.monotonicMs();

@@ -1,5 +1,5 @@
-// An application with a queue that its first call creates, without any option. Some jobs die and stay dead. The
-// application stores the generated IDs outside of the cluster, and looks all of them up when it stops.
+// An application with a queue that its first call creates, without any option. Some jobs die and stay dead.
+// The application stores the generated IDs outside of the cluster, and looks all of them up when it stops.
 
 import { connect, HandlerError, UnrecoverableError, type Queue } from '@tidemark/client';
 import { ApplicationLoad, CLIENT_CONFIG } from '../clients/application-load.ts';

@@ -1,5 +1,5 @@
-// Stops the commits of an internal topic between two steps of a protocol, as slow followers would. The next cut sees that state, and ends the stall.
-// By chance, few cuts would.
+// Stops the commits of an internal topic between two steps of a protocol, as slow followers would. The next
+// cut sees that state, and ends the stall. By chance, few cuts would.
 
 import { FIRST_INTERNAL_PRODUCER_ID, OFFSETS_TOPIC, SCHEDULES_TOPIC } from '@tidemark/core';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';

@@ -1,5 +1,6 @@
-// Checks that each backup in the bucket is one moment of the cluster: there was a time at which all partitions had the high watermarks of its cut.
-// A restore would only show the mistakes of one backup, and only if they split related records.
+// Checks that each backup in the bucket is one moment of the cluster: there was a time at which all
+// partitions had the high watermarks of its cut. A restore would only show the mistakes of one backup, and
+// only if they split related records.
 
 import { partitionName, type PartitionIndex } from '@tidemark/core';
 import type { Partition } from '@tidemark/replica';

@@ -1,5 +1,5 @@
-// What applications were told by clusters that succeed each other, and what a restored one owes them. Each input has a unique ID, and its
-// handler writes that ID to `EFFECTS` in the transaction that finishes it.
+// What applications were told by clusters that succeed each other, and what a restored one owes them. Each
+// input has a unique ID, and its handler writes that ID to `EFFECTS` in the transaction that finishes it.
 
 import type { RestoredCluster } from '@tidemark/client/admin';
 import type { CheckerName, ReportViolation } from '../cluster/checkers/violations.ts';

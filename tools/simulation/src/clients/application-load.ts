@@ -1,4 +1,5 @@
-// What the loads that behave like applications have in common: processes, calls that are repeated, and tasks that must end.
+// What the loads that behave like applications have in common: processes, calls that are repeated, and tasks
+// that must end.
 
 import { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';

@@ -1,5 +1,6 @@
-// A client's connection to one address: implements the client's transport port over the simulated network, and carries frames to the
-// broker's listener and back. The production codecs serialize requests and responses.
+// A client's connection to one address: implements the client's transport port over the simulated network,
+// and carries frames to the broker's listener and back. The production codecs serialize requests and
+// responses.
 
 import { status } from '@grpc/grpc-js';
 import type { CallStream, Connection } from '@tidemark/client/internal';
@@ -46,7 +47,9 @@ class Pipe {
     this.#options = options;
   }
 
-  /** A long link takes a message before the previous one has arrived, as the window of a real connection does. */
+  /**
+   * A long link takes a message before the previous one has arrived, as the window of a real connection does.
+   */
   get takesAtOnce(): boolean {
     return this.#options.roundTripMs() > 0 && !this.#options.isCut();
   }
@@ -140,7 +143,8 @@ class ClientCall {
   cancel(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // Keep the call until the broker has received the cancellation. If the connection breaks first, the broker must cancel the call then.
+    // Keep the call until the broker has received the cancellation. If the connection breaks first, the
+    // broker must cancel the call then.
     this.#session.up.send(() => {
       this.#session.calls.delete(this);
       this.#server?.cancel();

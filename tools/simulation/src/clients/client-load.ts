@@ -1,6 +1,7 @@
-// A workload of production clients: producers, consumer groups that subscribe by name and by pattern, an application that reads everything,
-// and an administrator who deletes, creates and extends topics, revokes permissions and restarts readers. The seed determines everything.
-// After `stopFaults` all topics exist and can be read, and `missing` returns what has not finished yet.
+// A workload of production clients: producers, consumer groups that subscribe by name and by pattern, an
+// application that reads everything, and an administrator who deletes, creates and extends topics, revokes
+// permissions and restarts readers. The seed determines everything. After `stopFaults` all topics exist and
+// can be read, and `missing` returns what has not finished yet.
 
 import { partitionName } from '@tidemark/core';
 import { CLIENT_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
@@ -40,7 +41,10 @@ export interface ClientLoadOptions {
   readonly changePauseMs: number;
   /** Time between two connection faults in milliseconds. Undefined: no faults. */
   readonly faultPauseMs: number | undefined;
-  /** The protocol of the groups. `both`: each member chooses at every start. Undefined, also in older saved runs: classic. */
+  /**
+   * The protocol of the groups. `both`: each member chooses at every start. Undefined, also in older saved
+   * runs: classic.
+   */
   readonly protocol?: GroupProtocolChoice | undefined;
   /** A copy job with transactions. Undefined, also in older saved runs: none. */
   readonly copies?: CopyLoadOptions | undefined;
@@ -227,7 +231,8 @@ export class ClientLoad {
         if (commits && !isFirst && !this.#expected.has('offsets-by-topic-id')) return false;
         if (!isLatest) return true;
         if (!this.#expected.has('recreated-topic-from-start')) return false;
-        // Only members with the classic protocol know such a topic, until they can commit an offset. Another protocol then forgets it.
+        // Only members with the classic protocol know such a topic, until they can commit an offset. Another
+        // protocol then forgets it.
         if (this.#options.protocol === 'both' && this.#changes.wasForbidden(topicId)) return false;
         // Members that started later found the topic and may have started at its end.
         return members.some(

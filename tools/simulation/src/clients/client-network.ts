@@ -1,5 +1,6 @@
-// The network between clients and brokers, modelled on TCP and HTTP/2. Messages of a connection arrive in order, and a cut delays them. A
-// connection ends when a process ends or the cut lasts too long. Delays and faults follow from the seed.
+// The network between clients and brokers, modelled on TCP and HTTP/2. Messages of a connection arrive in
+// order, and a cut delays them. A connection ends when a process ends or the cut lasts too long. Delays and
+// faults follow from the seed.
 
 import type { Transport } from '@tidemark/client/internal';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
@@ -34,8 +35,8 @@ export class ClientNetwork {
   }
 
   /**
-   * The transport of a client process. It ends with the process's clock. With a `principal` such as `User:ann`,
-   * the client counts as logged in, and `client` is its host and client ID.
+   * The transport of a client process. It ends with the process's clock. With a `principal` such as
+   * `User:ann`, the client counts as logged in, and `client` is its host and client ID.
    */
   transport(client: string, clock: NodeSimClock, principal?: string): Transport {
     if (principal === undefined) return this.#transport(client, clock, undefined);
@@ -107,7 +108,10 @@ export class ClientNetwork {
     return listener;
   }
 
-  /** Lets both ends notice that the other is gone: immediately after a process has ended, through keepalive when messages are blocked. */
+  /**
+   * Lets both ends notice that the other is gone: immediately after a process has ended, through keepalive
+   * when messages are blocked.
+   */
   #check(): void {
     this.#world.clock.after(POLL_INTERVAL_MS, () => {
       const nowMs = this.#world.clock.monotonicMs();

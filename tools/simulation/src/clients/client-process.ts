@@ -1,5 +1,5 @@
-// A simulated application process: production clients with their own clock, which stops when the process ends. Errors thrown by their
-// callbacks are bugs.
+// A simulated application process: production clients with their own clock, which stops when the process
+// ends. Errors thrown by their callbacks are bugs.
 
 import { type ClientOptions } from '@tidemark/client';
 import { drawClientRack } from '../cluster/nodes/racks.ts';

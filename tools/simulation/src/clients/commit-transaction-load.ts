@@ -1,5 +1,5 @@
-// A pipeline that has nothing but the protos. A writer stores numbers with `sequence`, and the members of a group
-// copy them with `consumed`. Both topics must contain each number once, in the order of its key.
+// A pipeline that has nothing but the protos. A writer stores numbers with `sequence`, and the members of a
+// group copy them with `consumed`. Both topics must contain each number once, in the order of its key.
 
 import { Consumer } from '@tidemark/client';
 import { decodeUtf8, encodeUtf8, TidemarkError, type ErrorName } from '@tidemark/core';

@@ -1,5 +1,6 @@
-// Applications of `connect()` in two namespaces, each with a queue of the same name. Producers add jobs with keys and IDs, some in transactions that
-// may abort. Workers are closed, killed and started again. An operator changes an option, and keeps creating and deleting a third namespace.
+// Applications of `connect()` in two namespaces, each with a queue of the same name. Producers add jobs with
+// keys and IDs, some in transactions that may abort. Workers are closed, killed and started again. An
+// operator changes an option, and keeps creating and deleting a third namespace.
 
 import { connect, UnrecoverableError, type Queue, type QueueJob, type Tidemark } from '@tidemark/client';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
@@ -68,7 +69,10 @@ export class ConnectLoad extends ApplicationLoad {
       );
   }
 
-  /** A job is repeated until it is acknowledged, so the jobs of a key are stored in the order of their numbers. */
+  /**
+   * A job is repeated until it is acknowledged, so the jobs of a key are stored in the order of their
+   * numbers.
+   */
   async #produce(namespace: string, history: History): Promise<void> {
     const process = this.process(`${namespace}-producer`);
     const tidemark = this.#connect(process, namespace);

@@ -1,4 +1,5 @@
-// The database of the copy job, which decides about prepared transactions. The first outcome of a token counts, as with a primary key.
+// The database of the copy job, which decides about prepared transactions. The first outcome of a token
+// counts, as with a primary key.
 
 import { type CopyHistory } from './copy-history.ts';
 

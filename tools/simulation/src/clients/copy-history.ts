@@ -1,6 +1,6 @@
-// Checks a copy job that writes each record of one topic to two others in a transaction. A copy names the offset of its original and the
-// transaction. Every original must be copied exactly once, to both topics or to none, and copies of aborted transactions must never be
-// visible to readers with `read_committed`.
+// Checks a copy job that writes each record of one topic to two others in a transaction. A copy names the
+// offset of its original and the transaction. Every original must be copied exactly once, to both topics or
+// to none, and copies of aborted transactions must never be visible to readers with `read_committed`.
 
 import { partitionName } from '@tidemark/core';
 import { type Receipt } from '@tidemark/client';

@@ -1,5 +1,5 @@
-// A copy job with transactions: workers that are killed, restarted, and replaced while they still run. A reader with `read_committed`
-// reports the copies to the history.
+// A copy job with transactions: workers that are killed, restarted, and replaced while they still run. A
+// reader with `read_committed` reports the copies to the history.
 
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
@@ -20,7 +20,10 @@ export interface CopyLoadOptions {
   readonly pauseMs: number;
   /** Time between two restarts of workers in milliseconds. */
   readonly changePauseMs: number;
-  /** One in this number of transactions is prepared, and a database decides about it. 0, or undefined in older saved runs: none. */
+  /**
+   * One in this number of transactions is prepared, and a database decides about it. 0, or undefined in older
+   * saved runs: none.
+   */
   readonly preparedOneIn?: number;
   /** The protocol of the workers' group. Undefined, also in older saved runs: classic. */
   readonly protocol?: GroupProtocolChoice | undefined;
@@ -114,7 +117,10 @@ export class CopyLoad {
     worker.start();
   }
 
-  /** Restarts a worker. One in three old processes continues, as if its supervisor had only lost the connection to it. */
+  /**
+   * Restarts a worker. One in three old processes continues, as if its supervisor had only lost the
+   * connection to it.
+   */
   #change(): void {
     const prng = this.#prng;
     this.#world.clock.after((prng.below(2_000) * this.#options.changePauseMs) / 1_000, () => {

@@ -1,6 +1,7 @@
-// One process of the copy job: reads originals in a consumer group and writes two copies of each, together with its offsets, in a
-// transaction. Some transactions are slow, and some are aborted. Like an application, it goes back to the committed offsets after an error.
-// Some transactions are prepared: a database decides about them, and the process may end before or after that.
+// One process of the copy job: reads originals in a consumer group and writes two copies of each, together
+// with its offsets, in a transaction. Some transactions are slow, and some are aborted. Like an application,
+// it goes back to the committed offsets after an error. Some transactions are prepared: a database decides
+// about them, and the process may end before or after that.
 
 import {
   CommitFailed,
@@ -39,7 +40,10 @@ export interface CopyWorkerOptions {
   readonly preparedOneIn: () => number;
   readonly database: CopyDatabase;
   readonly protocol: GroupProtocolChoice | undefined;
-  /** The process has ended by itself, because another one has taken over the transactional ID, or in the middle of a prepared transaction. */
+  /**
+   * The process has ended by itself, because another one has taken over the transactional ID, or in the
+   * middle of a prepared transaction.
+   */
   readonly onEnded: () => void;
 }
 

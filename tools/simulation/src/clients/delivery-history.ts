@@ -1,6 +1,7 @@
-// Compares acknowledged records with delivered ones. Every acknowledged record must be delivered at least once to every group that
-// subscribes to its topic, unless the topic was deleted. Within one assignment, a reader gets the records of a partition in order, but it
-// may go back and repeat some. Topic ids in the receipts distinguish topics with the same name.
+// Compares acknowledged records with delivered ones. Every acknowledged record must be delivered at least
+// once to every group that subscribes to its topic, unless the topic was deleted. Within one assignment, a
+// reader gets the records of a partition in order, but it may go back and repeat some. Topic ids in the
+// receipts distinguish topics with the same name.
 
 import { partitionName } from '@tidemark/core';
 import { type Receipt } from '@tidemark/client';
@@ -14,7 +15,10 @@ interface Delivery {
 export interface ReadingGroup {
   readonly name: string;
   readonly wants: (topic: string) => boolean;
-  /** Whether records of this topic id must be delivered although the group starts at the end of existing topics. */
+  /**
+   * Whether records of this topic id must be delivered although the group starts at the end of existing
+   * topics.
+   */
   readonly mustRead: (topicId: string) => boolean;
 }
 
@@ -49,7 +53,10 @@ export class DeliveryHistory {
     this.#receipts.set(value, receipt);
   }
 
-  /** A reader starts to read a partition, at its committed position or earlier. Returns the function to call for each record. */
+  /**
+   * A reader starts to read a partition, at its committed position or earlier. Returns the function to call
+   * for each record.
+   */
   span(group: string, where: string): (value: string, offset: number) => void {
     const deliveries: Delivery[] = [];
     this.#spans.push({ where: `${group}: ${where}`, deliveries });

@@ -1,10 +1,16 @@
-// Expectations of production clients. Every run checks all of them. To merge a check before its fix, leave its name
-// out of `defaultExpectations`: then only `--strict` checks it.
+// Expectations of production clients. Every run checks all of them. To merge a check before its fix, leave
+// its name out of `defaultExpectations`: then only `--strict` checks it.
 
 export const expectationNames = [
-  /** A group reads a deleted and recreated topic from its start. Offsets committed for the old topic do not apply. */
+  /**
+   * A group reads a deleted and recreated topic from its start. Offsets committed for the old topic do not
+   * apply.
+   */
   'offsets-by-topic-id',
-  /** This also holds with auto.offset.reset=latest, if a member that had partitions before the topic was created is still running. */
+  /**
+   * This also holds with auto.offset.reset=latest, if a member that had partitions before the topic was
+   * created is still running.
+   */
   'recreated-topic-from-start',
   /** A new partition can be written to by its number. */
   'new-partition-by-number',

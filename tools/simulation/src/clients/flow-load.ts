@@ -1,6 +1,6 @@
-// Flows with three levels over two queues. Each add is repeated until it is confirmed, workers are killed, and an operator resends dead children,
-// and the parents that these have failed.
-// Readers follow the topics of the queues, where a parent appears when it becomes ready.
+// Flows with three levels over two queues. Each add is repeated until it is confirmed, workers are killed,
+// and an operator resends dead children, and the parents that these have failed. Readers follow the topics of
+// the queues, where a parent appears when it becomes ready.
 
 import {
   connect,
@@ -78,7 +78,9 @@ export class FlowLoad extends ApplicationLoad {
     }
   }
 
-  /** Resends the dead jobs, and runs the delayed ones that would wait for a clock that a fault has set back. */
+  /**
+   * Resends the dead jobs, and runs the delayed ones that would wait for a clock that a fault has set back.
+   */
   async #repair(queues: Admin['queues'], name: string): Promise<void> {
     const dead = await queues.listJobs(name, 'dead');
     for (const { record } of dead)

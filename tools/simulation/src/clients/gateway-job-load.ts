@@ -1,5 +1,6 @@
-// Applications of QueueService, whose streams and calls go to random brokers. The workers of one queue crash or stop
-// while they have jobs. Those of the other one always resume, so none of their jobs may run twice or use an attempt.
+// Applications of QueueService, whose streams and calls go to random brokers. The workers of one queue crash
+// or stop while they have jobs. Those of the other one always resume, so none of their jobs may run twice or
+// use an attempt.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { queueService, type CallDefinition } from '@tidemark/grpc';
@@ -38,7 +39,10 @@ export class GatewayJobLoad extends ApplicationLoad {
     this.track(`the jobs in ${RESUMING}`, this.#runQueue(RESUMING, 3_600_000, resume));
   }
 
-  /** A job is repeated until it is acknowledged, so the jobs of a key are stored in the order of their numbers. */
+  /**
+   * A job is repeated until it is acknowledged, so the jobs of a key are stored in the order of their
+   * numbers.
+   */
   async #runQueue(queue: string, lockMs: number, startWorkers: () => void): Promise<void> {
     const process = this.process('gateway-adder');
     const admin = this.admin(process);
@@ -98,7 +102,10 @@ export class GatewayJobLoad extends ApplicationLoad {
     }
   }
 
-  /** The worker keeps resuming after the faults, because only that releases the jobs of a fetch whose response was lost. */
+  /**
+   * The worker keeps resuming after the faults, because only that releases the jobs of a fetch whose response
+   * was lost.
+   */
   async #resume(name: string): Promise<void> {
     const { prng } = this;
     const process = this.process(name);

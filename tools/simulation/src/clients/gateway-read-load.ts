@@ -1,5 +1,6 @@
-// Two readers and two consumers that have nothing but the protos. They resume on a random broker when a stream ends or
-// is silent, and at random times. The consumers finish records in any order, and also crash or leave.
+// Two readers and two consumers that have nothing but the protos. They resume on a random broker when a
+// stream ends or is silent, and at random times. The consumers finish records in any order, and also crash or
+// leave.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';

@@ -1,5 +1,5 @@
-// A reader: a production Consumer in its own process. It polls, is restarted, and reports deliveries to the history. Like an application,
-// it continues after errors.
+// A reader: a production Consumer in its own process. It polls, is restarted, and reports deliveries to the
+// history. Like an application, it continues after errors.
 
 import { partitionName } from '@tidemark/core';
 import { Consumer, stringDeserializer, type TopicPartition } from '@tidemark/client';
@@ -156,7 +156,8 @@ export class GroupReader {
     while (this.#consumer === consumer) {
       try {
         const records = await consumer.poll({ timeoutMs: POLL_MS });
-        // A poll may return after the reader has been restarted. The new consumer's positions are independent of it.
+        // A poll may return after the reader has been restarted. The new consumer's positions are independent
+        // of it.
         const spans = this.#consumer === consumer ? this.#spans : new Map<string, Delivered>();
         for (const { topic, partition, offset, value } of records) {
           const name = partitionName(topic, partition);

@@ -1,5 +1,6 @@
-// A queue whose jobs report progress, fail, return results and write records in the transaction of their completion. Workers are frozen, closed, killed and
-// started again. A reader follows the event log and the records, and compares them with what the handlers have done.
+// A queue whose jobs report progress, fail, return results and write records in the transaction of their
+// completion. Workers are frozen, closed, killed and started again. A reader follows the event log and the
+// records, and compares them with what the handlers have done.
 
 import {
   connect,
@@ -52,7 +53,10 @@ export class JobEventLoad extends ApplicationLoad {
   readonly #effects = new Map<string, number>();
   readonly #runs: Run[] = [];
   readonly #states = new LoggedStates();
-  /** Workers that are to freeze between the pin of their job and their commit, with the topic of their next write. */
+  /**
+   * Workers that are to freeze between the pin of their job and their commit, with the topic of their next
+   * write.
+   */
   readonly #committing = new Map<ClientProcess, string>();
 
   start(): void {

@@ -1,5 +1,6 @@
-// Producers add jobs with the same IDs to different partitions, some of them delayed or in transactions that may abort. One client cancels IDs, each
-// once. No run is longer than the window, so only a cancellation frees an ID.
+// Producers add jobs with the same IDs to different partitions, some of them delayed or in transactions that
+// may abort. One client cancels IDs, each once. No run is longer than the window, so only a cancellation
+// frees an ID.
 
 import {
   Producer,
@@ -45,7 +46,10 @@ const SETTINGS = {
 };
 const TIMEOUTS = { 'request.timeout.ms': 1_000 };
 
-/** Whether a broker has locked the job less than `agoMs` ago. A job that was locked before its cancellation can still start. */
+/**
+ * Whether a broker has locked the job less than `agoMs` ago. A job that was locked before its cancellation
+ * can still start.
+ */
 export function wasLockedAfter(job: object, { clock }: ClientProcess, agoMs: number): boolean {
   // The property is internal.
   const { locked } = job as { readonly locked: { readonly lockedUntilMs: number; readonly lockMs: number } };

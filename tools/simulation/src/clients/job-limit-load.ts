@@ -1,5 +1,6 @@
-// Workers with more capacity than the group's `share.max.active.records` run jobs from several partitions. Some of them crash, and a client cancels
-// jobs, mostly running ones. After the faults, the limit must be reached again, so that no slot is lost.
+// Workers with more capacity than the group's `share.max.active.records` run jobs from several partitions.
+// Some of them crash, and a client cancels jobs, mostly running ones. After the faults, the limit must be
+// reached again, so that no slot is lost.
 
 import { Producer, ShareConsumer, stringDeserializer, type ShareRecord } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';

@@ -1,7 +1,8 @@
 // Checks that each leader of a queue's partition continues with the state that its predecessors have logged.
 //
-// It follows the state records of the event log from the beginning, without checkpoints and with one entry for each
-// job. A leader that has loaded another state contradicts them in its next record. The load must not seek.
+// It follows the state records of the event log from the beginning, without checkpoints and with one entry
+// for each job. A leader that has loaded another state contradicts them in its next record. The load must not
+// seek.
 
 import { allStateBatches, type LoggedChange, type StateBatch } from '@tidemark/queue';
 

@@ -1,5 +1,6 @@
-// Checks the assignments of groups with the consumer protocol (KIP-848): a partition has one owner at a time. A member owns what it was
-// assigned until it reports that it has revoked it, leaves, or has sent no heartbeat for its session timeout.
+// Checks the assignments of groups with the consumer protocol (KIP-848): a partition has one owner at a time.
+// A member owns what it was assigned until it reports that it has revoked it, leaves, or has sent no
+// heartbeat for its session timeout.
 
 import { partitionName } from '@tidemark/core';
 import type {
@@ -20,7 +21,10 @@ interface Member {
   readonly owned: Map<string, number>;
 }
 
-/** The shortest time after which a coordinator may remove a member that is silent, or that revokes no partitions. Clocks run up to 10 % fast. */
+/**
+ * The shortest time after which a coordinator may remove a member that is silent, or that revokes no
+ * partitions. Clocks run up to 10 % fast.
+ */
 const SESSION_MS = 0.9 * 2_000;
 const REVOCATION_MS = 0.9 * 5_000;
 

@@ -1,5 +1,6 @@
-// Producers that have nothing but the protos, and send their records again through random brokers. Each confirmed
-// record must be stored once, where its receipt says, and after the earlier records of its producer.
+// Producers that have nothing but the protos, and send their records again through random brokers. Each
+// confirmed record must be stored once, where its receipt says, and after the earlier records of its
+// producer.
 
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { encodeUtf8 } from '@tidemark/core';

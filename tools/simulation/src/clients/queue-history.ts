@@ -1,6 +1,7 @@
-// Checks what brokers send to the members of a share group, in the order in which the responses are sent: a record is locked for one member at a
-// time, exactly those deliveries are counted that were started and not released, it is not delivered again after its acknowledgement is confirmed, and records with the same key keep
-// their order. Every record must be accepted, or have a dead letter.
+// Checks what brokers send to the members of a share group, in the order in which the responses are sent: a
+// record is locked for one member at a time, exactly those deliveries are counted that were started and not
+// released, it is not delivered again after its acknowledgement is confirmed, and records with the same key
+// keep their order. Every record must be accepted, or have a dead letter.
 //
 // Contract: the topic is never deleted, so a partition and an offset identify a record.
 
@@ -26,7 +27,9 @@ interface Lock {
 }
 
 interface Job {
-  /** These members have sent a result since they last received the record. It can end their lock at any time. */
+  /**
+   * These members have sent a result since they last received the record. It can end their lock at any time.
+   */
   readonly ending: Set<string>;
   readonly name: string;
   readonly partition: number;
@@ -34,13 +37,19 @@ interface Job {
   deliveries: number;
   /** When a response first had the record, by delivery count. */
   readonly sentMs: number[];
-  /** The highest delivery count with which a member has reported a start or a failure. A confirmed release lowers it. */
+  /**
+   * The highest delivery count with which a member has reported a start or a failure. A confirmed release
+   * lowers it.
+   */
   attempts: number;
   /** Number of deliveries, and of requests that name the record. */
   events: number;
   /** The last attempt that a broker has confirmed, and when. */
   counted: { readonly deliveryCount: number; readonly atMs: number } | undefined;
-  /** The delivery counts with which members have released the record. Such a delivery may not count although it was started. */
+  /**
+   * The delivery counts with which members have released the record. Such a delivery may not count although
+   * it was started.
+   */
   readonly released: Set<number>;
   /** When a member last reported a failure. After a late one, the record is no suspect any more. */
   failedMs: number;
@@ -53,7 +62,10 @@ interface Job {
   /** A member asked to reject it. */
   isRejected: boolean;
   hasDeadLetter: boolean;
-  /** A later record with the same key was delivered although no member had finished this one. So its deliveries must have been exhausted. */
+  /**
+   * A later record with the same key was delivered although no member had finished this one. So its
+   * deliveries must have been exhausted.
+   */
   overtaken: { readonly by: string; readonly atMs: number } | undefined;
 }
 
@@ -223,7 +235,8 @@ export class QueueHistory implements RequestObserver {
   ): void {
     const { topic } = this.#options;
     for (const { partition, acquired } of results.filter((result) => result.topic === topic)) {
-      // A member sends an inventory only after it has given up its earlier fetches, to which a frozen leader may still respond.
+      // A member sends an inventory only after it has given up its earlier fetches, to which a frozen leader
+      // may still respond.
       if (requestedMs < (this.#inventoriesMs.get(`${memberId} ${partition}`) ?? -Infinity)) continue;
       const untilMs = requestedMs + (waitedMs + lockDurationMs) * FAST;
       for (const { firstOffset, lastOffset, deliveryCount, start } of acquired) {
@@ -286,8 +299,8 @@ export class QueueHistory implements RequestObserver {
   }
 
   /**
-   * Earlier records with the same key must be finished. Responses do not show whether the deliveries of one are exhausted, because its last lock
-   * may have expired. So `#checkOrder` and `missing` decide later.
+   * Earlier records with the same key must be finished. Responses do not show whether the deliveries of one
+   * are exhausted, because its last lock may have expired. So `#checkOrder` and `missing` decide later.
    */
   #overtake(partition: number, offset: number, job: Job): void {
     const { isOrdered, recordKey, nowMs } = this.#options;
@@ -330,7 +343,9 @@ export class QueueHistory implements RequestObserver {
     }
   }
 
-  /** A response that was sent may not have arrived. An inventory releases the unstarted records that it omits. */
+  /**
+   * A response that was sent may not have arrived. An inventory releases the unstarted records that it omits.
+   */
   #onInventories({ memberId, partitions }: ShareAcknowledgeRequestOutput): void {
     for (const { topic, partition, inventory } of partitions) {
       if (!inventory || topic !== this.#options.topic) continue;
@@ -385,7 +400,10 @@ export class QueueHistory implements RequestObserver {
     }
   }
 
-  /** The broker has applied an acknowledgement of the member, and nothing else has happened to the record since its request. */
+  /**
+   * The broker has applied an acknowledgement of the member, and nothing else has happened to the record
+   * since its request.
+   */
   #checkHolder({ name, lock }: Job, memberId: string): void {
     const { report, nowMs } = this.#options;
     if (lock === undefined || lock.memberId === memberId || nowMs() >= lock.untilMs) return;

@@ -1,4 +1,5 @@
-// A share group: a producer writes jobs, and workers that are killed, closed and replaced process them. An auditor reads the dead letters.
+// A share group: a producer writes jobs, and workers that are killed, closed and replaced process them. An
+// auditor reads the dead letters.
 
 import { Consumer, stringDeserializer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
@@ -34,8 +35,8 @@ export interface QueueLoadOptions {
   /** Number of keys, whose jobs are processed in order. 0: no order. */
   readonly keys: number;
   /**
-   * One in so many jobs is too large for the dead-letter topic. Its limit is raised only when all other jobs are finished, so their dead letters must
-   * not wait. Undefined, also in older saved runs: none.
+   * One in so many jobs is too large for the dead-letter topic. Its limit is raised only when all other jobs
+   * are finished, so their dead letters must not wait. Undefined, also in older saved runs: none.
    */
   readonly largeOneIn?: number | undefined;
   /** See `StuckJobGroup`. */

@@ -1,4 +1,5 @@
-// One process that works for a share group: a production ShareConsumer whose jobs take some time. Some fail, are released or rejected.
+// One process that works for a share group: a production ShareConsumer whose jobs take some time. Some fail,
+// are released or rejected.
 
 import { type ShareRecord, ShareConsumer, stringDeserializer } from '@tidemark/client';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
@@ -90,10 +91,12 @@ export class QueueWorker {
     const prng = this.#prng;
     const { history, starters } = this.#options;
     const position = `${job.record.partition} ${job.record.offset}`;
-    // A job that another worker has had often takes long, so that a late result of that worker meets the new lock.
+    // A job that another worker has had often takes long, so that a late result of that worker meets the new
+    // lock.
     const isTakenOver = (starters.get(position) ?? this.name) !== this.name;
     starters.set(position, this.name);
-    // Long jobs end with the other faults. Otherwise, a single worker might not finish its backlog within the recovery time.
+    // Long jobs end with the other faults. Otherwise, a single worker might not finish its backlog within the
+    // recovery time.
     const isLong = prng.chance(isTakenOver ? 2 : 20) && !this.#options.faultsStopped();
     const usualMs = this.#options.hasShortJobs ? 3 : 30;
     const ended = history.running(job.record.partition, job.record.offset);

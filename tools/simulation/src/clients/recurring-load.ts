@@ -1,5 +1,5 @@
-// An application that declares a recurring record again and again, mostly unchanged. Each response names the next time. That time must be
-// served once, whatever is declared later.
+// An application that declares a recurring record again and again, mostly unchanged. Each response names the
+// next time. That time must be served once, whatever is declared later.
 
 import type { Admin } from '@tidemark/client/admin';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
@@ -8,7 +8,10 @@ import { type ClientProcess } from './client-process.ts';
 
 export const RECURRING_PREFIX = 'tick/';
 const SECOND_MS = 1_000;
-/** A record that is later than this has the time of its delivery as timestamp, and can stand for any earlier time. */
+/**
+ * A record that is later than this has the time of its delivery as timestamp, and can stand for any earlier
+ * time.
+ */
 const MAX_LATE_MS = 60_000;
 
 export class RecurringLoad {

@@ -1,4 +1,5 @@
-// A client of ProduceRecordStream that follows records.proto: it keeps its last token and the writes without a result.
+// A client of ProduceRecordStream that follows records.proto: it keeps its last token and the writes without
+// a result.
 
 import type { CallStream } from '@tidemark/client/internal';
 import type { TidemarkError } from '@tidemark/core';

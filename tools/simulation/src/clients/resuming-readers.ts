@@ -1,5 +1,5 @@
-// Clients of ReadRecords and ConsumeRecords that follow the comments of the protos. Each `open` resumes, and the
-// messages of earlier streams are ignored from then on.
+// Clients of ReadRecords and ConsumeRecords that follow the comments of the protos. Each `open` resumes, and
+// the messages of earlier streams are ignored from then on.
 
 import type { CallStream } from '@tidemark/client/internal';
 import { decodeUtf8, type TidemarkError } from '@tidemark/core';

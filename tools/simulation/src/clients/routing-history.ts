@@ -1,4 +1,5 @@
-// Checks that each group gets the records that its bindings match, and no others. A record that is sent while a binding changes may go either way.
+// Checks that each group gets the records that its bindings match, and no others. A record that is sent while
+// a binding changes may go either way.
 
 import type { CheckerName } from '../cluster/checkers/violations.ts';
 

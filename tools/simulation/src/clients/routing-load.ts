@@ -1,5 +1,6 @@
-// A share group and a consumer group whose bindings change all the time, while producers send records with routing keys. Their members start late
-// and fall behind, so they read records long after the bindings have changed, often from another leader.
+// A share group and a consumer group whose bindings change all the time, while producers send records with
+// routing keys. Their members start late and fall behind, so they read records long after the bindings have
+// changed, often from another leader.
 
 import { Consumer, Producer, ShareConsumer, stringDeserializer, type Binding } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';

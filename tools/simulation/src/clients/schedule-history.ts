@@ -1,5 +1,6 @@
-// Compares the scheduled records with the delivered ones. Each acknowledged record must be delivered once and not before its time, or
-// still wait for it. The wall clocks of the brokers can be days apart, so a record is early only if it is early by all of them.
+// Compares the scheduled records with the delivered ones. Each acknowledged record must be delivered once and
+// not before its time, or still wait for it. The wall clocks of the brokers can be days apart, so a record is
+// early only if it is early by all of them.
 
 import { type Receipt } from '@tidemark/client';
 import { type Offset, type PartitionIndex, type TopicId } from '@tidemark/core';
@@ -17,7 +18,10 @@ interface Scheduled {
 }
 
 const SAMPLE_MS = 50;
-/** The clocks of brokers run up to a tenth faster or slower, and several of them can measure a part of a delay. */
+/**
+ * The clocks of brokers run up to a tenth faster or slower, and several of them can measure a part of a
+ * delay.
+ */
 const DRIFT = 0.25;
 
 export class ScheduleHistory {
@@ -110,7 +114,10 @@ export class ScheduleHistory {
     if (record?.receipt !== undefined) this.#checkBegun(value, record.receipt, where);
   }
 
-  /** A record is sent only after the coordinator has stored that it is being delivered. Otherwise, the next coordinator would send it again. */
+  /**
+   * A record is sent only after the coordinator has stored that it is being delivered. Otherwise, the next
+   * coordinator would send it again.
+   */
   #checkBegun(value: string, receipt: Receipt, where: string): void {
     const newest = this.#world.furthest()?.image.offset;
     for (const host of this.#world.hosts) {
@@ -156,7 +163,9 @@ export class ScheduleHistory {
 
 type RecordPosition = Pick<Receipt, 'offset' | 'partition' | 'topicId'>;
 
-/** Whether a scheduled record is not due yet by the clock of its coordinator, which a fault may have set back. */
+/**
+ * Whether a scheduled record is not due yet by the clock of its coordinator, which a fault may have set back.
+ */
 export function isNotDue({ hosts }: SimWorld, receipt: RecordPosition): boolean {
   return hosts.some((host) => (waitingAt(host, receipt)?.dueMs ?? 0) > host.wallMs());
 }

@@ -1,4 +1,5 @@
-// Records that are delivered later: a producer mixes them with others, also in transactions, and cancels and moves some. An auditor reads the topic.
+// Records that are delivered later: a producer mixes them with others, also in transactions, and cancels and
+// moves some. An auditor reads the topic.
 
 import { Consumer, Producer, stringDeserializer, stringSerializer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
@@ -118,7 +119,10 @@ export class ScheduleLoad {
     this.#recurring.check();
   }
 
-  /** The auditor must see every delivery. It passes over scheduled records, so that only their own holder keeps them. */
+  /**
+   * The auditor must see every delivery. It passes over scheduled records, so that only their own holder
+   * keeps them.
+   */
   #holdUnread(): void {
     for (const { node } of this.#world.hosts) {
       const floors = node?.replicas?.floors;

@@ -1,5 +1,6 @@
-// A call as the broker's request handlers see it: the subset of grpc-js's server calls that they use, over frames of the simulated network.
-// Everything happens in the event that delivers a frame or in its microtasks, without Node.js streams.
+// A call as the broker's request handlers see it: the subset of grpc-js's server calls that they use, over
+// frames of the simulated network. Everything happens in the event that delivers a frame or in its
+// microtasks, without Node.js streams.
 
 import { EventEmitter } from 'node:events';
 import { Metadata, status } from '@grpc/grpc-js';

@@ -1,5 +1,6 @@
-// The public API of a simulated broker: the production request handlers, for calls that arrive over the simulated network. It is created
-// when the first client connects, so that runs without clients are not affected.
+// The public API of a simulated broker: the production request handlers, for calls that arrive over the
+// simulated network. It is created when the first client connects, so that runs without clients are not
+// affected.
 
 import type { handleUnaryCall, MethodDefinition } from '@grpc/grpc-js';
 import type { Caller, RecordsContext, StreamMemory } from '@tidemark/api';
@@ -22,7 +23,9 @@ import { StreamedRequests } from './streamed-requests.ts';
 
 /** How long a shutdown waits for pending calls, in milliseconds. */
 const GRACE_MS = 500;
-/** Clients use the address that brokers already register. Another listener would change what every run writes. */
+/**
+ * Clients use the address that brokers already register. Another listener would change what every run writes.
+ */
 const LISTENER = { name: 'PEER', kind: 'CLIENT', host: '0.0.0.0', port: 0 } as const;
 const log = createLogger('silent', {});
 
@@ -31,7 +34,10 @@ type Handler = (call: ServerCall, onResponse?: Parameters<handleUnaryCall<unknow
 
 /** Sees the requests that reach brokers, and their responses when they are sent. */
 export interface RequestObserver {
-  /** Returns a function for the response, or undefined if it is not needed. Not called for the messages of most streams. */
+  /**
+   * Returns a function for the response, or undefined if it is not needed. Not called for the messages of
+   * most streams.
+   */
   arrived(broker: ServingBroker, path: string, request: unknown): ((response: unknown) => void) | undefined;
 }
 
@@ -138,7 +144,10 @@ export class SimListener implements ClientFacingServer {
     }
   }
 
-  /** Starts a call. Its handler runs when the first request arrives, or immediately if it reads a stream of requests. */
+  /**
+   * Starts a call. Its handler runs when the first request arrives, or immediately if it reads a stream of
+   * requests.
+   */
   accept(path: string, accepted: AcceptedCall, identity?: ConnectionIdentity): ServerCall {
     const found = this.#methods.get((identity?.gate ?? 'anonymous') + path);
     if (found === undefined) throw new RangeError(`no broker serves ${path}`);

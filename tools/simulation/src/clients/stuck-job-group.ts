@@ -1,5 +1,6 @@
-// A second share group for the jobs, with tiny limits. Its first job fails until all others are processed, and an operator resends finished jobs,
-// which fail until the faults end. Checks that finished jobs use up no limit, that resends respect the limit, and that they are delivered.
+// A second share group for the jobs, with tiny limits. Its first job fails until all others are processed,
+// and an operator resends finished jobs, which fail until the faults end. Checks that finished jobs use up no
+// limit, that resends respect the limit, and that they are delivered.
 
 import { type ShareRecord, ShareConsumer } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';

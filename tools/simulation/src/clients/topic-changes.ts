@@ -1,5 +1,6 @@
-// An administrator who deletes and recreates topics, adds partitions and temporarily denies read access, using a production Admin client.
-// Only one change runs at a time. After an error it checks whether the change took effect, as a person would.
+// An administrator who deletes and recreates topics, adds partitions and temporarily denies read access,
+// using a production Admin client. Only one change runs at a time. After an error it checks whether the
+// change took effect, as a person would.
 
 import { Admin } from '@tidemark/client/admin';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
@@ -131,7 +132,10 @@ export class TopicChanges {
     });
   }
 
-  /** Makes all topics exist and readable. With `exceptOne`, one topic remains unreadable until `allow` is called. */
+  /**
+   * Makes all topics exist and readable. With `exceptOne`, one topic remains unreadable until `allow` is
+   * called.
+   */
   async settle(exceptOne: boolean): Promise<void> {
     while (this.#isBusy) await this.#process.pause(RETRY_MS);
     await this.allow();

@@ -1,4 +1,5 @@
-// Writes records with unique values to one topic with a production Producer. At the end, it retries until one more record is acknowledged.
+// Writes records with unique values to one topic with a production Producer. At the end, it retries until one
+// more record is acknowledged.
 
 import { encodeUtf8 } from '@tidemark/core';
 import { Producer, stringSerializer } from '@tidemark/client';

@@ -1,5 +1,6 @@
-// `make sim`: runs seeds of the simulated cluster on all cores. Progress goes to stderr. The last line of stdout is the result, and the
-// exit code is 1 if a checker reported a violation. After an interrupt, running seeds finish before the results are printed.
+// `make sim`: runs seeds of the simulated cluster on all cores. Progress goes to stderr. The last line of
+// stdout is the result, and the exit code is 1 if a checker reported a violation. After an interrupt, running
+// seeds finish before the results are printed.
 //
 //   node tools/simulation/dist/cluster/main.js [--seeds N] [--from N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE|FOLDER] [--profile NAME] [--clients] [--job copies|queue|later|routing|connect|gateway|results|all] [--strict]
 

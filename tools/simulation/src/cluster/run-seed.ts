@@ -1,5 +1,6 @@
-// One run of a simulated cluster. In the safety phase, clients work while a nemesis injects faults. In the healing phase, all faults end
-// and the cluster must recover. The seed determines the whole run: the same seed gives the same trace.
+// One run of a simulated cluster. In the safety phase, clients work while a nemesis injects faults. In the
+// healing phase, all faults end and the cluster must recover. The seed determines the whole run: the same
+// seed gives the same trace.
 
 import type { ClientLoad, ClientLoadOptions } from '../clients/client-load.ts';
 import type { KafkaLoad, KafkaLoadOptions } from '../kafka/kafka-load.ts';
@@ -65,8 +66,8 @@ export interface SeedOptions {
   /** Minimum number of events in the safety phase. Default: 20,000. */
   readonly minEvents?: number;
   /**
-   * Ends the run with a trial. By default, one in `TRIAL_ONE_IN` seeds has a `ReachabilityTrial`, with alternating troubles, one a
-   * `HostReplacementTrial` or a slow link, and two a `HangingDiskTrial`.
+   * Ends the run with a trial. By default, one in `TRIAL_ONE_IN` seeds has a `ReachabilityTrial`, with
+   * alternating troubles, one a `HostReplacementTrial` or a slow link, and two a `HangingDiskTrial`.
    */
   readonly trial?: Trial;
 }
@@ -109,7 +110,9 @@ const MAX_SAFETY_MS = 120_000;
 export const HEALING_MS = 30_000;
 /** A trial takes about 10,000 events. */
 const TRIAL_ONE_IN = 4;
-/** A session, the time a controller needs to notice that heartbeats prove nothing, and an election in between. */
+/**
+ * A session, the time a controller needs to notice that heartbeats prove nothing, and an election in between.
+ */
 const REPLACED_WITHIN_MS = 3_000;
 
 export async function runSeed(options: SeedOptions): Promise<SeedResult> {
@@ -367,7 +370,10 @@ function trialOf(seed: number, loads: Workloads): Trial | undefined {
   return loads.clients === undefined && loads.kafka === undefined ? 'host-replacement' : undefined;
 }
 
-/** Saved runs in test/regressions depend on these labels and their order, because their workloads used the same streams. */
+/**
+ * Saved runs in test/regressions depend on these labels and their order, because their workloads used the
+ * same streams.
+ */
 function clientStreams(prng: SimPrng): Readonly<Record<'commands' | 'records' | 'groups', SimPrng>> {
   prng.fork('load');
   prng.fork('record load');
@@ -427,8 +433,8 @@ class Probe {
 }
 
 /**
- * The default schedule and workloads of a seed. They use a separate random stream, so that a run with the same explicit values is
- * identical.
+ * The default schedule and workloads of a seed. They use a separate random stream, so that a run with the
+ * same explicit values is identical.
  */
 export function scenarioForSeed(
   seed: number,

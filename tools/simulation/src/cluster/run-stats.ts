@@ -1,4 +1,5 @@
-// What runs have exercised. `make sim` reports it per minute of CPU time, because seeds and events say nothing about what was tested.
+// What runs have exercised. `make sim` reports it per minute of CPU time, because seeds and events say
+// nothing about what was tested.
 
 export interface RunStats {
   /** Records acknowledged to producers whose history is checked. */

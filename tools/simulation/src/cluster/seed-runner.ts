@@ -1,5 +1,5 @@
-// Runs seeds in child processes, one per core. A run uses a single thread, and a run that never ends must not affect the others. Every seed
-// gets exactly one report, in the order in which the runs finish.
+// Runs seeds in child processes, one per core. A run uses a single thread, and a run that never ends must not
+// affect the others. Every seed gets exactly one report, in the order in which the runs finish.
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { availableParallelism } from 'node:os';
@@ -32,7 +32,10 @@ export interface SeedReport extends RunResult {
   readonly secondDigest: string | undefined;
   /** The watchdog ended the run because it used too much processor time. */
   readonly isHung: boolean;
-  /** The smallest one that is known to end in the same way. Undefined if a run hung with the scenario of its seed. */
+  /**
+   * The smallest one that is known to end in the same way. Undefined if a run hung with the scenario of its
+   * seed.
+   */
   readonly scenario: Scenario | undefined;
 }
 

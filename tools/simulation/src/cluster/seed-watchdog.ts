@@ -1,5 +1,6 @@
-// Ends the process of a run that never ends. It measures processor time instead of elapsed time, because a run takes longer on a busy
-// machine. It uses its own thread, because a run in an endless loop blocks the main thread.
+// Ends the process of a run that never ends. It measures processor time instead of elapsed time, because a
+// run takes longer on a busy machine. It uses its own thread, because a run in an endless loop blocks the
+// main thread.
 
 import { isMainThread, Worker, workerData } from 'node:worker_threads';
 
@@ -7,7 +8,10 @@ import { isMainThread, Worker, workerData } from 'node:worker_threads';
 export const WATCHDOG_SIGNAL = 'SIGVTALRM';
 const POLL_INTERVAL_MS = 500;
 
-/** Shared by both threads: the total processor time of the process at which the run must have ended, in milliseconds. 0: no run. */
+/**
+ * Shared by both threads: the total processor time of the process at which the run must have ended, in
+ * milliseconds. 0: no run.
+ */
 type Deadline = Float64Array<SharedArrayBuffer>;
 
 export class SeedWatchdog {
@@ -17,7 +21,9 @@ export class SeedWatchdog {
     new Worker(new URL(import.meta.url), { workerData: this.#deadline, execArgv: [] }).unref();
   }
 
-  /** Runs `work`. Ends the process with `WATCHDOG_SIGNAL` if it uses more than `limitMs` of processor time. */
+  /**
+   * Runs `work`. Ends the process with `WATCHDOG_SIGNAL` if it uses more than `limitMs` of processor time.
+   */
   async watch<T>(limitMs: number, work: () => Promise<T>): Promise<T> {
     this.#deadline[0] = cpuTimeMs() + limitMs;
     try {

@@ -1,5 +1,5 @@
-// Shrinks the schedule of a failed run: fewer faults, then shorter ones, as long as the same checker reports a violation. `maxRuns` limits
-// the number of attempts and thus how small the result gets.
+// Shrinks the schedule of a failed run: fewer faults, then shorter ones, as long as the same checker reports
+// a violation. `maxRuns` limits the number of attempts and thus how small the result gets.
 
 import { type Fault, type FaultSchedule } from './faults/faults.ts';
 import { type CheckerName } from './checkers/violations.ts';
@@ -35,7 +35,10 @@ export async function shrinkSchedule(
   return { schedule: best, runs };
 }
 
-/** Removes halves first, then quarters, down to single items, and keeps each list for which the run still `fails`. */
+/**
+ * Removes halves first, then quarters, down to single items, and keeps each list for which the run still
+ * `fails`.
+ */
 export async function shrinkList<T>(
   items: readonly T[],
   fails: (candidate: readonly T[]) => Promise<boolean>,

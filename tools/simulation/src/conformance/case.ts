@@ -1,9 +1,10 @@
-// A conformance suite is a list of cases that every implementation of a port must pass, independent of the test runner.
+// A conformance suite is a list of cases that every implementation of a port must pass, independent of the
+// test runner.
 //
 //   for (const conformance of diskConformance) it(conformance.name, () => conformance.run(makeDisk));
 //
-// A case throws an AssertionError if the implementation violates the contract. It never waits for real time, so a simulated implementation
-// can be driven from outside, e.g. with `clock.settle(conformance.run(make))`.
+// A case throws an AssertionError if the implementation violates the contract. It never waits for real time,
+// so a simulated implementation can be driven from outside, e.g. with `clock.settle(conformance.run(make))`.
 
 import assert from 'node:assert/strict';
 import { DiskError, type DiskErrorCode, type DiskFile } from '@tidemark/core';

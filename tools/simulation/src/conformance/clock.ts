@@ -9,7 +9,10 @@ const elapsed = (clock: Clock, delayMs: number): Promise<void> =>
 
 interface Ran {
   readonly name: string;
-  /** The timer was due between these times. The host may pause between two calls, so the exact time is unknown. */
+  /**
+   * The timer was due between these times. The host may pause between two calls, so the exact time is
+   * unknown.
+   */
   readonly earliestMs: number;
   readonly latestMs: number;
 }

@@ -1,4 +1,5 @@
-// Conformance cases for the Disk operations on names: directories, lists, renames, removals, locks, and paths that leave the root.
+// Conformance cases for the Disk operations on names: directories, lists, renames, removals, locks, and paths
+// that leave the root.
 
 import assert from 'node:assert/strict';
 import { type Disk } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// Conformance cases for Disk without faults, following the contract in core's `ports/disk.ts`. Crash behaviour can only be tested with the
-// simulated disk, which has its own tests.
+// Conformance cases for Disk without faults, following the contract in core's `ports/disk.ts`. Crash
+// behaviour can only be tested with the simulated disk, which has its own tests.
 
 import assert from 'node:assert/strict';
 import { type Disk, type DiskFile } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// Conformance cases for KeyValueStore, real or simulated, and cases for stores that can simulate a power failure. `breakWrites` causes
-// write errors, because the cases check how the store behaves after them.
+// Conformance cases for KeyValueStore, real or simulated, and cases for stores that can simulate a power
+// failure. `breakWrites` causes write errors, because the cases check how the store behaves after them.
 
 import assert from 'node:assert/strict';
 import {
@@ -257,7 +257,8 @@ const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   onStore('keeps the order of concurrent writes', async (store) => {
     const work: Promise<void>[] = [];
     for (let at = 0; at < 200; at++) {
-      // Mix long and short, synced and unsynced writes, because a short write would be the one to overtake others.
+      // Mix long and short, synced and unsynced writes, because a short write would be the one to overtake
+      // others.
       const value = bytesOf(at, ...testPatternBytes(at % 5 === 0 ? 20_000 : 1));
       work.push(
         store.write([put(numberedKey(1), value), put(numberedKey(at + 2), bytesOf(1))], {

@@ -1,5 +1,5 @@
-// Conformance cases for Network while its connections hold. They run on a network without faults. Protocols must tolerate loss, duplication
-// and reordering, and the simulation tests cover that.
+// Conformance cases for Network while its connections hold. They run on a network without faults. Protocols
+// must tolerate loss, duplication and reordering, and the simulation tests cover that.
 
 import assert from 'node:assert/strict';
 import { type Network, type NetworkMessage, type NodeId, unpoolBytes } from '@tidemark/core';
@@ -156,7 +156,8 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
       await b.close();
       assert.equal(b.send(a.self, testPatternBytes(3)), false);
       a.send(b.self, testPatternBytes(3));
-      // The closed node must not affect the others. Once this message has arrived, the one to the closed node would have arrived, too.
+      // The closed node must not affect the others. Once this message has arrived, the one to the closed node
+      // would have arrived, too.
       const arrived = received(c, 1);
       a.send(c.self, testPatternBytes(3));
       await arrived;

@@ -1,5 +1,5 @@
-// Conformance cases for Prng, seeded or not. The statistical bounds are so wide that a correct generator fails a case less than once in a
-// billion runs.
+// Conformance cases for Prng, seeded or not. The statistical bounds are so wide that a correct generator
+// fails a case less than once in a billion runs.
 
 import assert from 'node:assert/strict';
 import { type Prng } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// Names of the anomalies that a history of clients and replicas must not contain. They follow Jepsen's Kafka workload where possible. A
-// report counts all anomalies and describes the first few of each kind.
+// Names of the anomalies that a history of clients and replicas must not contain. They follow Jepsen's Kafka
+// workload where possible. A report counts all anomalies and describes the first few of each kind.
 export const anomalyNames = [
   'lost-write',
   'unseen',
@@ -25,7 +25,10 @@ export type AnomalyName = (typeof anomalyNames)[number];
 /** Acknowledged records of a partition that are missing at the end. */
 export interface LostRecords {
   readonly tp: string;
-  /** The fault during or before which they were acknowledged, such as `kill-leader #3`. Empty: after all faults. */
+  /**
+   * The fault during or before which they were acknowledged, such as `kill-leader #3`. Empty: after all
+   * faults.
+   */
   readonly fault: string;
   readonly count: number;
   /** The acknowledged offset. */

@@ -1,6 +1,7 @@
-// History checker: receives the events of clients while they run, and at the end the content of every partition and replica. It reports all
-// anomalies. Each producer must send unique, increasing values to a partition. Memory use is about 40 bytes per record, plus eight for each
-// consumer that reads it. It does not depend on time. Offsets must be dense, so it does not support compacted topics or transactions.
+// History checker: receives the events of clients while they run, and at the end the content of every
+// partition and replica. It reports all anomalies. Each producer must send unique, increasing values to a
+// partition. Memory use is about 40 bytes per record, plus eight for each consumer that reads it. It does not
+// depend on time. Offsets must be dense, so it does not support compacted topics or transactions.
 import { Anomalies, type HistoryReport, type LostRecords } from './anomaly.ts';
 import { NumberList } from './number-list.ts';
 
@@ -86,7 +87,10 @@ export class HistoryChecker {
     this.#settle(producer, tp, value, UNKNOWN);
   }
 
-  /** A record delivered to an assigned consumer that started at offset 0. Omit `highWatermark` to skip its check. */
+  /**
+   * A record delivered to an assigned consumer that started at offset 0. Omit `highWatermark` to skip its
+   * check.
+   */
   poll(consumer: string, tp: string, offset: number, value: number, highWatermark?: number): void {
     const partition = this.#partition(tp);
     const expected = partition.positions.get(consumer) ?? 0;

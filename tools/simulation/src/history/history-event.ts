@@ -1,4 +1,5 @@
-// Events for the history checker as lines of JSON. A run records them, so that they can be checked again later.
+// Events for the history checker as lines of JSON. A run records them, so that they can be checked again
+// later.
 import type { HistoryChecker } from './history-checker.ts';
 
 const names = [

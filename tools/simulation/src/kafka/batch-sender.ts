@@ -1,6 +1,7 @@
-// Sends the batches of one producer ID and epoch by the rules of Java's Sender. A request has one batch for each partition of its broker, and
-// up to five requests are in flight, from the first batch of a partition on. A failed batch is sent again once all earlier ones are
-// acknowledged. Batches are retried without a time limit.
+// Sends the batches of one producer ID and epoch by the rules of Java's Sender. A request has one batch for
+// each partition of its broker, and up to five requests are in flight, from the first batch of a partition
+// on. A failed batch is sent again once all earlier ones are acknowledged. Batches are retried without a time
+// limit.
 
 import { type ErrorName, errorTable, partitionName } from '@tidemark/core';
 import { kafkaApis, type ResponseOf } from '@tidemark/kafka';
@@ -81,7 +82,10 @@ export class BatchSender {
     return this.#queues.get(partitionName(topic, partition))?.batches.length ?? 0;
   }
 
-  /** Adds a batch for the next `drain`. Resolves with its base offset, or with undefined if the sender is closed first. */
+  /**
+   * Adds a batch for the next `drain`. Resolves with its base offset, or with undefined if the sender is
+   * closed first.
+   */
   append({ topic, partition }: TopicPartition, values: readonly string[]): Promise<number | undefined> {
     if (this.#isClosed) return Promise.resolve(undefined);
     const name = partitionName(topic, partition);

@@ -1,5 +1,5 @@
-// A consumer's side of a fetch session with one broker (KIP-227), like Java's FetchSessionHandler. After a full request, it sends only the
-// partitions that have changed. Any error starts a new session.
+// A consumer's side of a fetch session with one broker (KIP-227), like Java's FetchSessionHandler. After a
+// full request, it sends only the partitions that have changed. Any error starts a new session.
 
 import { type Leader, type TopicPartition } from './kafka-client.ts';
 

@@ -1,5 +1,5 @@
-// What all simulated Kafka clients share: connections, a metadata cache that never returns to an older leader epoch (KIP-320), and the
-// lookup of coordinators.
+// What all simulated Kafka clients share: connections, a metadata cache that never returns to an older leader
+// epoch (KIP-320), and the lookup of coordinators.
 
 import { errorName, type ErrorName, partitionName } from '@tidemark/core';
 import { type Api, kafkaApis } from '@tidemark/kafka';

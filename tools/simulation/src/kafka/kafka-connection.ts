@@ -1,5 +1,5 @@
-// A client's connection to one broker, like that of Java's NetworkClient: responses must arrive in the order of the requests, and a timeout
-// closes the connection, which fails all requests in flight.
+// A client's connection to one broker, like that of Java's NetworkClient: responses must arrive in the order
+// of the requests, and a timeout closes the connection, which fails all requests in flight.
 
 import { type Timer } from '@tidemark/core';
 import { type Api, type ByteStream, decodeResponse, encodeRequest, FrameDecoder } from '@tidemark/kafka';

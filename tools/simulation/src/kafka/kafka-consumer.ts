@@ -1,5 +1,6 @@
-// A Kafka consumer with assigned partitions, like Java's Fetcher. It has one Fetch in flight per broker, and moves partitions that returned
-// records to the end of its list. It reads each partition from offset 0, and follows redirects to other replicas.
+// A Kafka consumer with assigned partitions, like Java's Fetcher. It has one Fetch in flight per broker, and
+// moves partitions that returned records to the end of its list. It reads each partition from offset 0, and
+// follows redirects to other replicas.
 
 import { type ErrorName, type NodeId, type PartitionIndex, partitionName } from '@tidemark/core';
 import { kafkaApis, type ResponseOf } from '@tidemark/kafka';
@@ -39,7 +40,10 @@ interface Assigned extends TopicPartition {
   offset: number;
   /** The end of the readable records, according to the replica that was read in this epoch. */
   end: { readonly offset: number; readonly epoch: number } | undefined;
-  /** The replica that a broker has named. As in sarama, it outlasts a change of the leader, which tests more than Java's rule. */
+  /**
+   * The replica that a broker has named. As in sarama, it outlasts a change of the leader, which tests more
+   * than Java's rule.
+   */
   preferredReplica?: number | undefined;
   /** It is part of a request in flight, or backs off. */
   isBusy: boolean;

@@ -1,4 +1,5 @@
-// The requests of a classic group member in Kafka's protocol. Errors after which Java's consumer would throw an exception are violations.
+// The requests of a classic group member in Kafka's protocol. Errors after which Java's consumer would throw
+// an exception are violations.
 
 import { type ErrorName, OFFSETS_TOPIC, coordinatorPartitionFor } from '@tidemark/core';
 import { kafkaApis } from '@tidemark/kafka';
@@ -150,8 +151,9 @@ export class KafkaGroupRequests implements GroupRequests {
   }
 
   /**
-   * FindCoordinator has no epoch, so a broker with old metadata can name a deposed coordinator, which serves old offsets. That is a flaw of
-   * the protocol, so the member accepts only a coordinator that its metadata confirms.
+   * FindCoordinator has no epoch, so a broker with old metadata can name a deposed coordinator, which serves
+   * old offsets. That is a flaw of the protocol, so the member accepts only a coordinator that its metadata
+   * confirms.
    */
   async #findCoordinator(): Promise<number | undefined> {
     const client = this.#client;

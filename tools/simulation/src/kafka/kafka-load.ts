@@ -1,6 +1,7 @@
-// A workload of clients that use the Kafka protocol against the production listener. Producers write to the record topic and to further
-// topics as soon as these are created. Consumers read all of them, and transactional producers write to two more topics. After `stopFaults`,
-// `missing` returns what has not finished yet.
+// A workload of clients that use the Kafka protocol against the production listener. Producers write to the
+// record topic and to further topics as soon as these are created. Consumers read all of them, and
+// transactional producers write to two more topics. After `stopFaults`, `missing` returns what has not
+// finished yet.
 
 import { partitionName } from '@tidemark/core';
 import { kafkaApis } from '@tidemark/kafka';
@@ -31,7 +32,10 @@ import { KafkaTransactionalProducer } from './kafka-transactional-producer.ts';
 
 export interface KafkaLoadOptions {
   readonly producers: number;
-  /** Average time between two writes of a producer in milliseconds. A write has a batch for about half of the partitions. */
+  /**
+   * Average time between two writes of a producer in milliseconds. A write has a batch for about half of the
+   * partitions.
+   */
   readonly pauseMs: number;
   /** Maximum number of records in a batch. */
   readonly batchRecords: number;
@@ -131,7 +135,10 @@ export class KafkaLoad {
     );
   }
 
-  /** Call this when `missing` is undefined. The record topic is compared with its replicas by its own workload. */
+  /**
+   * Call this when `missing` is undefined. The record topic is compared with its replicas by its own
+   * workload.
+   */
   check(): void {
     for (const consumer of [...this.#consumers, this.#auditor]) consumer?.stop();
     for (const { topic, partition } of this.#partitions) {

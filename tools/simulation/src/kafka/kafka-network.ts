@@ -1,4 +1,5 @@
-// The network between Kafka clients and brokers. A listener is created when the first client connects to its broker.
+// The network between Kafka clients and brokers. A listener is created when the first client connects to its
+// broker.
 
 import { RequestMetrics } from '@tidemark/broker';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';

@@ -7,7 +7,9 @@ import { type RecordHistory } from '../cluster/checkers/record-history.ts';
 import { BatchSender } from './batch-sender.ts';
 import { backoffMs, errorOf, type KafkaClient, type TopicPartition } from './kafka-client.ts';
 
-/** The first with zstd, the first with tagged fields, the first with redirects, and the first with topic IDs. */
+/**
+ * The first with zstd, the first with tagged fields, the first with redirects, and the first with topic IDs.
+ */
 const PRODUCE_VERSIONS = [7, 9, 10, 13];
 const INIT_PRODUCER_ID_VERSION = 4;
 /** With more unacknowledged batches for a partition, the application is blocked (`buffer.memory`). */

@@ -1,5 +1,6 @@
-// A transactional Kafka producer. Each transaction writes the same records to two topics, and is committed, aborted, or abandoned as by a
-// crashed application. It uses either Kafka's first transaction protocol or the second, which bumps the epoch each time (KIP-890).
+// A transactional Kafka producer. Each transaction writes the same records to two topics, and is committed,
+// aborted, or abandoned as by a crashed application. It uses either Kafka's first transaction protocol or the
+// second, which bumps the epoch each time (KIP-890).
 
 import { errorTable } from '@tidemark/core';
 import { kafkaApis } from '@tidemark/kafka';
@@ -65,7 +66,8 @@ export class KafkaTransactionalProducer {
       const isLast = this.#faultsStopped;
       const next: Producer | undefined = await this.#transact(producer, sender, isLast);
       if (next !== undefined && isLast) break;
-      // With the first protocol, a late EndTxn would end the next transaction (KAFKA-17754). A new epoch prevents that.
+      // With the first protocol, a late EndTxn would end the next transaction (KAFKA-17754). A new epoch
+      // prevents that.
       producer = this.#hasLostRequest && !this.#protocol.bumpsEpoch ? undefined : next;
       if (producer !== undefined && !this.#protocol.bumpsEpoch) continue;
       sender.close();
@@ -161,7 +163,10 @@ export class KafkaTransactionalProducer {
     return added !== undefined;
   }
 
-  /** Retries until the request succeeds. Returns undefined if the coordinator has ended the transaction or fenced the epoch. */
+  /**
+   * Retries until the request succeeds. Returns undefined if the coordinator has ended the transaction or
+   * fenced the epoch.
+   */
   async #callCoordinator<Response extends { readonly errorCode: number }>(
     request: string,
     send: (broker: number) => Promise<Response | undefined>,

@@ -1,5 +1,6 @@
-// One end of a simulated TCP connection. Bytes arrive in order, in chunks that ignore the boundaries of messages. A cut or a paused process
-// delays them. Bytes that were written before the connection closed still arrive, so a broker can get requests that a client has abandoned.
+// One end of a simulated TCP connection. Bytes arrive in order, in chunks that ignore the boundaries of
+// messages. A cut or a paused process delays them. Bytes that were written before the connection closed still
+// arrive, so a broker can get requests that a client has abandoned.
 
 import { type ByteStream, type OutgoingMessage } from '@tidemark/kafka';
 import { type SimTime } from '../ports/sim-clock.ts';
@@ -33,7 +34,9 @@ export class SimStream implements ByteStream {
     this.#link = link;
   }
 
-  /** Both ends of a new connection. The callbacks of each end run on its clock, so they stop with its process. */
+  /**
+   * Both ends of a new connection. The callbacks of each end run on its clock, so they stop with its process.
+   */
   static pair(one: SimTime, other: SimTime, link: SimLink): readonly [SimStream, SimStream] {
     const ends = [new SimStream(one, link), new SimStream(other, link)] as const;
     ends[0].#peer = ends[1];
@@ -113,7 +116,8 @@ export class SimStream implements ByteStream {
       if (this.#hasPeerClosed) this.end();
       return;
     }
-    // Writes of the same moment can arrive at different ones, so that the broker's state changes between them.
+    // Writes of the same moment can arrive at different ones, so that the broker's state changes between
+    // them.
     const all = Buffer.concat(this.#incoming.splice(0, prng.chance(2) ? 1 : Infinity));
     const length = prng.chance(SPLIT_ONE_IN) ? 1 + prng.below(all.length) : all.length;
     if (length < all.length) this.#incoming.unshift(all.subarray(length));

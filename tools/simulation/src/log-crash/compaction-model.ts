@@ -1,4 +1,5 @@
-// The expected content of a compacted log, derived from the appended records and from what the log promised to be durable. Rules:
+// The expected content of a compacted log, derived from the appended records and from what the log promised
+// to be durable. Rules:
 //
 //   C1  every record is one that was appended at its offset, and offsets increase
 //   C2  the last record of each key below the log end offset is present; a tombstone and the records it hides may be missing once

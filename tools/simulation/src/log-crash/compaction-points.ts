@@ -1,5 +1,6 @@
-// Crashes a compacted log at every boundary of its story in every crash mode, or makes one disk operation after another fail. Every
-// resulting state is recovered, checked, recovered again and compacted completely. `compaction-model.ts` contains the rules.
+// Crashes a compacted log at every boundary of its story in every crash mode, or makes one disk operation
+// after another fail. Every resulting state is recovered, checked, recovered again and compacted completely.
+// `compaction-model.ts` contains the rules.
 
 import { DiskError, TidemarkError, type Disk, type DiskErrorCode, type Offset } from '@tidemark/core';
 import type { LogConfig, PartitionLog } from '@tidemark/log';

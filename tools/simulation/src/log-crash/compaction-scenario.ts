@@ -1,5 +1,6 @@
-// A random sequence of operations on a compacted log: keyed appends, tombstones, transactions, compactions (some with concurrent appends), truncations
-// above the high watermark, checkpoints and restarts. The seed determines the steps. The model records what was appended and promised.
+// A random sequence of operations on a compacted log: keyed appends, tombstones, transactions, compactions
+// (some with concurrent appends), truncations above the high watermark, checkpoints and restarts. The seed
+// determines the steps. The model records what was appended and promised.
 
 import {
   invariant,

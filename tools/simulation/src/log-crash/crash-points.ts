@@ -1,6 +1,6 @@
-// Runs a story on a log and crashes it at every boundary in every crash mode: before each write, sync, truncation, rename, removal and
-// directory sync. Each crash is a fork of the disk, so the story runs only once. Every state is recovered and checked, and some recoveries
-// are crashed as well.
+// Runs a story on a log and crashes it at every boundary in every crash mode: before each write, sync,
+// truncation, rename, removal and directory sync. Each crash is a fork of the disk, so the story runs only
+// once. Every state is recovered and checked, and some recoveries are crashed as well.
 
 import type { Disk, LeaderEpoch } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
@@ -169,7 +169,8 @@ class Exploration {
     const faults = logViolations(view, expected);
     if (faults.length === 0) faults.push(...(await transactionViolations(first.log!, view, expected)));
     const prng = this.#prng.fork('again');
-    // Each of these checks costs as much as the recovery, so take turns. With thousands of states, each kind of state gets every check.
+    // Each of these checks costs as much as the recovery, so take turns. With thousands of states, each kind
+    // of state gets every check.
     const kind = this.#checks++ % 3;
     if (kind === 0) {
       // Another recovery must produce the same log, whatever a second crash discards.
@@ -194,7 +195,10 @@ class Exploration {
     return log;
   }
 
-  /** Crashes this recovery at every boundary, in one random mode each. Every resulting state must recover as well. */
+  /**
+   * Crashes this recovery at every boundary, in one random mode each. Every resulting state must recover as
+   * well.
+   */
   async #crashRecovery(state: CrashState): Promise<void> {
     const prng = this.#prng.fork('recovery');
     const disk = state.disk.fork('all', prng);
@@ -212,7 +216,10 @@ class Exploration {
     }
   }
 
-  /** The recovered log must continue to work: it recognizes retries, accepts new batches, and keeps them over the next crash. */
+  /**
+   * The recovered log must continue to work: it recognizes retries, accepts new batches, and keeps them over
+   * the next crash.
+   */
   async #goesOn(state: CrashState, recovered: ScenarioLog, view: LogView): Promise<string[]> {
     const log = recovered.log!;
     const faults: string[] = [];
@@ -223,7 +230,8 @@ class Exploration {
       return bytes !== undefined && Buffer.compare(bytes, batch.stored) === 0;
     };
     const { batches: current, leaving } = state.expected;
-    // During a truncation the log may still contain the removed batches. In this case they are the last ones of their producers.
+    // During a truncation the log may still contain the removed batches. In this case they are the last ones
+    // of their producers.
     const sequenced = [...current, ...leaving].filter((batch) => batch.producerId >= 0);
     for (const producerId of new Set(sequenced.map((batch) => batch.producerId))) {
       const history = sequenced.filter((batch) => batch.producerId === producerId);

@@ -1,6 +1,6 @@
-// Runs the same story repeatedly. Each time another disk operation fails, followed by a crash. The log must keep everything that it
-// promised, and must not promise anything that depends on the failed operation. `crash-points.ts` covers crashes, where the disk stops.
-// Here it returns errors that the log must handle.
+// Runs the same story repeatedly. Each time another disk operation fails, followed by a crash. The log must
+// keep everything that it promised, and must not promise anything that depends on the failed operation.
+// `crash-points.ts` covers crashes, where the disk stops. Here it returns errors that the log must handle.
 
 import { DiskError, TidemarkError, type DiskErrorCode } from '@tidemark/core';
 import { crashPointOperations } from '../ports/disk-step.ts';

@@ -84,7 +84,10 @@ export function logViolations(view: LogView, expected: DurabilityExpectation): s
   return faults;
 }
 
-/** Looks up the largest timestamp of every batch. Each lookup must find the first batch that is not older. Markers have no records. */
+/**
+ * Looks up the largest timestamp of every batch. Each lookup must find the first batch that is not older.
+ * Markers have no records.
+ */
 export async function timestampViolations(log: PartitionLog, bytes: Uint8Array): Promise<string[]> {
   const batches = parseBatches(bytes).filter(
     (batch) => batchRecordCount(batch.bytes) > 0 && !batchIsControl(batch.bytes),

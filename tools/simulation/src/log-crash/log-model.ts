@@ -1,5 +1,5 @@
-// The expected content of a partition's log: what was appended at which offset, what the log promised to be durable, and what may be
-// present but need not be. `log-checks.ts` contains the rules (P1 ...).
+// The expected content of a partition's log: what was appended at which offset, what the log promised to be
+// durable, and what may be present but need not be. `log-checks.ts` contains the rules (P1 ...).
 
 import type { ScenarioBatch } from './scenario-batches.ts';
 
@@ -12,7 +12,9 @@ export interface ModelBatch extends ScenarioBatch {
 
 /** What a disk must contain at one moment, whatever happens to it afterwards. Immutable. */
 export interface DurabilityExpectation {
-  /** The current history, in ascending order. Batches after `durableEnd` may be missing from some offset on. */
+  /**
+   * The current history, in ascending order. Batches after `durableEnd` may be missing from some offset on.
+   */
   readonly batches: readonly ModelBatch[];
   /** Batches that are being truncated. They may be present until the truncation has finished. */
   readonly leaving: readonly ModelBatch[];
@@ -55,7 +57,10 @@ export class LogModel {
     this.#taken = undefined;
   }
 
-  /** Whether the log has rolled back batches. After that it only needs to know the last batch of each affected producer. */
+  /**
+   * Whether the log has rolled back batches. After that it only needs to know the last batch of each affected
+   * producer.
+   */
   get hasRolledBack(): boolean {
     return this.#rejected.length > 0;
   }

@@ -1,6 +1,7 @@
-// A random sequence of operations on a partition's log: appends of one or more batches, idempotent producers with retries, transactions,
-// flushes, segment rolls, truncations, deletions, retention, checkpoints and clean restarts. The seed determines the steps. The model records what the log
-// returned and promised. As in a broker, most steps start before the previous ones have finished.
+// A random sequence of operations on a partition's log: appends of one or more batches, idempotent producers
+// with retries, transactions, flushes, segment rolls, truncations, deletions, retention, checkpoints and
+// clean restarts. The seed determines the steps. The model records what the log returned and promised. As in
+// a broker, most steps start before the previous ones have finished.
 
 import { invariant, TidemarkError, type LeaderEpoch, type Offset } from '@tidemark/core';
 import type { SimClock } from '../ports/sim-clock.ts';
@@ -36,7 +37,10 @@ const weightedSteps = [
 const totalWeight = weightedSteps.reduce((sum, [, weight]) => sum + weight, 0);
 
 const PRODUCERS = 3;
-/** Producers that only write in transactions. Their IDs never change, because a transaction can outlive its records. */
+/**
+ * Producers that only write in transactions. Their IDs never change, because a transaction can outlive its
+ * records.
+ */
 const TRANSACTIONAL = [1, 2, 3] as const;
 const WAIT_MS = 1_500;
 
@@ -208,7 +212,10 @@ export class LogScenario {
     this.#append([this.#batches.end(this.#clock.wallMs(), marker, producerId, producerEpoch)]);
   }
 
-  /** Retries one of a producer's last five batches. The log must return the original offsets without appending the batch again. */
+  /**
+   * Retries one of a producer's last five batches. The log must return the original offsets without appending
+   * the batch again.
+   */
   #repeat(): void {
     const producerId = this.#producers[this.#prng.below(PRODUCERS)]!;
     const known = this.model.lastOf(producerId, this.model.hasRolledBack ? 1 : 5);

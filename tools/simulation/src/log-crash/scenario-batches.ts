@@ -1,5 +1,5 @@
-// The record batches of a log story. Every value is unique, so that misplaced records are detected. Sizes range from a few bytes to several
-// disk blocks, so that some writes can be torn.
+// The record batches of a log story. Every value is unique, so that misplaced records are detected. Sizes
+// range from a few bytes to several disk blocks, so that some writes can be torn.
 
 import { invariant, InvariantViolation, type ProducerEpoch, type ProducerId } from '@tidemark/core';
 import {
@@ -78,7 +78,9 @@ export class ScenarioBatches {
   }
 }
 
-/** Combines the batches into a produce request: a buffer that the log may modify, and the validated headers. */
+/**
+ * Combines the batches into a produce request: a buffer that the log may modify, and the validated headers.
+ */
 export function toAppendRequest(batches: readonly ScenarioBatch[]): {
   readonly bytes: Uint8Array;
   readonly batches: readonly ValidatedBatch[];

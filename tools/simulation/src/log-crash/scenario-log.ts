@@ -1,5 +1,5 @@
-// The log of a story: a log directory with one partition, which can be closed and opened again. Segments and index intervals are small, so
-// that a short story covers rolls, indexes and deletions.
+// The log of a story: a log directory with one partition, which can be closed and opened again. Segments and
+// index intervals are small, so that a short story covers rolls, indexes and deletions.
 
 import { invariant, TidemarkError, type Clock, type Disk, type TopicId } from '@tidemark/core';
 import { defaultLogConfig, LogManager, type LogConfig, type PartitionLog } from '@tidemark/log';

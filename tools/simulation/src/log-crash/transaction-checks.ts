@@ -1,5 +1,5 @@
-// Checks what a reader of committed data gets from a log after a crash. The expected result comes from the batches in the log and from the
-// history of appends, not from the log's own state. Rules:
+// Checks what a reader of committed data gets from a log after a crash. The expected result comes from the
+// batches in the log and from the history of appends, not from the log's own state. Rules:
 //
 //   T1  the last stable offset is the first offset of the oldest open transaction, or the log end
 //   T2  the aborted transactions are those with a marker in the log

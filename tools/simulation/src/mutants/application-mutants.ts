@@ -1,4 +1,5 @@
-// Mistakes in queues and in the gateway, which the loads that behave like applications must find. `find` refers to the compiled files.
+// Mistakes in queues and in the gateway, which the loads that behave like applications must find. `find`
+// refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 

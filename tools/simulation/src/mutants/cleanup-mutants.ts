@@ -1,5 +1,5 @@
-// Mistakes that keep records in a log or in memory after compaction or retention should have removed them, and mistakes that change records
-// that must stay. `find` refers to the compiled files.
+// Mistakes that keep records in a log or in memory after compaction or retention should have removed them,
+// and mistakes that change records that must stay. `find` refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 

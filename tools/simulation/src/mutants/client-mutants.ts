@@ -1,5 +1,5 @@
-// Mistakes in the client library, which the production client workload must find. Mutants with `needs` only run if that expectation is
-// checked: see `clients/expectations.ts`. `find` refers to the compiled files.
+// Mistakes in the client library, which the production client workload must find. Mutants with `needs` only
+// run if that expectation is checked: see `clients/expectations.ts`. `find` refers to the compiled files.
 
 import { type Expectation, defaultExpectations } from '../clients/expectations.ts';
 import type { Mutant } from './mutant.ts';

@@ -1,4 +1,5 @@
-// Mistakes in CommitTransaction and in the coordinators on which it relies. `find` refers to the compiled files.
+// Mistakes in CommitTransaction and in the coordinators on which it relies. `find` refers to the compiled
+// files.
 
 import type { Mutant } from './mutant.ts';
 

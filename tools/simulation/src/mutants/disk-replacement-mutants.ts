@@ -1,4 +1,5 @@
-// Mistakes in the return of a node with an empty disk, also on another host. `find` refers to the compiled files.
+// Mistakes in the return of a node with an empty disk, also on another host. `find` refers to the compiled
+// files.
 
 import type { Mutant } from './mutant.ts';
 

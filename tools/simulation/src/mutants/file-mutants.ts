@@ -1,4 +1,5 @@
-// Mistakes that trust a missing or damaged file, or lose data with a file descriptor. `find` refers to the compiled files.
+// Mistakes that trust a missing or damaged file, or lose data with a file descriptor. `find` refers to the
+// compiled files.
 
 import type { Mutant } from './mutant.ts';
 

@@ -1,4 +1,5 @@
-// Mistakes that an invariant of an engine package must stop before a checker sees their effect. `find` refers to the compiled files.
+// Mistakes that an invariant of an engine package must stop before a checker sees their effect. `find` refers
+// to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 

@@ -1,4 +1,5 @@
-// Mistakes in the event logs of queues and in completions in a transaction. `find` refers to the compiled files.
+// Mistakes in the event logs of queues and in completions in a transaction. `find` refers to the compiled
+// files.
 
 import type { Mutant } from './mutant.ts';
 

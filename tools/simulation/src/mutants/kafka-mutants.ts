@@ -1,4 +1,5 @@
-// Mistakes in the Kafka adapter, and in what only Kafka's clients rely on. `find` refers to the compiled files.
+// Mistakes in the Kafka adapter, and in what only Kafka's clients rely on. `find` refers to the compiled
+// files.
 
 import type { Mutant } from './mutant.ts';
 import { DATA_LOSS_CHECKERS } from './record-mutants.ts';

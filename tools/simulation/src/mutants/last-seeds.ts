@@ -1,4 +1,5 @@
-// The seed that last found each mutant. The file is checked in, because a search from seed 1 takes hours for all mutants.
+// The seed that last found each mutant. The file is checked in, because a search from seed 1 takes hours for
+// all mutants.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { mutants } from './mutants.ts';

@@ -1,7 +1,8 @@
-// `make mutants`: plants one mistake at a time into production code and runs seeds until one of the expected checkers reports it. The
-// number of seeds limits the search, so that the result does not depend on the load of the machine. A watchdog ends runs that use too much
-// processor time, and these are reported separately. The last line shows how many mutants were found. The exit code is 1 unless all were
-// found. The seed that found a mutant in the last run is tried first.
+// `make mutants`: plants one mistake at a time into production code and runs seeds until one of the expected
+// checkers reports it. The number of seeds limits the search, so that the result does not depend on the load
+// of the machine. A watchdog ends runs that use too much processor time, and these are reported separately.
+// The last line shows how many mutants were found. The exit code is 1 unless all were found. The seed that
+// found a mutant in the last run is tried first.
 //
 //   node tools/simulation/dist/mutants/main.js [--seeds N] [--from N] [--jobs N] [--only TEXT] [--profile NAME]
 
@@ -17,7 +18,10 @@ import { mutants } from './mutants.ts';
 
 const PACKAGES = new URL('../../../../node_modules/@tidemark/', import.meta.url);
 const PLANT = new URL('./plant.js', import.meta.url).href;
-/** Processor time in milliseconds after which a run is considered hung. Normal runs take a few seconds, and ten with clients. */
+/**
+ * Processor time in milliseconds after which a run is considered hung. Normal runs take a few seconds, and
+ * ten with clients.
+ */
 const LIMIT_MS = 60_000;
 /** Stop after this many hung runs, because each costs as much as ten normal ones. */
 const MAX_HUNG = 2;

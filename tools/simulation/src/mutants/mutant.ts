@@ -1,5 +1,6 @@
-// A mutant: a mistake planted into compiled production code while it is loaded. Files on disk do not change. `find` must occur exactly once
-// in the file. Otherwise the mutant is stale, which is reported as an error instead of a result.
+// A mutant: a mistake planted into compiled production code while it is loaded. Files on disk do not change.
+// `find` must occur exactly once in the file. Otherwise the mutant is stale, which is reported as an error
+// instead of a result.
 
 import type { CheckerName } from '../cluster/checkers/violations.ts';
 import type { Profile } from '../cluster/loads/profiles.ts';
@@ -17,7 +18,10 @@ export interface Mutant {
   readonly withoutInvariants?: boolean;
   /** Any of these checkers may report the mutant first. */
   readonly expected: readonly CheckerName[];
-  /** Number of seeds, from 1, that find the mutant reliably: about three times the first seed that finds it. Default: `DEFAULT_SEEDS`. */
+  /**
+   * Number of seeds, from 1, that find the mutant reliably: about three times the first seed that finds it.
+   * Default: `DEFAULT_SEEDS`.
+   */
   readonly seeds?: number;
   /** Which runs have production clients, and what these do. Default: none. */
   readonly clients?: ClientWorkloadSelection;
@@ -25,7 +29,10 @@ export interface Mutant {
   readonly profile?: Profile;
 }
 
-/** Every mutant is found within two minutes of processor time. This is 2.5 times the number of seeds that run in this time. */
+/**
+ * Every mutant is found within two minutes of processor time. This is 2.5 times the number of seeds that run
+ * in this time.
+ */
 export const DEFAULT_SEEDS = 100;
 
 /** Passes the mutant to the process that loads the code. */

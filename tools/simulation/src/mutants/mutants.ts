@@ -1,5 +1,5 @@
-// All mutants: typical mistakes in Raft implementations, each with the property that it violates, and the mutants of the other files.
-// `find` refers to the compiled files. Lost metadata also causes lost records.
+// All mutants: typical mistakes in Raft implementations, each with the property that it violates, and the
+// mutants of the other files. `find` refers to the compiled files. Lost metadata also causes lost records.
 
 import { applicationMutants } from './application-mutants.ts';
 import { flowMutants } from './flow-mutants.ts';

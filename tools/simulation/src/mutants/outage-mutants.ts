@@ -1,4 +1,5 @@
-// Mistakes that let a replica keep what a tombstone or a transaction marker has ended while it was away. `find` refers to the compiled files.
+// Mistakes that let a replica keep what a tombstone or a transaction marker has ended while it was away.
+// `find` refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 

@@ -1,4 +1,5 @@
-// Typical mistakes in share groups, which the workers of the production clients must find. `find` refers to the compiled files.
+// Typical mistakes in share groups, which the workers of the production clients must find. `find` refers to
+// the compiled files.
 
 import type { Mutant } from './mutant.ts';
 

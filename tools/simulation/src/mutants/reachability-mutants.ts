@@ -1,5 +1,6 @@
-// Mistakes in the detection of unreachable brokers. `find` refers to the compiled files. A broker that receives nothing soon knows no
-// controller and stops its heartbeats, so the controller package tests what heartbeats prove.
+// Mistakes in the detection of unreachable brokers. `find` refers to the compiled files. A broker that
+// receives nothing soon knows no controller and stops its heartbeats, so the controller package tests what
+// heartbeats prove.
 
 import type { Mutant } from './mutant.ts';
 

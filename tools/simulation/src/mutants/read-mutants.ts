@@ -1,5 +1,5 @@
-// Mistakes that keep records from readers: in compressed batches, and in the order in which partitions are served. `find` refers to the
-// compiled files.
+// Mistakes that keep records from readers: in compressed batches, and in the order in which partitions are
+// served. `find` refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 

@@ -1,4 +1,5 @@
-// Typical mistakes in replicated logs, each with the anomalies that reveal it. `find` refers to the compiled files.
+// Typical mistakes in replicated logs, each with the anomalies that reveal it. `find` refers to the compiled
+// files.
 
 import { type CheckerName } from '../cluster/checkers/violations.ts';
 import { type Mutant } from './mutant.ts';

@@ -1,5 +1,5 @@
-// Mistakes that lose records when metadata is older than the bucket, or when objects vanish. See "Ownership" in
-// docs/internals/tiered-storage.md. `find` refers to the compiled files.
+// Mistakes that lose records when metadata is older than the bucket, or when objects vanish. See "Ownership"
+// in docs/internals/tiered-storage.md. `find` refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 

@@ -1,4 +1,5 @@
-// Typical mistakes in bindings. A lost record shows as `liveness`, and a surplus one as `record-misrouted`. `find` refers to the compiled files.
+// Typical mistakes in bindings. A lost record shows as `liveness`, and a surplus one as `record-misrouted`.
+// `find` refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
 

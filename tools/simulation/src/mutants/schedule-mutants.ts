@@ -1,7 +1,9 @@
-// Typical mistakes with scheduled records, which production clients must find. `find` refers to the compiled files.
+// Typical mistakes with scheduled records, which production clients must find. `find` refers to the compiled
+// files.
 //
-// A delivery that is sent before it is stored is missing here, because the next coordinator repeats it with the same sequence, and clients hardly
-// ever see a difference. The tests of `ScheduleShard` find this mistake.
+// A delivery that is sent before it is stored is missing here, because the next coordinator repeats it with
+// the same sequence, and clients hardly ever see a difference. The tests of `ScheduleShard` find this
+// mistake.
 
 import type { Mutant } from './mutant.ts';
 

@@ -1,4 +1,5 @@
-// Mistakes that break the numbered rules in docs/internals/tiered-storage.md. `find` refers to the compiled files.
+// Mistakes that break the numbered rules in docs/internals/tiered-storage.md. `find` refers to the compiled
+// files.
 
 import type { Mutant } from './mutant.ts';
 

@@ -1,4 +1,5 @@
-// Typical mistakes in transactions, which the copy job of the production clients must find. `find` refers to the compiled files.
+// Typical mistakes in transactions, which the copy job of the production clients must find. `find` refers to
+// the compiled files.
 
 import type { CheckerName } from '../cluster/checkers/violations.ts';
 import type { Mutant } from './mutant.ts';
@@ -13,7 +14,8 @@ const mutants: readonly Mutant[] = [
     find: 'this.#decided.push({ transactionalId, offset });',
     replace: 'this.#events.onDecided({ transactionalId, transaction: value });',
     expected: TORN,
-    // A coordinator must lose the decision after some of its markers were written. The runs of this profile have more faults.
+    // A coordinator must lose the decision after some of its markers were written. The runs of this profile
+    // have more faults.
     profile: 'clients',
     seeds: 520,
     clients: 'copies',

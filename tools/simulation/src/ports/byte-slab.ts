@@ -1,5 +1,6 @@
-// ByteSlab packs copies of small byte arrays into shared buffers, because a separate buffer per message costs more than the message. Each
-// copy has exclusive memory, which the slab never writes again. A slab stays in memory as long as any of its copies.
+// ByteSlab packs copies of small byte arrays into shared buffers, because a separate buffer per message costs
+// more than the message. Each copy has exclusive memory, which the slab never writes again. A slab stays in
+// memory as long as any of its copies.
 
 const SLAB_BYTES = 64 * 1024;
 /** Larger copies get their own buffer. */

@@ -1,4 +1,5 @@
-// A device that stops responding. The operations that it holds neither succeed nor fail until it is released, while others go on.
+// A device that stops responding. The operations that it holds neither succeed nor fail until it is released,
+// while others go on.
 
 import { type DiskOperation } from './disk-step.ts';
 

@@ -1,5 +1,5 @@
-// Steps of a SimDisk. In a step, one operation takes effect at one moment. Tests observe steps to crash between any two of them, and inject
-// faults into selected ones.
+// Steps of a SimDisk. In a step, one operation takes effect at one moment. Tests observe steps to crash
+// between any two of them, and inject faults into selected ones.
 
 import { type DiskErrorCode } from '@tidemark/core';
 
@@ -38,7 +38,10 @@ export interface DiskStep {
   readonly bytes: number;
 }
 
-/** Called immediately before and after a step takes effect. It may fork or crash the disk, but must not start an operation on it. */
+/**
+ * Called immediately before and after a step takes effect. It may fork or crash the disk, but must not start
+ * an operation on it.
+ */
 export type StepObserver = (step: DiskStep, phase: 'before' | 'after') => void;
 
 export interface InjectedFault {

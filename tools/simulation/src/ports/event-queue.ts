@@ -1,5 +1,6 @@
-// EventQueue: pending events in virtual time, earliest first. Events at the same time keep the order in which they were added. It is a
-// binary heap that stores each event's position, so that removing an event is as cheap as adding one.
+// EventQueue: pending events in virtual time, earliest first. Events at the same time keep the order in which
+// they were added. It is a binary heap that stores each event's position, so that removing an event is as
+// cheap as adding one.
 
 import { type Timer } from '@tidemark/core';
 

@@ -1,6 +1,9 @@
 // What can happen to a file while its node is down.
 
-/** `halved` and `shortened` lose the end of the file. 34 and 24 bytes are whole entries of the indexes, which then still look valid. */
+/**
+ * `halved` and `shortened` lose the end of the file. 34 and 24 bytes are whole entries of the indexes, which
+ * then still look valid.
+ */
 export const fileDamages = [
   'missing',
   'empty',

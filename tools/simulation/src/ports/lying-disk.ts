@@ -1,12 +1,15 @@
-// Disks that each break one part of the contract. They prove that a crash-safety checker detects unreliable storage. A program that omits
-// the corresponding call has the same effect.
+// Disks that each break one part of the contract. They prove that a crash-safety checker detects unreliable
+// storage. A program that omits the corresponding call has the same effect.
 
 import { type Disk, type DiskFile } from '@tidemark/core';
 
 export type DiskLie =
   /** `sync` returns immediately and does nothing, like a program that does not sync its files. */
   | 'sync-does-nothing'
-  /** `sync` returns immediately and runs in the background, like a program that acknowledges before the sync has finished. */
+  /**
+   * `sync` returns immediately and runs in the background, like a program that acknowledges before the sync
+   * has finished.
+   */
   | 'sync-answers-early'
   /** `syncDirectory` does nothing, like a program that does not sync directories. */
   | 'directory-sync-does-nothing'

@@ -1,6 +1,7 @@
-// NodeSimClock: a node's view of the shared SimClock. Its monotonic clock runs slightly fast or slow, and its wall clock has an offset and
-// jumps. It can be paused like a process with SIGSTOP: no callbacks run, and overdue ones run right after it resumes. After `kill` no
-// callback runs. Everything a node waits for uses this clock, including its disk.
+// NodeSimClock: a node's view of the shared SimClock. Its monotonic clock runs slightly fast or slow, and its
+// wall clock has an offset and jumps. It can be paused like a process with SIGSTOP: no callbacks run, and
+// overdue ones run right after it resumes. After `kill` no callback runs. Everything a node waits for uses
+// this clock, including its disk.
 
 import { type Timer } from '@tidemark/core';
 import { NEVER_FIRING_TIMER, type SimClock, type SimTime } from './sim-clock.ts';
@@ -41,7 +42,8 @@ class NodeTimer implements Timer {
 }
 
 /**
- * The pending timers, in the order in which they were set. This is a linked list, because a Set would cost as much as running the timers.
+ * The pending timers, in the order in which they were set. This is a linked list, because a Set would cost as
+ * much as running the timers.
  */
 class PendingTimers {
   #first: NodeTimer | undefined;

@@ -1,6 +1,6 @@
-// PagedBytes: the content of a simulated file in pages of 4 KiB. Unwritten pages are holes, which read as zeros and take no space. `clone`
-// shares pages and copies them on write, so that disk snapshots are cheap. A page only allocates memory up to its last written byte,
-// because most simulated files are very short.
+// PagedBytes: the content of a simulated file in pages of 4 KiB. Unwritten pages are holes, which read as
+// zeros and take no space. `clone` shares pages and copies them on write, so that disk snapshots are cheap. A
+// page only allocates memory up to its last written byte, because most simulated files are very short.
 
 export const PAGE_BYTES = 4096;
 const LEAST_PAGE_BYTES = 64;

@@ -1,4 +1,5 @@
-// Implements `BatchWorker` on simulated time. It reads a batch as late as the contract allows, so that a buffer that was released too early is noticed.
+// Implements `BatchWorker` on simulated time. It reads a batch as late as the contract allows, so that a
+// buffer that was released too early is noticed.
 
 import type { Clock } from '@tidemark/core';
 import type { BatchWorker, FinishedTask } from '@tidemark/log';

@@ -1,4 +1,5 @@
-// SimBucket: the objects of a SimObjectStore, without time or faults. Checkers and tests read and change it directly.
+// SimBucket: the objects of a SimObjectStore, without time or faults. Checkers and tests read and change it
+// directly.
 
 import { type ObjectPage } from '@tidemark/core';
 

@@ -1,4 +1,5 @@
-// A cipher for simulations. It hides nothing from an attacker, but its output has no plain text, and only the same secret reverses it.
+// A cipher for simulations. It hides nothing from an attacker, but its output has no plain text, and only the
+// same secret reverses it.
 
 import { encodeUtf8, joinBytes, type Cipher } from '@tidemark/core';
 

@@ -1,5 +1,6 @@
-// SimClock: virtual time. `advance`, `settle` and `runUntilIdle` run the due events one at a time, and let all promise continuations finish
-// before the next event. Timers, disk completions and network deliveries are all events, so the seed determines their order.
+// SimClock: virtual time. `advance`, `settle` and `runUntilIdle` run the due events one at a time, and let
+// all promise continuations finish before the next event. Timers, disk completions and network deliveries are
+// all events, so the seed determines their order.
 
 import { type Clock, invariant, type Timer } from '@tidemark/core';
 import { EventQueue } from './event-queue.ts';
@@ -7,7 +8,10 @@ import { Trace } from './trace.ts';
 
 export const DEFAULT_WALL_MS = Date.UTC(2030, 0, 1);
 const DEFAULT_MAX_EVENTS = 1_000_000;
-/** process.nextTick starves the event loop. After this many events the host gets a turn, so that a test's own timeout can fire. */
+/**
+ * process.nextTick starves the event loop. After this many events the host gets a turn, so that a test's own
+ * timeout can fire.
+ */
 const EVENTS_PER_TURN = 512;
 
 /** A timer that never fires. */
@@ -67,13 +71,19 @@ export class SimClock implements SimTime {
     return this.#events;
   }
 
-  /** Moves the wall clock forward or (if negative) back, like an operator or NTP. Monotonic time does not change. */
+  /**
+   * Moves the wall clock forward or (if negative) back, like an operator or NTP. Monotonic time does not
+   * change.
+   */
   jumpWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
     this.trace.note('wall jumps', byMs);
   }
 
-  /** Runs all events due within the next `ms` milliseconds. The clock then stands exactly at the end of this period. */
+  /**
+   * Runs all events due within the next `ms` milliseconds. The clock then stands exactly at the end of this
+   * period.
+   */
   async advance(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;
     await this.#drive(() => {
@@ -84,7 +94,10 @@ export class SimClock implements SimTime {
     this.#nowMs = endMs;
   }
 
-  /** Runs until no events are pending. Throws after `maxEvents` events, for example if a timer re-arms forever. */
+  /**
+   * Runs until no events are pending. Throws after `maxEvents` events, for example if a timer re-arms
+   * forever.
+   */
   async runUntilIdle(maxEvents = DEFAULT_MAX_EVENTS): Promise<void> {
     let events = 0;
     await this.#drive(() => {
@@ -96,8 +109,8 @@ export class SimClock implements SimTime {
   }
 
   /**
-   * Runs until `work` has settled and returns its outcome. Throws if `work` is still pending when there are no more events, which reveals a
-   * lost wake-up immediately.
+   * Runs until `work` has settled and returns its outcome. Throws if `work` is still pending when there are
+   * no more events, which reveals a lost wake-up immediately.
    */
   async settle<T>(work: Promise<T>, maxEvents = DEFAULT_MAX_EVENTS): Promise<T> {
     let isSettled = false;
@@ -129,9 +142,10 @@ export class SimClock implements SimTime {
   }
 
   /**
-   * Calls `turn` until it returns false. Before each call, all promise continuations run, because a tick requested by a continuation comes
-   * after all of them. (A tick requested elsewhere, e.g. right after an await of the host, could come before them.) Uses a plain callback
-   * instead of `await`, because this runs for every event.
+   * Calls `turn` until it returns false. Before each call, all promise continuations run, because a tick
+   * requested by a continuation comes after all of them. (A tick requested elsewhere, e.g. right after an
+   * await of the host, could come before them.) Uses a plain callback instead of `await`, because this runs
+   * for every event.
    */
   #drive(turn: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {

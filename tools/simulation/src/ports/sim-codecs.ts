@@ -1,5 +1,6 @@
-// The production codecs, with output that is the same on every machine, because the size of a batch affects the rest of a run. zlib finds
-// other matches depending on the processor, so gzip only encodes runs. Zstandard is compressed by the pinned library on every Node version.
+// The production codecs, with output that is the same on every machine, because the size of a batch affects
+// the rest of a run. zlib finds other matches depending on the processor, so gzip only encodes runs.
+// Zstandard is compressed by the pinned library on every Node version.
 
 import { constants, gzipSync } from 'node:zlib';
 import { loadZstdWasm, nodeCodecs } from '@tidemark/compression';

@@ -1,5 +1,5 @@
-// An open file of a SimDisk. Reads and writes use the written layer. `sync` makes durable what was written before the call, but nothing
-// that is written while it runs.
+// An open file of a SimDisk. Reads and writes use the written layer. `sync` makes durable what was written
+// before the call, but nothing that is written while it runs.
 
 import { DiskError, type DiskFile } from '@tidemark/core';
 import { type ByteSlab } from './byte-slab.ts';

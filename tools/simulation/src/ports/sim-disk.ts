@@ -1,6 +1,7 @@
-// SimDisk: core's Disk in memory, with a page cache that a power failure clears. Every operation is a step that takes effect at one moment.
-// The seed determines this moment (an event of the SimClock, or a microtask without a clock). Tests can observe a step, make it fail or
-// crash after it. `CrashMode` decides which unsynced bytes and names are lost.
+// SimDisk: core's Disk in memory, with a page cache that a power failure clears. Every operation is a step
+// that takes effect at one moment. The seed determines this moment (an event of the SimClock, or a microtask
+// without a clock). Tests can observe a step, make it fail or crash after it. `CrashMode` decides which
+// unsynced bytes and names are lost.
 
 import {
   DiskError,
@@ -34,7 +35,10 @@ export interface SimDiskOptions {
   readonly prng?: SimPrng;
   /** Default: the clock's trace. */
   readonly trace?: Trace;
-  /** Capacity in bytes, in whole pages of 4 KiB. When it is exceeded, writes are shortened, then fail with ENOSPC. Default: unlimited. */
+  /**
+   * Capacity in bytes, in whole pages of 4 KiB. When it is exceeded, writes are shortened, then fail with
+   * ENOSPC. Default: unlimited.
+   */
   readonly capacityBytes?: number;
   /** One in this many writes is short. Default: 0, none. */
   readonly shortWriteOneIn?: number;
@@ -43,8 +47,8 @@ export interface SimDiskOptions {
   /** Duration of an operation in milliseconds, by operation and size. */
   readonly latencyMs?: (operation: DiskOperation, bytes: number, prng: SimPrng) => number;
   /**
-   * Called when a sync succeeds for a file with an earlier failed sync. A program that relies on this sync would count lost pages as
-   * durable.
+   * Called when a sync succeeds for a file with an earlier failed sync. A program that relies on this sync
+   * would count lost pages as durable.
    */
   readonly onSyncAfterFailure?: (path: string) => void;
 }
@@ -121,7 +125,10 @@ export class SimDisk implements Disk {
     return disk;
   }
 
-  /** Simulates a power failure. This disk and its handles fail with EIO from now on. Returns a new disk with what survived. */
+  /**
+   * Simulates a power failure. This disk and its handles fail with EIO from now on. Returns a new disk with
+   * what survived.
+   */
   crash(mode: CrashMode, prng: SimPrng, options: SimDiskOptions = {}): SimDisk {
     const disk = this.fork(mode, prng, options);
     this.kill();
@@ -129,8 +136,9 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Returns the disk as the next process finds it after the previous one was killed. Written data is not lost, and unsynced data remains
-   * unsynced. Operations in progress never take effect if their clock is dead, too. This disk must not be used any more.
+   * Returns the disk as the next process finds it after the previous one was killed. Written data is not
+   * lost, and unsynced data remains unsynced. Operations in progress never take effect if their clock is
+   * dead, too. This disk must not be used any more.
    */
   passOn(options: SimDiskOptions = {}): SimDisk {
     const disk = new SimDisk(options);
@@ -162,7 +170,10 @@ export class SimDisk implements Disk {
     return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** The total size of a directory's files with this suffix, and the part of it that is synced. 0 if the directory does not exist. */
+  /**
+   * The total size of a directory's files with this suffix, and the part of it that is synced. 0 if the
+   * directory does not exist.
+   */
   fileSizes(path: string, suffix: string): { writtenBytes: number; syncedBytes: number } {
     const directory = this.#lookup(this.#segmentsOf(path, 'list'));
     const sizes = { writtenBytes: 0, syncedBytes: 0 };
@@ -175,7 +186,10 @@ export class SimDisk implements Disk {
     return sizes;
   }
 
-  /** Durably replaces the content of a file, or removes it, as a defect or an operator could while no process uses the disk. */
+  /**
+   * Durably replaces the content of a file, or removes it, as a defect or an operator could while no process
+   * uses the disk.
+   */
   damage(path: string, damage: FileDamage): void {
     const { parent, name } = this.#locate(path, 'damage');
     const old = parent.written.get(name);
@@ -257,7 +271,9 @@ export class SimDisk implements Disk {
     });
   }
 
-  /** Removes each name in its own step, leaves first, like the system calls. A crash can occur between them. */
+  /**
+   * Removes each name in its own step, leaves first, like the system calls. A crash can occur between them.
+   */
   async removeTree(path: string): Promise<void> {
     const segments = this.#segmentsOf(path, 'removeTree');
     if (segments.length === 0) throw new DiskError('EINVAL', path, 'removeTree');
@@ -412,7 +428,9 @@ export class SimDisk implements Disk {
     this.#names.push(change);
   }
 
-  /** A rename between two directories is one file system transaction, so syncing either directory commits it. */
+  /**
+   * A rename between two directories is one file system transaction, so syncing either directory commits it.
+   */
   #commitNames(directory: DirectoryNode, order: number): void {
     if (this.#names.length === 0) return;
     this.#names = this.#names.filter((change) => {
@@ -469,8 +487,8 @@ export class SimDisk implements Disk {
 }
 
 /**
- * Nodes often look for files that may not exist. The error has no stack, because collecting it is expensive, and it would only show the
- * clock.
+ * Nodes often look for files that may not exist. The error has no stack, because collecting it is expensive,
+ * and it would only show the clock.
  */
 function absent(path: string): DiskError {
   const limit = Error.stackTraceLimit;

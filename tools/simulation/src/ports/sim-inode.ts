@@ -1,5 +1,6 @@
-// The two layers of a simulated disk: written content, which readers see, and durable content, which survives a power failure. The unsynced
-// changes between them are kept in order. `state-after-crash.ts` decides which of them survive.
+// The two layers of a simulated disk: written content, which readers see, and durable content, which survives
+// a power failure. The unsynced changes between them are kept in order. `state-after-crash.ts` decides which
+// of them survive.
 
 import { PagedBytes } from './paged-bytes.ts';
 
@@ -38,8 +39,9 @@ export class FileNode {
   }
 
   /**
-   * Simulates a failed sync. Changes before `order` are lost permanently, and no later sync restores them. The file keeps its size. Lost
-   * pages read as they were last on disk, or as zeros (Rebello et al., ATC 2020).
+   * Simulates a failed sync. Changes before `order` are lost permanently, and no later sync restores them.
+   * The file keeps its size. Lost pages read as they were last on disk, or as zeros (Rebello et al., ATC
+   * 2020).
    */
   dropUnsynced(order: number): void {
     this.unsynced = this.unsynced.filter((change) => change.order >= order);

@@ -1,6 +1,7 @@
-// SimKeyValueStore: core's KeyValueStore in memory. Calls take effect in call order, each at a moment determined by the seed (an event in
-// simulated time, or a microtask without a clock). A power failure keeps every batch up to the last one written with `sync`. Of the later
-// batches, including those in progress, a random number survives, oldest first.
+// SimKeyValueStore: core's KeyValueStore in memory. Calls take effect in call order, each at a moment
+// determined by the seed (an event in simulated time, or a microtask without a clock). A power failure keeps
+// every batch up to the last one written with `sync`. Of the later batches, including those in progress, a
+// random number survives, oldest first.
 
 import {
   DiskError,
@@ -33,9 +34,15 @@ export interface SimKeyValueStoreOptions {
   readonly trace?: Trace;
   /** The path in steps, errors and the trace. Default: 'store'. */
   readonly name?: string;
-  /** Capacity for keys and values in bytes. Writes beyond it fail with ENOSPC until there is space. Default: unlimited. */
+  /**
+   * Capacity for keys and values in bytes. Writes beyond it fail with ENOSPC until there is space. Default:
+   * unlimited.
+   */
   readonly capacityBytes?: number;
-  /** Duration of a call in milliseconds, by operation (`read`, `write`, or `sync` for a write with `sync`) and size. */
+  /**
+   * Duration of a call in milliseconds, by operation (`read`, `write`, or `sync` for a write with `sync`) and
+   * size.
+   */
   readonly latencyMs?: (operation: DiskOperation, bytes: number, prng: SimPrng) => number;
   /** Holds a call, and all later ones, while the device hangs. Requires a clock. */
   readonly hang?: DiskHang;
@@ -72,7 +79,10 @@ export class SimKeyValueStore implements KeyValueStore {
   #unsynced: (readonly Change[])[] = [];
   /** Calls in progress, in call order. */
   readonly #jobs: Job[] = [];
-  /** The last failed batch, if no batch has succeeded since. Readers do not see it, but it may exist after a crash. */
+  /**
+   * The last failed batch, if no batch has succeeded since. Readers do not see it, but it may exist after a
+   * crash.
+   */
   #struck: readonly Change[] | undefined;
   #failure: DiskError | undefined;
   /** Number of writes that failed with ENOSPC. Each one invalidates the existing iterators. */
@@ -101,7 +111,10 @@ export class SimKeyValueStore implements KeyValueStore {
     return this.#usedBytes;
   }
 
-  /** Returns a function that removes the observer. An observer may fork or crash this store and the node's disk. */
+  /**
+   * Returns a function that removes the observer. An observer may fork or crash this store and the node's
+   * disk.
+   */
   observe(observer: StepObserver): () => void {
     this.#observers.add(observer);
     return () => this.#observers.delete(observer);
@@ -117,9 +130,9 @@ export class SimKeyValueStore implements KeyValueStore {
   }
 
   /**
-   * Returns a store with what a power failure at this moment would leave. This store continues to work. `nothing` keeps the batches up to
-   * the last durable one. `all` keeps all later ones, too, including those that failed or are in progress. All other modes keep a random
-   * number of these, oldest first.
+   * Returns a store with what a power failure at this moment would leave. This store continues to work.
+   * `nothing` keeps the batches up to the last durable one. `all` keeps all later ones, too, including those
+   * that failed or are in progress. All other modes keep a random number of these, oldest first.
    */
   fork(mode: CrashMode, prng: SimPrng, options: SimKeyValueStoreOptions = {}): SimKeyValueStore {
     const underWay = this.#struck === undefined ? [] : [this.#struck];
@@ -137,7 +150,9 @@ export class SimKeyValueStore implements KeyValueStore {
     return store;
   }
 
-  /** Simulates a power failure. This store fails with EIO from now on. Returns a new store with what survived. */
+  /**
+   * Simulates a power failure. This store fails with EIO from now on. Returns a new store with what survived.
+   */
   crash(mode: CrashMode, prng: SimPrng, options: SimKeyValueStoreOptions = {}): SimKeyValueStore {
     const store = this.fork(mode, prng, options);
     this.kill();

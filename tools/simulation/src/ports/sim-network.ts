@@ -1,7 +1,8 @@
-// SimNetwork: messages between simulated nodes. Delay, loss, duplication, reordering, slow links and partitions follow from the seed.
-// Without faults, two nodes share one unbroken connection: messages arrive in order and at most once. A fault represents a reconnect around
-// that message. A paused node receives its messages when it resumes. A missing node refuses connections. The sender usually learns of this
-// a little later, when the node may be back.
+// SimNetwork: messages between simulated nodes. Delay, loss, duplication, reordering, slow links and
+// partitions follow from the seed. Without faults, two nodes share one unbroken connection: messages arrive
+// in order and at most once. A fault represents a reconnect around that message. A paused node receives its
+// messages when it resumes. A missing node refuses connections. The sender usually learns of this a little
+// later, when the node may be back.
 
 import {
   joinBytes,
@@ -21,10 +22,14 @@ export interface SimNetworkOptions {
   readonly prng: SimPrng;
   /** Range of message delays in milliseconds. Default: 0.1 to 2. */
   readonly delayMs?: { readonly min: number; readonly max: number };
-  /** Limit for bytes in flight between two nodes, including messages held back. Beyond it, `send` returns false. Default: 64 MiB. */
+  /**
+   * Limit for bytes in flight between two nodes, including messages held back. Beyond it, `send` returns
+   * false. Default: 64 MiB.
+   */
   readonly limitBytes?: number;
   /**
-   * If true, messages sent before the sender was closed still arrive, as if sent by the kernel of an ended process. Default: they are lost.
+   * If true, messages sent before the sender was closed still arrive, as if sent by the kernel of an ended
+   * process. Default: they are lost.
    */
   readonly outliveSender?: boolean;
 }
@@ -52,22 +57,29 @@ export interface LinkQuality {
 
 export const noNetworkFaults: NetworkFaults = { dropOneIn: 0, duplicateOneIn: 0, reorderOneIn: 0 };
 const GOOD_LINK: LinkQuality = { delayFactor: 1, bytesPerMs: Infinity, faults: undefined };
-/** Additional delay of reordered and duplicated messages, as a multiple of the longest normal delay: usually, and occasionally. */
+/**
+ * Additional delay of reordered and duplicated messages, as a multiple of the longest normal delay: usually,
+ * and occasionally.
+ */
 const LATE_FACTOR = 10;
 const VERY_LATE_FACTOR = 100;
 const VERY_LATE_ONE_IN = 4;
 const REFUSAL_MISSED_ONE_IN = 3;
 /**
- * Smaller messages share buffers. Messages with record batches keep their own, because receivers may store such a buffer without copying it.
+ * Smaller messages share buffers. Messages with record batches keep their own, because receivers may store
+ * such a buffer without copying it.
  */
 const MAX_PACKED_BYTES = 96;
 const REFUSAL_HEARD_WITHIN_MS = 300;
 const PACKET_BYTES = 1460;
-/** Linux waits this long plus a round trip before it sends a packet again, and doubles the time with each attempt. */
+/**
+ * Linux waits this long plus a round trip before it sends a packet again, and doubles the time with each
+ * attempt.
+ */
 const MIN_RETRANSMIT_MS = 200;
 /**
- * A message waits at most this long for other lanes, because connections share only the queue of a router. Messages
- * that it overtakes keep their time, so two busy lanes together exceed the bandwidth.
+ * A message waits at most this long for other lanes, because connections share only the queue of a router.
+ * Messages that it overtakes keep their time, so two busy lanes together exceed the bandwidth.
  */
 const SHARED_QUEUE_MS = 40;
 /** The parts of a slow message are reported at most this often. */
@@ -97,7 +109,10 @@ export class SimNetwork {
   readonly #nodes = new Map<NodeId, SimNode>();
   readonly #links = new Map<NodeId, Map<NodeId, Link>>();
   readonly #slab = new ByteSlab();
-  /** A separate stream, so that nodes that do not listen for refused connections do not consume random numbers. */
+  /**
+   * A separate stream, so that nodes that do not listen for refused connections do not consume random
+   * numbers.
+   */
   #refusalPrng: SimPrng | undefined;
 
   constructor(options: SimNetworkOptions) {

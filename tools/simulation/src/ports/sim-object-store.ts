@@ -1,5 +1,5 @@
-// SimObjectStore: one bucket with a client per node. A request travels on the world's clock, so it takes effect even if its client is
-// closed or its node crashes. The response and the timeout use the node's clock.
+// SimObjectStore: one bucket with a client per node. A request travels on the world's clock, so it takes
+// effect even if its client is closed or its node crashes. The response and the timeout use the node's clock.
 
 import { invariant, ObjectStoreError, type ObjectPage, type ObjectStore } from '@tidemark/core';
 import { SimBucket } from './sim-bucket.ts';
@@ -10,13 +10,18 @@ export type ObjectStoreOperation = Exclude<keyof ObjectStore, 'close'>;
 
 /** A request keeps the faults that were set when it was sent. A chance of one in 0 means never. */
 export interface ObjectStoreFaults {
-  /** Requests have no effect unless the store is `up`. They fail at once if it is `down` or `rejecting`, and time out if it is `frozen`. */
+  /**
+   * Requests have no effect unless the store is `up`. They fail at once if it is `down` or `rejecting`, and
+   * time out if it is `frozen`.
+   */
   readonly state: 'up' | 'down' | 'rejecting' | 'frozen';
   /** Request and response each take from 1 ms to this long. */
   readonly maxDelayMs: number;
   /** The request takes effect, but the call fails, at once or by its timeout. */
   readonly lostResponseOneIn: number;
-  /** A PUT or DELETE times out, and takes effect up to `maxLateMs` afterwards. Also applies to a frozen store. */
+  /**
+   * A PUT or DELETE times out, and takes effect up to `maxLateMs` afterwards. Also applies to a frozen store.
+   */
   readonly lateWriteOneIn: number;
   readonly maxLateMs: number;
   /** One bit of a read is wrong. The object stays intact. */
@@ -201,7 +206,10 @@ export class SimObjectStore {
     return bytes;
   }
 
-  /** The token has the seed of the order and the last rank, so a listing keeps its order while objects and faults change. */
+  /**
+   * The token has the seed of the order and the last rank, so a listing keeps its order while objects and
+   * faults change.
+   */
   #list(folder: string, next: string | undefined, faults: ObjectStoreFaults): ObjectPage {
     const [seed, after] =
       next === undefined

@@ -1,6 +1,6 @@
-// SimPrng: the Prng of simulations and tests. Uses xoshiro128** (Blackman and Vigna, 2018), initialized by splitmix32. A seed gives the
-// same numbers on every machine. `fork` creates an independent stream, so that one consumer's additional draws do not affect other
-// consumers.
+// SimPrng: the Prng of simulations and tests. Uses xoshiro128** (Blackman and Vigna, 2018), initialized by
+// splitmix32. A seed gives the same numbers on every machine. `fork` creates an independent stream, so that
+// one consumer's additional draws do not affect other consumers.
 
 import { randomBelow, type Prng } from '@tidemark/core';
 

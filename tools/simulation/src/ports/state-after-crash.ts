@@ -1,5 +1,5 @@
-// Computes what a power failure leaves on a simulated disk. The durable layer always survives. The mode decides which unsynced changes
-// survive, in the order in which they were made:
+// Computes what a power failure leaves on a simulated disk. The durable layer always survives. The mode
+// decides which unsynced changes survive, in the order in which they were made:
 //
 //   nothing    none                                 all        all
 //   prefix     those before a random change; that change is cut off at a random byte
@@ -30,7 +30,10 @@ interface Cut {
   readonly nameAtCut: boolean;
 }
 
-/** Returns a new tree in which the surviving changes are both written and durable. Does not modify the tree under `root`. */
+/**
+ * Returns a new tree in which the surviving changes are both written and durable. Does not modify the tree
+ * under `root`.
+ */
 export function stateAfterCrash(
   root: DirectoryNode,
   names: readonly NameChange[],
@@ -149,7 +152,8 @@ function reordered(file: FileNode, prng: Prng): PagedBytes {
   const changes = file.unsynced;
   const content = file.durable.clone();
   if (changes.length === 0) return content;
-  // Prefer the first and the last moment: most blocks in a disk's cache are either not written at all or written completely.
+  // Prefer the first and the last moment: most blocks in a disk's cache are either not written at all or
+  // written completely.
   const moment = (): number => {
     const kind = prng.below(4);
     return kind === 0 ? 0 : kind === 1 ? changes.length : prng.below(changes.length + 1);

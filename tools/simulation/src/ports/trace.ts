@@ -1,6 +1,6 @@
-// Trace: a running hash of all events in a simulation. Two runs with the same seed must produce the same digest. A difference means that
-// something other than the seed influenced a run. Also keeps the last events, which are only formatted on request, because a simulation
-// notes millions of them.
+// Trace: a running hash of all events in a simulation. Two runs with the same seed must produce the same
+// digest. A difference means that something other than the seed influenced a run. Also keeps the last events,
+// which are only formatted on request, because a simulation notes millions of them.
 
 const DEFAULT_KEPT_EVENTS = 64;
 /** Number of strings whose hash is cached. There are few distinct paths and names, which occur often. */

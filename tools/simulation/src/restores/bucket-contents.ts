@@ -1,4 +1,5 @@
-// What the objects in the bucket contain. Records are found by their values, so neither the production reader nor an index is trusted.
+// What the objects in the bucket contain. Records are found by their values, so neither the production reader
+// nor an index is trusted.
 
 import { decodeObject, type Extent, manifestCodec, pageCodec } from '@tidemark/tiering';
 import type { SimBucket } from '../ports/sim-bucket.ts';
@@ -65,7 +66,10 @@ export class BucketContents {
     return [key, ...(this.#extents.get(key) ?? []).flatMap((each) => this.treeOf(each.key))];
   }
 
-  /** The objects that a reader needs for the value, from the manifest to the segment. Undefined if the manifest does not lead to it. */
+  /**
+   * The objects that a reader needs for the value, from the manifest to the segment. Undefined if the
+   * manifest does not lead to it.
+   */
   pathTo(value: string, key: string | undefined): readonly string[] | undefined {
     if (key === undefined) return undefined;
     if (this.#segments.get(value)?.has(key) === true) return [key];

@@ -1,5 +1,5 @@
-// What must hold some time after the last step, when all sites run with a working store. A partition with one history must work, and
-// repair what it can. Any other partition must either work or report a problem.
+// What must hold some time after the last step, when all sites run with a working store. A partition with one
+// history must work, and repair what it can. Any other partition must either work or report a problem.
 
 import { borrowedPrefixesOf } from '@tidemark/controller';
 import { isFailure } from '@tidemark/core';
@@ -43,7 +43,10 @@ export class FinalAudit {
     for (const site of sites) if (violations.first === undefined) await this.#checkLeftToCopies(site);
   }
 
-  /** The operator must be able to find the objects that a deleted topic has left to a copy, also after restarts. */
+  /**
+   * The operator must be able to find the objects that a deleted topic has left to a copy, also after
+   * restarts.
+   */
   async #checkLeftToCopies(site: Site): Promise<void> {
     const { checks, clock, contents, violations } = this.#world;
     for (const { topicPrefix: prefix } of site.retired.values()) {
@@ -100,7 +103,10 @@ export class FinalAudit {
       : undefined;
   }
 
-  /** An object that no committed manifest lists, below a prefix with one history. A partition may keep one marker. */
+  /**
+   * An object that no committed manifest lists, below a prefix with one history. A partition may keep one
+   * marker.
+   */
   get #leftover(): string | undefined {
     const { checks, contents, sites } = this.#world;
     for (const site of sites) {
@@ -111,7 +117,8 @@ export class FinalAudit {
       const adopted = site.partitions.flatMap(({ remote }) => remote?.adoptedPrefixes ?? []);
       const hasConflict = keys.some((key) => isConflictMarker(key) && adopted.includes(prefixOf(key)));
       if (hasConflict || !site.partitions.every((each) => this.#isIntact(each))) continue;
-      // A deleted topic keeps its objects for the same reason. Only its markers still show what it had adopted.
+      // A deleted topic keeps its objects for the same reason. Only its markers still show what it had
+      // adopted.
       const isKeptForSource = (prefix: string): boolean => {
         const takeOver = markerKey('', 0, takeOverCommits({ prefix, adoptedPrefixes: [] })[0]!)
           .split('/')
@@ -130,7 +137,10 @@ export class FinalAudit {
     return undefined;
   }
 
-  /** A missing segment whose records are on the disk. Other lost segments are no excuse, but a missing manifest or page is. */
+  /**
+   * A missing segment whose records are on the disk. Other lost segments are no excuse, but a missing
+   * manifest or page is.
+   */
   #replaceableSegment({ manifest, history }: SitePartition): string | undefined {
     const { contents } = this.#world;
     const missing = contents.treeOf(manifest).filter((key) => !contents.exists(key));
@@ -142,7 +152,10 @@ export class FinalAudit {
     return this.#world.checks.hasOneHistory(remote!.prefix) && remote!.source === undefined;
   }
 
-  /** Records that may be deleted are not in the history, but a partition can still have them, and miss their objects. */
+  /**
+   * Records that may be deleted are not in the history, but a partition can still have them, and miss their
+   * objects.
+   */
   #hasLostReleased(partition: SitePartition): boolean {
     const { history } = partition;
     const { logStartOffset } = leaderOf(partition)!.partition.log;
@@ -160,7 +173,9 @@ export class FinalAudit {
     return contents.pathTo(value, manifest)?.every((key) => contents.exists(key)) === true;
   }
 
-  /** Each record that is on the disk or has all its objects must be readable. The others must not be skipped. */
+  /**
+   * Each record that is on the disk or has all its objects must be readable. The others must not be skipped.
+   */
   async #readAll(partition: SitePartition): Promise<void> {
     const { clock, violations } = this.#world;
     const { site, name, history } = partition;

@@ -1,5 +1,5 @@
-// Checks every deletion of every site, in the bucket and on the disks, against the histories of all sites. The races that
-// docs/internals/tiered-storage.md admits are exempt, each in one method.
+// Checks every deletion of every site, in the bucket and on the disks, against the histories of all sites.
+// The races that docs/internals/tiered-storage.md admits are exempt, each in one method.
 
 import { borrowedPrefixesOf } from '@tidemark/controller';
 import type { ReportViolation } from '../cluster/checkers/violations.ts';
@@ -74,7 +74,10 @@ export class LastCopyChecks {
     );
   }
 
-  /** Whether the site has finished the deletion of a topic, and has left `prefix` to a copy in another cluster. */
+  /**
+   * Whether the site has finished the deletion of a topic, and has left `prefix` to a copy in another
+   * cluster.
+   */
   isLeftToCopy(site: Site, prefix: string): boolean {
     return !site.image.retiredPrefixes().includes(prefix) && this.#copyManifests(site, prefix).length > 0;
   }
@@ -133,7 +136,10 @@ export class LastCopyChecks {
     }
   }
 
-  /** The manifests by which other clusters have shown, since `site` deleted a topic, that they have a copy of it. */
+  /**
+   * The manifests by which other clusters have shown, since `site` deleted a topic, that they have a copy of
+   * it.
+   */
   #copyManifests(site: Site, prefix: string): readonly Put[] {
     const retired = site.retired.get(prefix);
     if (retired === undefined) return [];
@@ -160,7 +166,10 @@ export class LastCopyChecks {
     );
   }
 
-  /** The race in which a site is down or cut off during the cleanup delay of another one, and has left no marker since they parted. */
+  /**
+   * The race in which a site is down or cut off during the cleanup delay of another one, and has left no
+   * marker since they parted.
+   */
   #wasUnseen(site: Site, deleter: Site, key: string, sentMs: number): boolean {
     const prefix = prefixOf(key);
     const wasAway = Math.max(site.disturbedMs, site.owned.get(prefix) ?? 0) > sentMs - CLEANUP_DELAY_MS;
@@ -170,7 +179,10 @@ export class LastCopyChecks {
     return wasAway && !hasMarked;
   }
 
-  /** The race in which a deleted topic takes the last round of a lost site with it, which has no marker and which no leader has seen. */
+  /**
+   * The race in which a deleted topic takes the last round of a lost site with it, which has no marker and
+   * which no leader has seen.
+   */
   #isUnmarkedRound(deleter: Site, key: string): boolean {
     const { site, atMs } = this.#puts.find((put) => put.key === key)!;
     return (

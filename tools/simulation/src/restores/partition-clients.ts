@@ -44,7 +44,10 @@ export async function deleteRecords(partition: SitePartition, before: number): P
   await leaderOf(partition)?.broker.replicas.deleteRecords(deletions, TIMEOUT_MS);
 }
 
-/** Fetches once, and compares the response with the history. Resolves with the next offset, which after an error is `offset`. */
+/**
+ * Fetches once, and compares the response with the history. Resolves with the next offset, which after an
+ * error is `offset`.
+ */
 export async function fetchAndCheck(
   partition: SitePartition,
   offset: number,

@@ -1,4 +1,5 @@
-// The acknowledged records that one cluster must keep in one partition. A copy of its volumes continues with a copy of this history.
+// The acknowledged records that one cluster must keep in one partition. A copy of its volumes continues with
+// a copy of this history.
 
 export interface AcknowledgedRecord {
   readonly value: string;

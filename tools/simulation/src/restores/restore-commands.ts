@@ -1,5 +1,5 @@
-// `tidemark restore` and `tidemark objects` on one site. The operator accepts a loss only while no other site exists, and gives up exactly
-// the offsets that the command has named.
+// `tidemark restore` and `tidemark objects` on one site. The operator accepts a loss only while no other site
+// exists, and gives up exactly the offsets that the command has named.
 
 import { isFailure } from '@tidemark/core';
 import type { OffsetRange, RestoreRequest } from '@tidemark/tiering';

@@ -33,7 +33,10 @@ const USUAL = {
 };
 const REPAIRS = { detach: 1.5, 'restore-in-place': 1.5, 'take-over': 1.5, 'delete-doubtful': 1 };
 
-/** The weights of the steps. Each run follows one story, because with all steps at once most partitions soon stop for a conflict. */
+/**
+ * The weights of the steps. Each run follows one story, because with all steps at once most partitions soon
+ * stop for a conflict.
+ */
 const STORIES = {
   'one history': USUAL,
   outsider: { ...USUAL, 'lose-object': 3, 'lose-marker': 1, 'local-retention': 3 },

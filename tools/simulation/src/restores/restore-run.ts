@@ -1,5 +1,5 @@
-// One run of the profile `restores`: clusters that start from older or copied volumes, or from the bucket, and share that bucket. The seed
-// and the scenario determine the whole run.
+// One run of the profile `restores`: clusters that start from older or copied volumes, or from the bucket,
+// and share that bucket. The seed and the scenario determine the whole run.
 
 import type { RunResult } from '../cluster/run-seed.ts';
 import { SimPrng } from '../ports/sim-prng.ts';

@@ -1,5 +1,5 @@
-// The steps of the profile `restores`: what clients, operators, outsiders and bad luck do to the sites. One step runs at a time, while
-// uploads and deletions continue. A step that is not possible does nothing.
+// The steps of the profile `restores`: what clients, operators, outsiders and bad luck do to the sites. One
+// step runs at a time, while uploads and deletions continue. A step that is not possible does nothing.
 
 import { SimPrng } from '../ports/sim-prng.ts';
 import { changeStoreFaults } from '../tiering/store-faults.ts';
@@ -193,7 +193,10 @@ export class RestoreSteps {
       this.#world.startSite(backup, this.#prng);
   }
 
-  /** The command warns that it loses changes of topics and of in-sync replicas, so only uploads and deletions lie in between. */
+  /**
+   * The command warns that it loses changes of topics and of in-sync replicas, so only uploads and deletions
+   * lie in between.
+   */
   async #recoverQuorum(site: Site): Promise<void> {
     const { clock, checks } = this.#world;
     if (!(await this.#world.waitForHealth(site))) return;

@@ -1,5 +1,6 @@
-// A site is one running instance of a cluster: its machines, its network, its connection to the shared bucket, and the records that it must
-// keep. A start from a backup creates another site with the same cluster ID.
+// A site is one running instance of a cluster: its machines, its network, its connection to the shared
+// bucket, and the records that it must keep. A start from a backup creates another site with the same cluster
+// ID.
 
 import { type ControllerCommand, MetadataImage, type RemoteTopic } from '@tidemark/controller';
 import { isFailure, type NodeId, type Offset, type PartitionIndex, topicIdFromBytes } from '@tidemark/core';
@@ -67,7 +68,9 @@ export class Site {
   readonly topics: Map<string, readonly PartitionHistory[]>;
   /** Each prefix that the site has owned, and since when. For a copy, that is the time of its backup. */
   readonly owned = new Map<string, number>();
-  /** For each own or adopted prefix of a deleted topic: the topic's own prefix, and the time of the deletion. */
+  /**
+   * For each own or adopted prefix of a deleted topic: the topic's own prefix, and the time of the deletion.
+   */
   readonly retired = new Map<string, { readonly topicPrefix: string; readonly atMs: number }>();
   /** The newest one of the controller. */
   image = MetadataImage.empty();
@@ -176,7 +179,10 @@ export class Site {
     };
   }
 
-  /** Like `quorum recover` with a copy of the metadata that has only `image`, and `quorum rejoin` on the brokers. All nodes must run. */
+  /**
+   * Like `quorum recover` with a copy of the metadata that has only `image`, and `quorum rejoin` on the
+   * brokers. All nodes must run.
+   */
   async recoverQuorum(image: MetadataImage): Promise<void> {
     const [controller, ...others] = this.nodes;
     const { voters, term } = controller!.node!.metadata.quorum;
@@ -197,7 +203,8 @@ export class Site {
       this.#clock.wallMs(),
     );
     if (!plan.ok) throw TidemarkError.from(plan);
-    // After several recoveries, the controller's own log can be ahead of the plan. The command would have chosen that log.
+    // After several recoveries, the controller's own log can be ahead of the plan. The command would have
+    // chosen that log.
     if (plan.image.offset <= this.image.offset) return;
     this.crash('paused');
     await storeRecovery(controller!.metadataStore, plan);

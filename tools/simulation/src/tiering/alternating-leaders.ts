@@ -1,5 +1,6 @@
-// Lets the two replicas of a partition lead in turn while the other one is paused, so that each election is unclean. Every second leader
-// cannot upload. Its log may then reach beyond the uploads of its successor, with other records.
+// Lets the two replicas of a partition lead in turn while the other one is paused, so that each election is
+// unclean. Every second leader cannot upload. Its log may then reach beyond the uploads of its successor,
+// with other records.
 
 import { partitionStatesOf } from '../cluster/checkers/replica-checks.ts';
 import type { SimHost } from '../cluster/nodes/sim-host.ts';

@@ -1,4 +1,5 @@
-// Compares the bucket with the newest metadata, for all tiered topics. It reads the objects directly, without the production reader.
+// Compares the bucket with the newest metadata, for all tiered topics. It reads the objects directly, without
+// the production reader.
 
 import { EMPTY_REMOTE_LOG, type MetadataImage, type RemoteLogState } from '@tidemark/controller';
 import type { LeaderEpoch, PartitionIndex, TopicId } from '@tidemark/core';
@@ -96,7 +97,10 @@ export class RemoteLogChecks {
     }
   }
 
-  /** One of `keys` that is in the bucket, although it belongs to no latest commit. A partition with a conflict keeps all objects. */
+  /**
+   * One of `keys` that is in the bucket, although it belongs to no latest commit. A partition with a conflict
+   * keeps all objects.
+   */
   leftoverOf(keys: readonly string[]): string | undefined {
     const listed = new Set(this.#logs.flatMap(({ state }) => this.#keysOf(state.manifest?.key)));
     for (const { prefix, partition, state } of this.#logs) listed.add(markerKey(prefix, partition, state));

@@ -1,5 +1,6 @@
-// What is known about one partition of the tiering workload. Acknowledgements, fetches and committed objects must agree on the batch at
-// each offset, and records may be missing only if something was allowed to remove them.
+// What is known about one partition of the tiering workload. Acknowledgements, fetches and committed objects
+// must agree on the batch at each offset, and records may be missing only if something was allowed to remove
+// them.
 
 import type { AbortedTransaction } from '@tidemark/log';
 import { batchLastOffset, crc32c, readBatchHeader } from '@tidemark/record';
@@ -118,7 +119,9 @@ export class TieredHistory {
     if (last >= endOffset) this.#report('lost-write', `the log ends at ${endOffset}, but had offset ${last}`);
   }
 
-  /** Records below it may be gone because of DeleteRecords, retention, or because tiering was switched off. */
+  /**
+   * Records below it may be gone because of DeleteRecords, retention, or because tiering was switched off.
+   */
   get #removableEnd(): number {
     // Wall clocks jump.
     if (this.#retention === 'time') return Infinity;

@@ -1,4 +1,5 @@
-// The clients of one partition of the tiering workload. They call the replica managers directly, and never repeat a batch.
+// The clients of one partition of the tiering workload. They call the replica managers directly, and never
+// repeat a batch.
 
 import type { Offset, ProducerEpoch, ProducerId } from '@tidemark/core';
 import { BatchBuilder, type BuildOptions, readBatchHeader } from '@tidemark/record';

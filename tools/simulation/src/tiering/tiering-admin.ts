@@ -1,4 +1,5 @@
-// The metadata commands of the tiering workload. Each is sent once to any node. The images show whether it took effect.
+// The metadata commands of the tiering workload. Each is sent once to any node. The images show whether it
+// took effect.
 
 import type { MetadataNode } from '@tidemark/quorum';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';

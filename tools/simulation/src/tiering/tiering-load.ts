@@ -1,5 +1,6 @@
-// The workload of runs with tiered storage: faults of the store, topics whose settings change all the time, and tiering for the topics of
-// the other workloads. After healing, uploads must catch up, and the bucket must have exactly the listed objects.
+// The workload of runs with tiered storage: faults of the store, topics whose settings change all the time,
+// and tiering for the topics of the other workloads. After healing, uploads must catch up, and the bucket
+// must have exactly the listed objects.
 
 import type { MetadataImage } from '@tidemark/controller';
 import { isClientTopic } from '../cluster/checkers/client-history.ts';
@@ -117,7 +118,10 @@ export class TieringLoad {
         this.#admin.enable(name);
   }
 
-  /** The events and dead letters of a queue are tiered with its jobs, but with the default interval, which is longer than a run. */
+  /**
+   * The events and dead letters of a queue are tiered with its jobs, but with the default interval, which is
+   * longer than a run.
+   */
   #shortenIntervals(): void {
     const image = this.#image;
     for (const { id, name, configs } of image?.topics() ?? [])
@@ -126,7 +130,10 @@ export class TieringLoad {
     this.#world.clock.after(ADMIN_PAUSE_MS, () => this.#shortenIntervals());
   }
 
-  /** An older image counts, too: it can show a commit that faster nodes have applied together with the end of its prefix. */
+  /**
+   * An older image counts, too: it can show a commit that faster nodes have applied together with the end of
+   * its prefix.
+   */
   #applied(image: MetadataImage): void {
     const logs = remoteLogsOf(image);
     if (image.offset > (this.#image?.offset ?? -1)) {

@@ -12,7 +12,10 @@ export interface TieredTopicOptions {
   readonly partitions: number;
   /** The limit of both tiers together. */
   readonly retention: 'none' | 'bytes' | 'time';
-  /** Average times between two batches, deletions of records and changes of the topic, in ms. Undefined: never. */
+  /**
+   * Average times between two batches, deletions of records and changes of the topic, in ms. Undefined:
+   * never.
+   */
   readonly pauseMs: number;
   readonly deletePauseMs: number | undefined;
   readonly changePauseMs: number | undefined;
@@ -22,7 +25,10 @@ export interface TieringLoadOptions {
   readonly sizes: Pick<TieredStorageSettings, 'blockBytes' | 'cacheBytes' | 'extentsPerPage' | 'objectBytes'>;
   /** Average time between two changes of the store's faults, in ms. */
   readonly faultPauseMs: number;
-  /** Average time between two turns of `AlternatingLeaders`, in ms. They replace the other faults of the store. Undefined: none. */
+  /**
+   * Average time between two turns of `AlternatingLeaders`, in ms. They replace the other faults of the
+   * store. Undefined: none.
+   */
   readonly swapPauseMs: number | undefined;
   /** In addition to the topics of the other workloads, which are tiered, too. */
   readonly topics: readonly TieredTopicOptions[];

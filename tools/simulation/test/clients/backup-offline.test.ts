@@ -15,7 +15,9 @@ async function book(cluster: BackedUpCluster, value: string, ...topics: string[]
   await producer.close();
 }
 
-/** Copies one record in a transaction with its offset. The group and the producer have the name of the output. */
+/**
+ * Copies one record in a transaction with its offset. The group and the producer have the name of the output.
+ */
 async function copy(cluster: BackedUpCluster, from: string, to: string, isPrepared = false): Promise<void> {
   const consumer = new Consumer({
     ...cluster.fixture.main.options,

@@ -1,4 +1,5 @@
-// Stored bindings. The first part follows the behavior of RabbitMQ 4.2; docs/guides/routing.md lists the differences. `RoutingLoad` adds faults.
+// Stored bindings. The first part follows the behavior of RabbitMQ 4.2; docs/guides/routing.md lists the
+// differences. `RoutingLoad` adds faults.
 import { Consumer, Producer, ShareConsumer, type Binding, type ConsumerRecord } from '@tidemark/client';
 import { expect } from 'chai';
 import { ClientFixture, failureOf, type FixtureOptions } from './client-fixture.ts';

@@ -1,4 +1,5 @@
-// A limit of the cluster makes a job that has succeeded wait. It uses no attempt, and its handler does not run again.
+// A limit of the cluster makes a job that has succeeded wait. It uses no attempt, and its handler does not
+// run again.
 import { expect } from 'chai';
 import { addMail, CommitScenario, commitScenario, LOCK_MS } from './commit-scenario.ts';
 import { range } from './distant-cluster.ts';

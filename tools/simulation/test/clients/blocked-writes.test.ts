@@ -1,4 +1,5 @@
-// A queue that accepts nothing does not delay the other work of its client, and a call ends when its timeout has passed.
+// A queue that accepts nothing does not delay the other work of its client, and a call ends when its timeout
+// has passed.
 import { expect } from 'chai';
 import { connect, partitionForKey, Producer, type ConnectOptions, type Tidemark } from '@tidemark/client';
 import { ClientFixture, failureOf } from './client-fixture.ts';

@@ -1,4 +1,5 @@
-// Three production brokers on simulated time, for tests of applications. Nothing fails unless the test says so.
+// Three production brokers on simulated time, for tests of applications. Nothing fails unless the test says
+// so.
 import { Consumer, stringDeserializer, type ConsumerRecord } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { ClientNetwork } from '../../src/clients/client-network.ts';
@@ -149,7 +150,10 @@ export class ClientFixture {
     for (const host of this.#world.hosts) host.start();
   }
 
-  /** Calls `listener` in the turn in which records of a partition are committed, before any response to them is sent. */
+  /**
+   * Calls `listener` in the turn in which records of a partition are committed, before any response to them
+   * is sent.
+   */
   onCommitted(listener: (topic: string, partition: number) => void): void {
     this.#world.onCommitted(listener);
   }

@@ -1,4 +1,5 @@
-// CommitTransaction on three brokers: what a retry reports, what is refused, and how long a failure blocks others.
+// CommitTransaction on three brokers: what a retry reports, what is refused, and how long a failure blocks
+// others.
 import { expect } from 'chai';
 import { decodeRecordDelivery, encodeRecordDelivery } from '@tidemark/api';
 import { decodeUtf8, encodeUtf8, TidemarkError } from '@tidemark/core';

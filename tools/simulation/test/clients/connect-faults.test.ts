@@ -1,4 +1,5 @@
-// The workers of `connect()` with handlers that hang or crash, missing brokers, deleted topics and wrong clocks.
+// The workers of `connect()` with handlers that hang or crash, missing brokers, deleted topics and wrong
+// clocks.
 import { expect } from 'chai';
 import { connect, Producer, type ErrorListener, type Tidemark } from '@tidemark/client';
 import type { Clock, Timer } from '@tidemark/core';

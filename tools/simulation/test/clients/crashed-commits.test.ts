@@ -2,7 +2,10 @@
 import { expect } from 'chai';
 import { commitScenario, type CommitScenario } from './commit-scenario.ts';
 
-/** Calls `crash` once `act` has written to `mails`, and returns how long a request to that queue and `find` take then. */
+/**
+ * Calls `crash` once `act` has written to `mails`, and returns how long a request to that queue and `find`
+ * take then.
+ */
 async function delayAfterCrash(s: CommitScenario, act: () => unknown, crash: () => void): Promise<number> {
   const mails = s.tidemark.queue('mails');
   mails.process(() => 'sent');

@@ -23,7 +23,9 @@ async function reject(fixture: ClientFixture, queue: Queue<string>, count: numbe
   await worker.close();
 }
 
-/** Kills all brokers when the next record of the dead-letter topic is committed. Resolves when they run again. */
+/**
+ * Kills all brokers when the next record of the dead-letter topic is committed. Resolves when they run again.
+ */
 function crashAtNextCommit(fixture: ClientFixture, also: () => void): Promise<void> {
   let restarted: Promise<void> | undefined;
   fixture.onCommitted((topic) => {

@@ -1,4 +1,5 @@
-// The result of a record whose topic is gone can have no effect, so the worker does not wait for the end of its lock.
+// The result of a record whose topic is gone can have no effect, so the worker does not wait for the end of
+// its lock.
 import { expect } from 'chai';
 import { Producer, ShareConsumer, type ShareRecord } from '@tidemark/client';
 import { ClientFixture } from './client-fixture.ts';

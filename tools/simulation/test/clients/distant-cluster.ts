@@ -22,7 +22,9 @@ export function application(fixture: ClientFixture, name: string): Tidemark {
 
 export const stub = ({ main, network }: ClientFixture) => main.options.transport!(network.addresses[0]!);
 
-/** The mean time of an operation that each caller repeats, in round trips. The first calls only set things up. */
+/**
+ * The mean time of an operation that each caller repeats, in round trips. The first calls only set things up.
+ */
 export async function roundTrips(
   fixture: ClientFixture,
   operation: (caller: number) => Promise<unknown>,

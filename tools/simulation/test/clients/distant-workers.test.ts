@@ -47,7 +47,8 @@ async function startsInNextSecond(fixture: ClientFixture, ...workers: Worker[]):
   return workers.map(({ startsMs }, at) => startsMs.length - before[at]!);
 }
 
-// A slot of ProcessJobs is also idle for one round trip after each job, so it can run only 25 jobs per second.
+// A slot of ProcessJobs is also idle for one round trip after each job, so it can run only 25 jobs per
+// second.
 const KINDS = [
   { kind: 'Queue.process', start: nodeWorker, rate: 850 },
   { kind: 'ProcessJobs', start: stubWorker, rate: 210 },

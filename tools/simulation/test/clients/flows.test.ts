@@ -11,7 +11,10 @@ import {
 import { ClientFixture, failureOf } from './client-fixture.ts';
 import { crashAtCommit } from './crash-at-commit.ts';
 
-/** The jobs of `uploads` are parents, and record what they get. Those of `resize` return their data, or die if it is `bad`. */
+/**
+ * The jobs of `uploads` are parents, and record what they get. Those of `resize` return their data, or die if
+ * it is `bad`.
+ */
 async function setUp(fixture: ClientFixture) {
   const { brokers, clock, random, transport } = fixture.main.options;
   const tidemark = connect(brokers, {

@@ -1,4 +1,5 @@
-// What the console shows about the jobs that have ended: counts for each minute, and the latest completed jobs.
+// What the console shows about the jobs that have ended: counts for each minute, and the latest completed
+// jobs.
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
 import { ClientFixture } from './client-fixture.ts';

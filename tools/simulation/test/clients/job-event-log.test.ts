@@ -10,7 +10,9 @@ import { sendHeartbeatsInstead } from './slow-transaction.ts';
 const LOCK_MS = 2_000;
 const ignore = (): void => undefined;
 
-/** Whether the event log has an open transaction. Its other commits have the lock and the start of the job. */
+/**
+ * Whether the event log has an open transaction. Its other commits have the lock and the start of the job.
+ */
 const isPinned = ({ hosts }: ClientFixture): boolean =>
   hosts.some(({ node }) => {
     const log = node?.replicas?.partition('jobs-job-events', 0 as PartitionIndex);

@@ -1,4 +1,5 @@
-// Job IDs of `Queue`. `JobIdLoad` tests them with random faults, and `packages/server/broker/test/job-ids.test.ts` with ACLs and limits.
+// Job IDs of `Queue`. `JobIdLoad` tests them with random faults, and
+// `packages/server/broker/test/job-ids.test.ts` with ACLs and limits.
 import { expect } from 'chai';
 import { connect, Producer, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
 import type { ClientProcess } from '../../src/clients/client-process.ts';

@@ -1,4 +1,5 @@
-// `maxActive`, the cancellation of running jobs, debouncing, and the retention of dead letters. `JobLimitLoad` adds random faults.
+// `maxActive`, the cancellation of running jobs, debouncing, and the retention of dead letters.
+// `JobLimitLoad` adds random faults.
 import { expect } from 'chai';
 import { connect, Producer, type Queue, type QueueJob, type QueueOptions } from '@tidemark/client';
 import type { ClientProcess } from '../../src/clients/client-process.ts';

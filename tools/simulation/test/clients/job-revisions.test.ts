@@ -119,7 +119,8 @@ describe('a job with a taken ID @extended', () => {
         });
       const { partitions } = await fixture.admin.topics.describe('jobs');
       const leaders = partitions.map(({ leaderId }) => fixture.hosts.find((host) => host.id === leaderId)!);
-      // Partition 0 has the finished job. It has asked partition 1, and still waits for partition 2, when the rival arrives.
+      // Partition 0 has the finished job. It has asked partition 1, and still waits for partition 2, when the
+      // rival arrives.
       fixture.slowDown(leaders[2]!, leaders[0]!, 20);
       for (let laterMs = 1; laterMs <= 16; laterMs *= 2) {
         const own = `${laterMs} ms`;

@@ -17,7 +17,10 @@ const scenario =
       return body(fixture, tidemark.queue<string>('jobs', { partitions: PARTITIONS, backoff: 500 }));
     });
 
-/** Starts two workers whose jobs take a second. Returns a list that gets `+DATA` when a job starts, and `-DATA` when it ends. */
+/**
+ * Starts two workers whose jobs take a second. Returns a list that gets `+DATA` when a job starts, and
+ * `-DATA` when it ends.
+ */
 function work(fixture: ClientFixture, queue: Queue<string>, end?: (data: string) => void): string[] {
   const events: string[] = [];
   const handler = async ({ data }: { readonly data: string }): Promise<void> => {

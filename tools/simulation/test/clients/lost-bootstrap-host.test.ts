@@ -1,4 +1,5 @@
-// `connect()` creates its inner clients on first use, which can be long after its bootstrap addresses have gone.
+// `connect()` creates its inner clients on first use, which can be long after its bootstrap addresses have
+// gone.
 import { Admin } from '@tidemark/client/admin';
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';

@@ -6,7 +6,10 @@ import { BackedUpCluster } from './lost-cluster.ts';
 
 type Step = (cluster: BackedUpCluster) => Promise<unknown>;
 
-/** The cluster keeps what `kept` has written to the queue `jobs`, loses what `lost` has written, and runs `later`. */
+/**
+ * The cluster keeps what `kept` has written to the queue `jobs`, loses what `lost` has written, and runs
+ * `later`.
+ */
 interface Story {
   readonly kept?: Step;
   readonly lost: Step;
@@ -50,7 +53,9 @@ async function startTwiceFromSnapshot({ kept, lost, later }: Story): Promise<voi
   );
 }
 
-/** Only the jobs are lost. Their states, schedules, events and dead letters are in other partitions, and stay. */
+/**
+ * Only the jobs are lost. Their states, schedules, events and dead letters are in other partitions, and stay.
+ */
 async function electUncleanly({ kept, lost, later }: Story): Promise<void> {
   await BackedUpCluster.run(
     async (cluster) => {

@@ -3,7 +3,10 @@ import { expect } from 'chai';
 import { connect, Postpone, RetryAfter } from '@tidemark/client';
 import { ClientFixture } from './client-fixture.ts';
 
-/** The jobs `a` and `c` are postponed, `c` after a failure. `b` and `d` are added with a delay, and `e` has failed. */
+/**
+ * The jobs `a` and `c` are postponed, `c` after a failure. `b` and `d` are added with a delay, and `e` has
+ * failed.
+ */
 async function setUp(fixture: ClientFixture) {
   const { brokers, clock, random, transport } = fixture.main.options;
   const queue = connect(brokers, { clock, random, transport, onError: () => undefined }).queue('jobs', {

@@ -1,4 +1,5 @@
-// What a queue costs a process and a cluster of three brokers, beside other queues. Counts messages and lookups on simulated time.
+// What a queue costs a process and a cluster of three brokers, beside other queues. Counts messages and
+// lookups on simulated time.
 import { expect } from 'chai';
 import { connect, type Tidemark, type Worker } from '@tidemark/client';
 import type { Transport } from '@tidemark/client/internal';
@@ -128,8 +129,8 @@ describe('the cost of a queue @extended', () => {
     ClientFixture.run(async (fixture) => {
       const application = new Application(fixture);
       const [first, second] = await application.startQueues(2);
-      // The producer begins to watch the list of brokers. If a first job has reached its leader before that had
-      // opened the partition, the producer also polls the metadata for a while.
+      // The producer begins to watch the list of brokers. If a first job has reached its leader before that
+      // had opened the partition, the producer also polls the metadata for a while.
       await fixture.pause(12_000);
       await first!.close();
       await application.tidemark.queue('queue-1').add(2);

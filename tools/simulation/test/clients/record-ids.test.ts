@@ -1,4 +1,5 @@
-// Record IDs in the leader of a partition. Each attempt has a producer of its own, so no sequence number helps.
+// Record IDs in the leader of a partition. Each attempt has a producer of its own, so no sequence number
+// helps.
 import { expect } from 'chai';
 import { Producer, type ProducerRecord } from '@tidemark/client';
 import { RECORD_ID_HEADER } from '@tidemark/record';

@@ -1,5 +1,5 @@
-// Limits the round trips of operations on records and topics, to the brokers and between them. A new connection
-// takes two. The last broker leads the topic, so no client meets its leader first.
+// Limits the round trips of operations on records and topics, to the brokers and between them. A new
+// connection takes two. The last broker leads the topic, so no client meets its leader first.
 import { expect } from 'chai';
 import { connect, Consumer, Producer, type ProducerOptions } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';

@@ -1,4 +1,5 @@
-// What readers and consumers cost on simulated time, and that sharing a fetch changes nothing for any of them.
+// What readers and consumers cost on simulated time, and that sharing a fetch changes nothing for any of
+// them.
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER } from '@tidemark/api';
 import { Producer } from '@tidemark/client';

@@ -1,4 +1,5 @@
-// Records that no binding matches, together with failovers, transactions, schedules, dead letters and changes of the target.
+// Records that no binding matches, together with failovers, transactions, schedules, dead letters and changes
+// of the target.
 import { expect } from 'chai';
 import { connect, Producer, ShareConsumer } from '@tidemark/client';
 import { ClientFixture, failureOf } from './client-fixture.ts';

@@ -1,5 +1,5 @@
-// A host vanishes without closing its connections. Nodes and clients have their default timeouts. A paused host stands
-// for it, which not even a keepalive notices in the simulator.
+// A host vanishes without closing its connections. Nodes and clients have their default timeouts. A paused
+// host stands for it, which not even a keepalive notices in the simulator.
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
 import { isInternalTopic, SHARE_STATE_TOPIC } from '@tidemark/core';

@@ -1,7 +1,10 @@
 import { expect } from 'chai';
 import { FetchFairness, type PartitionFetchSample } from '../../src/cluster/checkers/fetch-fairness.ts';
 
-/** One letter for each partition of a response: `s` is served, `w` waits with a backlog, and `-` has nothing to read. */
+/**
+ * One letter for each partition of a response: `s` is served, `w` waits with a backlog, and `-` has nothing
+ * to read.
+ */
 function reportsOf(responses: readonly string[]): readonly string[] {
   const reports: string[] = [];
   const fairness = new FetchFairness((checker) => reports.push(checker), 'reader');

@@ -1,6 +1,6 @@
-// A minimal node around the Raft implementation: all durable state in the key-value store, an image of topics and values, and requests
-// forwarded to the leader. It tests the simulated world with its checkers and runner, and the Raft implementation, independently of the
-// runtime package.
+// A minimal node around the Raft implementation: all durable state in the key-value store, an image of topics
+// and values, and requests forwarded to the leader. It tests the simulated world with its checkers and
+// runner, and the Raft implementation, independently of the runtime package.
 
 import {
   DiskError,

@@ -99,7 +99,8 @@ describe('HistoryChecker', () => {
     checker.poll('c', TP, 0, 1, 1);
     checker.faultBegan('pause');
     checker.faultHealed();
-    // One was acknowledged between the two faults and one during the second. Both losses are attributed to the second fault.
+    // One was acknowledged between the two faults and one during the second. Both losses are attributed to
+    // the second fault.
     for (const value of [2, 3, 4]) checker.invoke(0, TP, value);
     checker.ok(0, TP, 2, 1);
     checker.faultBegan('kill');

@@ -8,7 +8,10 @@ import { renderDocument, renderFields } from '../../output/report.ts';
 import { clusterView, healthView } from './cluster-view.ts';
 import { watchHealth } from './health-watch.ts';
 
-/** Default timeout for status commands, in ms. Long enough for an election, which takes 1 to 2 s. `--timeout` overrides it. */
+/**
+ * Default timeout for status commands, in ms. Long enough for an election, which takes 1 to 2 s. `--timeout`
+ * overrides it.
+ */
 const STATUS_TIMEOUT_MS = 5_000;
 
 export function statusTimeoutMs({ patient, timeoutMs, dnsAllowanceMs = 0 }: ClusterSettings): number {

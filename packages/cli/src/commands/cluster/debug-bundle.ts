@@ -1,6 +1,7 @@
-// Implements `tidemark debug bundle`: collects diagnostics in one file: health, quorum, brokers, partitions, configurations without
-// secrets, metrics and readiness of every node, versions, and the ends of the given log files. Parts that cannot be collected are replaced
-// by the error, because the command must work on a broken cluster. The size of each part and of the whole bundle is limited.
+// Implements `tidemark debug bundle`: collects diagnostics in one file: health, quorum, brokers, partitions,
+// configurations without secrets, metrics and readiness of every node, versions, and the ends of the given
+// log files. Parts that cannot be collected are replaced by the error, because the command must work on a
+// broken cluster. The size of each part and of the whole bundle is limited.
 import { Buffer } from 'node:buffer';
 import { open, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';

@@ -1,5 +1,5 @@
-// Implements `tidemark cluster health -w`: prints the cluster's health whenever it changes, until Ctrl-C. If the cluster does not respond,
-// this is reported as a change, and the command continues.
+// Implements `tidemark cluster health -w`: prints the cluster's health whenever it changes, until Ctrl-C. If
+// the cluster does not respond, this is reported as a change, and the command continues.
 import { setTimeout } from 'node:timers/promises';
 import { TidemarkError } from '@tidemark/core';
 import { healthWithDrained, type HealthWithDrained } from '@tidemark/operations';

@@ -1,4 +1,5 @@
-// Implements `tidemark quorum recover` and `rejoin`. Both run on the machine of a stopped node, with its settings.
+// Implements `tidemark quorum recover` and `rejoin`. Both run on the machine of a stopped node, with its
+// settings.
 import { OfflineDataDirectory, type DirectoryMetadataCopy, type RecoveryPlan } from '@tidemark/broker';
 import {
   brokerConfigs,

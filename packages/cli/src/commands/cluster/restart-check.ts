@@ -1,5 +1,6 @@
-// Implements `tidemark cluster can-restart`: shows which nodes can be stopped now, or waits until they can. For rolling restarts and upgrades,
-// by hand or from a script. Contract: it waits only for conditions that can change by themselves, says which, and ends by `--timeout`.
+// Implements `tidemark cluster can-restart`: shows which nodes can be stopped now, or waits until they can.
+// For rolling restarts and upgrades, by hand or from a script. Contract: it waits only for conditions that
+// can change by themselves, says which, and ends by `--timeout`.
 import { awaitRestartable, checkRestart, nodesOf, type RestartRow } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -53,8 +54,8 @@ export async function canRestart(
 }
 
 /**
- * Returns the last rows when all nodes can be restarted, when waiting cannot help, or after Ctrl-C. Throws a failure with exit code 3 after
- * `--timeout`.
+ * Returns the last rows when all nodes can be restarted, when waiting cannot help, or after Ctrl-C. Throws a
+ * failure with exit code 3 after `--timeout`.
  */
 export async function waitForRestart(
   { cluster, io, interruption }: Pick<CommandContext, 'cluster' | 'io' | 'interruption'>,

@@ -1,4 +1,5 @@
-// Implements `tidemark top`: shows the topics, partitions or clients with the most traffic. On a terminal, the list is refreshed.
+// Implements `tidemark top`: shows the topics, partitions or clients with the most traffic. On a terminal,
+// the list is refreshed.
 import type { Admin, TrafficByGrouping, TrafficOrder, TrafficRates } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { responseTimeoutMs, missingDataNote } from '../../broker-responses.ts';
@@ -145,7 +146,8 @@ async function busiest(
   { grouping, order, takes }: Subject,
   { sort = order, num }: TopOptions,
 ): Promise<Observation> {
-  // Fetches more entries than are shown: a topic can have the most traffic in the cluster without leading on any single broker.
+  // Fetches more entries than are shown: a topic can have the most traffic in the cluster without leading on
+  // any single broker.
   const { entries, unreachable } = await admin.cluster.describeTraffic(grouping, {
     order: sort,
     timeoutMs: responseTimeoutMs(cluster),

@@ -1,5 +1,5 @@
-// Computes shell completions: subcommands, options, option values, topic names and node ids. The last word is the one being typed and may
-// be empty. Prints one candidate per line, with its description after a tab.
+// Computes shell completions: subcommands, options, option values, topic names and node ids. The last word is
+// the one being typed and may be empty. Prints one candidate per line, with its description after a tab.
 import type { Admin } from '@tidemark/client/admin';
 import type { Command, Option } from 'commander';
 import { clusterSettings } from '../../cluster-settings.ts';

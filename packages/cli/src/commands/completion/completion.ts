@@ -1,5 +1,5 @@
-// Shell completion scripts. They contain no command names. Each one calls `tidemark __complete` with the current words, so that completions
-// always match the installed version and the cluster.
+// Shell completion scripts. They contain no command names. Each one calls `tidemark __complete` with the
+// current words, so that completions always match the installed version and the cluster.
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure, type ExitCode } from '../../exit.ts';
 

@@ -1,5 +1,6 @@
-// Implements the commands that close dead letters. `queue resend` appends copies of dead jobs, `dlq redeliver`
-// delivers the original records to one share group again, and `discard` of both gives them up.
+// Implements the commands that close dead letters. `queue resend` appends copies of dead jobs,
+// `dlq redeliver` delivers the original records to one share group again, and `discard` of both gives them
+// up.
 import type { Admin, DeadLetterAction, DeadLetterReference } from '@tidemark/client/admin';
 import { findDeadPredecessors } from '@tidemark/client/internal';
 import { deadLetterTopicName } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// Implements `bind`, `unbind` and `bindings` of `tidemark group` and `tidemark queue`. A change without effect succeeds, so scripts can repeat it.
+// Implements `bind`, `unbind` and `bindings` of `tidemark group` and `tidemark queue`. A change without
+// effect succeeds, so scripts can repeat it.
 import type { Admin } from '@tidemark/client/admin';
 import { bindingsIn, listBindings, requireQueue, type BindingSet } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';

@@ -1,5 +1,5 @@
-// Implements `tidemark group seek`, `skip` and `clone`: changes a group's committed offsets, or where a share group continues. `seek` shows the
-// changes and applies them only with --execute.
+// Implements `tidemark group seek`, `skip` and `clone`: changes a group's committed offsets, or where a share
+// group continues. `seek` shows the changes and applies them only with --execute.
 import type { Admin, PartitionOutcome } from '@tidemark/client/admin';
 import { withNamespaceFlag } from '@tidemark/core';
 import {

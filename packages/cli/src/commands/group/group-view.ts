@@ -131,7 +131,9 @@ export function explainGroup(group: GroupStatus, namespace?: string): GroupExpla
   return { ...diagnosis, next: steps.map((step) => withNamespaceFlag(namespace, step)) };
 }
 
-/** The coordinator cannot distinguish a busy member from one whose process was killed until the session ends. */
+/**
+ * The coordinator cannot distinguish a busy member from one whose process was killed until the session ends.
+ */
 function awaitedStep(members: readonly GroupMemberInfo[]): string {
   const waits = members.filter(({ awaited }) => awaited).map((member) => member.sessionRemainingMs);
   const end = Math.max(...waits);

@@ -1,6 +1,7 @@
-// Implements `tidemark group describe --watch`: shows a group repeatedly until Ctrl-C, with the changes since the last update. On a
-// terminal, each update redraws the screen. In a file or pipe, each update and each change is a line. `-o json` and `jsonl` print one
-// document per line. If the coordinator moves or does not respond, this is reported as a change, and the command continues.
+// Implements `tidemark group describe --watch`: shows a group repeatedly until Ctrl-C, with the changes since
+// the last update. On a terminal, each update redraws the screen. In a file or pipe, each update and each
+// change is a line. `-o json` and `jsonl` print one document per line. If the coordinator moves or does not
+// respond, this is reported as a change, and the command continues.
 import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { fetchGroupStatus, GroupWatch, type GroupObservation, type GroupRates } from '@tidemark/operations';
@@ -64,7 +65,10 @@ function documentOf({ atMs, group, rates, changes }: GroupObservation): object {
   return { at: new Date(atMs).toISOString(), ...group, ...(rates ?? {}), changes };
 }
 
-/** Fits the output into `rows` lines. If necessary, shows only the partitions with the largest lag and the number of the others. */
+/**
+ * Fits the output into `rows` lines. If necessary, shows only the partitions with the largest lag and the
+ * number of the others.
+ */
 export function groupWatchScreen(
   { atMs, group, rates }: GroupObservation,
   remembered: readonly { readonly atMs: number; readonly text: string }[],

@@ -1,5 +1,5 @@
-// Implements `tidemark kubernetes init`, the init container of a node: writes its properties file. Only this container has a token for the
-// Kubernetes API.
+// Implements `tidemark kubernetes init`, the init container of a node: writes its properties file. Only this
+// container has a token for the Kubernetes API.
 import { readFile, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
@@ -42,7 +42,10 @@ export async function initPod(
   io.stderr.write(`node ${nodeId} ${rack === '' ? 'has no rack' : `is in rack ${rack}`}\n`);
 }
 
-/** A failure ends the container, and Kubernetes runs it again. Starting without a rack could put all replicas of new topics in one zone. */
+/**
+ * A failure ends the container, and Kubernetes runs it again. Starting without a rack could put all replicas
+ * of new topics in one zone.
+ */
 async function readNodeLabels({ environment }: CommandIo, account: string): Promise<Record<string, string>> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port, NODE_NAME: name = '' } = environment;
   try {

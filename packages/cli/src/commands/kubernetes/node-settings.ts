@@ -1,4 +1,5 @@
-// Derives the settings of one node from its release and its pod. Pure. The chart's Services use the same ports.
+// Derives the settings of one node from its release and its pod. Pure. The chart's Services use the same
+// ports.
 import { isIPv6 } from 'node:net';
 import { brokerConfigs } from '@tidemark/config';
 import { usageFailure } from '../../exit.ts';
@@ -117,7 +118,9 @@ function listenersOf(node: NodeTemplate, { nodeId, hostIp }: Pod): readonly PodL
   ];
 }
 
-/** Hooks and commands in a pod use CLIENT_ADMIN with the certificate of the nodes, so they need no password. */
+/**
+ * Hooks and commands in a pod use CLIENT_ADMIN with the certificate of the nodes, so they need no password.
+ */
 function securitySettings(node: NodeTemplate, { subject }: Pod, superUsers: string): Settings {
   const { tlsDirectory, hasAuthentication } = node;
   if (tlsDirectory === undefined) return { 'super.users': superUsers };

@@ -1,5 +1,6 @@
-// Implements `tidemark kubernetes prepare`, the hook before an install, upgrade or rollback. If it fails, Helm changes nothing.
-// Only a scale-down needs a working cluster, so that an upgrade can repair a broken one.
+// Implements `tidemark kubernetes prepare`, the hook before an install, upgrade or rollback. If it fails,
+// Helm changes nothing. Only a scale-down needs a working cluster, so that an upgrade can repair a broken
+// one.
 import { existsSync } from 'node:fs';
 import type { Admin } from '@tidemark/client/admin';
 import {

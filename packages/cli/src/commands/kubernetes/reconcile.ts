@@ -1,5 +1,5 @@
-// Implements `tidemark kubernetes reconcile`, the hook after an install, upgrade or rollback: makes the cluster match the release.
-// Without `--wait`, Helm runs it while the pods are still starting or restarting.
+// Implements `tidemark kubernetes reconcile`, the hook after an install, upgrade or rollback: makes the
+// cluster match the release. Without `--wait`, Helm runs it while the pods are still starting or restarting.
 import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import {

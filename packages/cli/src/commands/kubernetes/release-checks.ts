@@ -1,4 +1,5 @@
-// Checks of a release that need no cluster. They run before Helm changes anything, with the image that is about to be installed.
+// Checks of a release that need no cluster. They run before Helm changes anything, with the image that is
+// about to be installed.
 import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config';
 import { parseManifest } from '@tidemark/operations';
 import type { CommandIo } from '../../command-context.ts';

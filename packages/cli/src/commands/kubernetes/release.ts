@@ -1,10 +1,14 @@
-// The file in which the Helm chart describes a release to its init containers and hooks. The chart's schema has validated the values.
-// A hook also reads the file of the previous version, and pods of that version read the new one, so fields can only be added.
+// The file in which the Helm chart describes a release to its init containers and hooks. The chart's schema
+// has validated the values. A hook also reads the file of the previous version, and pods of that version read
+// the new one, so fields can only be added.
 import { readFile } from 'node:fs/promises';
 
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 
-/** What the settings of all nodes are derived from. A change restarts the pods, so it does not contain the number of brokers. */
+/**
+ * What the settings of all nodes are derived from. A change restarts the pods, so it does not contain the
+ * number of brokers.
+ */
 export interface NodeTemplate {
   readonly name: string;
   /** The DNS suffix of Services, such as `default.svc.cluster.local`. */

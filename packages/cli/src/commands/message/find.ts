@@ -1,5 +1,5 @@
-// Implements `tidemark message find`: prints the records of a topic with a key, a header or a name. The brokers search only the
-// partitions and offsets that can contain them.
+// Implements `tidemark message find`: prints the records of a topic with a key, a header or a name. The
+// brokers search only the partitions and offsets that can contain them.
 import { noRecordError, readRecord, topicReadRanges, type RecordAddress } from '@tidemark/operations';
 import { requireTopic, withAdmin, withOperations } from '../../cluster-access.ts';
 import { parsePositionOption, type CommandContext } from '../../command-context.ts';

@@ -1,4 +1,5 @@
-// The error of `tidemark message find` if there is no match: what was searched, and why records may be missing.
+// The error of `tidemark message find` if there is no match: what was searched, and why records may be
+// missing.
 import { deletionNote, type SearchStats, type PartitionReadRange } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';

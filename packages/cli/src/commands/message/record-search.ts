@@ -69,7 +69,10 @@ export function recordWithId(topic: string | undefined, id: string, options: Fin
   return record;
 }
 
-/** The partitions to search, out of `all`. Without a choice of the user, a key is searched where the default partitioner puts it. */
+/**
+ * The partitions to search, out of `all`. Without a choice of the user, a key is searched where the default
+ * partitioner puts it.
+ */
 export function partitionsToSearch(
   { topic, key }: RecordSearch,
   { partition, allPartitions = false }: FindOptions,

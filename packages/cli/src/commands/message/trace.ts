@@ -1,4 +1,5 @@
-// Implements `tidemark message trace`: shows the path of a record from its producer to the groups that read it.
+// Implements `tidemark message trace`: shows the path of a record from its producer to the groups that read
+// it.
 import { readRecordTrace, type TraceGap } from '@tidemark/operations';
 import { missingDataNote } from '../../broker-responses.ts';
 import { withOperations } from '../../cluster-access.ts';

@@ -1,4 +1,5 @@
-// Implements `tidemark partition ...`: lists and explains unhealthy partitions, moves replicas and elects leaders.
+// Implements `tidemark partition ...`: lists and explains unhealthy partitions, moves replicas and elects
+// leaders.
 import { explainPartition, type PartitionExplanation } from '@tidemark/operations';
 import {
   findBlockedReads,
@@ -38,7 +39,10 @@ export function parsePartitionName(text: string): { readonly topic: string; read
   return { topic: match[1]!, partition: Number(match[2]) };
 }
 
-/** With several filters, lists partitions that match any of them. Returns exit code 3 if a filter matches, like `cluster health`. */
+/**
+ * With several filters, lists partitions that match any of them. Returns exit code 3 if a filter matches,
+ * like `cluster health`.
+ */
 export async function listPartitions(
   context: CommandContext,
   _: readonly string[],
@@ -110,7 +114,10 @@ export async function movePartition(
   });
 }
 
-/** Elects the preferred leader of every partition where it does not lead. Returns exit code 3 if that is not possible for all of them. */
+/**
+ * Elects the preferred leader of every partition where it does not lead. Returns exit code 3 if that is not
+ * possible for all of them.
+ */
 async function electPreferredLeaders(context: CommandContext): Promise<number | undefined> {
   const outcomes = await withAdmin(context.cluster, (admin) => admin.cluster.electLeaders('preferred', []));
   const rows = outcomes.map(({ topic, partition, error }) => ({

@@ -33,8 +33,8 @@ async function readPlan(
 }
 
 /**
- * Always prints JSON, regardless of `-o`, because the output is the input for `apply`. `--current` prints the current assignment, which can
- * be used to revert a reassignment.
+ * Always prints JSON, regardless of `-o`, because the output is the input for `apply`. `--current` prints the
+ * current assignment, which can be used to revert a reassignment.
  */
 export async function planReassignment(
   context: CommandContext,
@@ -101,8 +101,8 @@ export async function applyReassignment(
 }
 
 /**
- * Shows the status of each partition in the file. Like Kafka's --verify, removes the throttles when no reassignments are left in the
- * cluster.
+ * Shows the status of each partition in the file. Like Kafka's --verify, removes the throttles when no
+ * reassignments are left in the cluster.
  */
 export async function reassignmentStatus(
   context: CommandContext,

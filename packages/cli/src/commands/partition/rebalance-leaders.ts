@@ -1,5 +1,5 @@
-// Balances leaders: shows which partitions get another leader, prompts once, changes the order of their replicas, and elects the preferred
-// leaders. No data is copied.
+// Balances leaders: shows which partitions get another leader, prompts once, changes the order of their
+// replicas, and elects the preferred leaders. No data is copied.
 import type { Admin } from '@tidemark/client/admin';
 import {
   changeLeaders,

@@ -1,5 +1,6 @@
-// Runs reassignments interactively: shows the plan with the amount of data, prompts for confirmation, sets the throttle, and shows the
-// progress until all moves are complete. If the command is interrupted, the moves continue, and it prints how to follow them.
+// Runs reassignments interactively: shows the plan with the amount of data, prompts for confirmation, sets
+// the throttle, and shows the progress until all moves are complete. If the command is interrupted, the moves
+// continue, and it prints how to follow them.
 import type { Admin } from '@tidemark/client/admin';
 import {
   executeMoves,
@@ -18,7 +19,10 @@ import { renderList, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
 
 export interface RunMovesOptions {
-  /** Limit of the data that each broker sends and receives for the moves, in bytes per second. No limit if absent. */
+  /**
+   * Limit of the data that each broker sends and receives for the moves, in bytes per second. No limit if
+   * absent.
+   */
   readonly throttle?: number;
   readonly dryRun?: boolean;
 }
@@ -34,8 +38,8 @@ const columns: readonly Column<MovePreview>[] = [
 const MAX_NAMED = 5;
 
 /**
- * `placements` must contain every partition of `plan`. `prepare` runs after the confirmation and before the first move. Returns true if all moves
- * are complete.
+ * `placements` must contain every partition of `plan`. `prepare` runs after the confirmation and before the
+ * first move. Returns true if all moves are complete.
  */
 export async function runMoves(
   context: CommandContext,
@@ -96,8 +100,8 @@ export async function runMoves(
 }
 
 /**
- * Shows the progress of all reassignments until they are complete. Returns false if the command is interrupted. `total` is the number of
- * partitions that were started.
+ * Shows the progress of all reassignments until they are complete. Returns false if the command is
+ * interrupted. `total` is the number of partitions that were started.
  */
 export async function watchMoves(context: CommandContext, admin: Admin, total: number): Promise<boolean> {
   const { signal } = context.interruption;

@@ -1,5 +1,5 @@
-// With `isolation.level=read_committed`, `tidemark consume -e` stops at the last stable offset. Reports which records were not read for this
-// reason, so that the output is not mistaken for the whole topic.
+// With `isolation.level=read_committed`, `tidemark consume -e` stops at the last stable offset. Reports which
+// records were not read for this reason, so that the output is not mistaken for the whole topic.
 import type { TopicPartition } from '@tidemark/client';
 import { type IsolationLevel, withNamespaceFlag } from '@tidemark/core';
 import { findUnstablePartitions, type UnstablePartition } from '@tidemark/operations';
@@ -13,7 +13,10 @@ import {
 export const isolationLevelOf = ({ clientConfig }: ClusterSettings): IsolationLevel =>
   clientConfig['isolation.level'] === 'read_committed' ? 'read_committed' : 'read_uncommitted';
 
-/** Returns the partitions in which records wait for an open transaction. Empty with `read_uncommitted`, which reads them. */
+/**
+ * Returns the partitions in which records wait for an open transaction. Empty with `read_uncommitted`, which
+ * reads them.
+ */
 export async function blockedRecords(
   { cluster }: CommandContext,
   partitions: readonly TopicPartition[],

@@ -1,5 +1,6 @@
-// Implements `tidemark consume -g GROUP`, which reads as a group member. Offsets are committed periodically and at the end, only for
-// records that were written to stdout. If the command is killed or its reader disconnects, the remaining records are delivered again.
+// Implements `tidemark consume -g GROUP`, which reads as a group member. Offsets are committed periodically
+// and at the end, only for records that were written to stdout. If the command is killed or its reader
+// disconnects, the remaining records are delivered again.
 import { CommitFailed, Consumer, type GroupEvent, type TopicPartition } from '@tidemark/client';
 import type { FoundOffset } from '@tidemark/client/admin';
 import { formatPartitions, formatPartition } from '@tidemark/operations';
@@ -15,7 +16,10 @@ import {
   type ConsumeOptions,
 } from './record-printer.ts';
 
-/** The command joins with this protocol by default, so that it does not convert an application's classic group. */
+/**
+ * The command joins with this protocol by default, so that it does not convert an application's classic
+ * group.
+ */
 const CLASSIC_PROTOCOL = {
   'group.protocol': 'classic',
   'partition.assignment.strategy': 'cooperative-sticky',
@@ -104,7 +108,10 @@ export async function consumeInGroup(
   return undefined;
 }
 
-/** Commits offsets of partitions that are still assigned. Those of revoked partitions were committed on revocation. */
+/**
+ * Commits offsets of partitions that are still assigned. Those of revoked partitions were committed on
+ * revocation.
+ */
 async function commitPrinted(
   consumer: ByteConsumer,
   printed: readonly (TopicPartition & { readonly offset: number })[],
@@ -138,7 +145,10 @@ async function endOffsets(
   });
 }
 
-/** True if all assigned partitions have been read up to `ends`. Partitions that are revoked in the meantime do not count. */
+/**
+ * True if all assigned partitions have been read up to `ends`. Partitions that are revoked in the meantime do
+ * not count.
+ */
 async function isAtEnd(
   consumer: ByteConsumer,
   ends: ReadonlyMap<string, FoundOffset>,

@@ -1,4 +1,5 @@
-// Implements `tidemark consume -q GROUP`, which takes records as a member of a share group. A record is acknowledged when it was written to stdout.
+// Implements `tidemark consume -q GROUP`, which takes records as a member of a share group. A record is
+// acknowledged when it was written to stdout.
 import { ShareConsumer, type ShareRecord } from '@tidemark/client';
 import { TidemarkError, withNamespaceFlag } from '@tidemark/core';
 import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';

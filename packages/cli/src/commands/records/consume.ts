@@ -1,5 +1,5 @@
-// Implements `tidemark consume`: prints records to stdout, as fast as the reader of stdout accepts them. The start offset of each partition
-// and, with -e, its end offset are determined before the first record.
+// Implements `tidemark consume`: prints records to stdout, as fast as the reader of stdout accepts them. The
+// start offset of each partition and, with -e, its end offset are determined before the first record.
 import { Consumer } from '@tidemark/client';
 import { resolveReadRanges, type RangeOptions, type PartitionReadRange } from '@tidemark/operations';
 import { clientOptions, requireTopic } from '../../cluster-access.ts';

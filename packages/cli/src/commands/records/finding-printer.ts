@@ -1,5 +1,5 @@
-// Prints the findings of `verify` to stdout as they arrive: as text, as one JSON document, or as lines of JSON. Nothing is kept in memory,
-// so the number of findings is not limited.
+// Prints the findings of `verify` to stdout as they arrive: as text, as one JSON document, or as lines of
+// JSON. Nothing is kept in memory, so the number of findings is not limited.
 import type { Writable } from 'node:stream';
 import { partitionName } from '@tidemark/core';
 import { RECEIPT_VERDICTS, type VerifyFinding, type VerifySummary } from '@tidemark/operations';

@@ -1,5 +1,5 @@
-// Implements `tidemark log dump FILE`: prints the entries of a file from a partition's folder, one row each. Damage is printed as a row and
-// results in exit code 3, so that scripts can check files.
+// Implements `tidemark log dump FILE`: prints the entries of a file from a partition's folder, one row each.
+// Damage is printed as a row and results in exit code 3, so that scripts can check files.
 import { dumpSegmentFile, SEGMENT_FILE_EXTENSIONS, type SegmentDumpEntry } from '@tidemark/broker';
 import { extname } from 'node:path';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -117,7 +117,10 @@ const columns: readonly Column<SegmentDumpEntry>[] = [
   { header: 'details', cell: details },
 ];
 
-/** Formats a few hundred rows at a time, to limit the memory for large files. Only the first chunk has a header. */
+/**
+ * Formats a few hundred rows at a time, to limit the memory for large files. Only the first chunk has a
+ * header.
+ */
 function renderChunk(context: CommandContext, rows: readonly SegmentDumpEntry[], isFirst: boolean): string {
   switch (context.output) {
     case 'json':

@@ -1,6 +1,6 @@
-// Implements `tidemark produce`: reads records from the input and sends them. Reading pauses while the producer's buffer is full. The first
-// record that cannot be delivered ends the command with exit code 1, after earlier records have been flushed. After an interruption, records
-// have `STOP_MS` to be delivered.
+// Implements `tidemark produce`: reads records from the input and sends them. Reading pauses while the
+// producer's buffer is full. The first record that cannot be delivered ends the command with exit code 1,
+// after earlier records have been flushed. After an interruption, records have `STOP_MS` to be delivered.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Producer, type Receipt } from '@tidemark/client';
 import { RecordChecksum } from '@tidemark/operations';
@@ -44,7 +44,10 @@ export interface ProduceOptions {
   readonly receipts?: string;
 }
 
-/** The event loop runs after this many records. Otherwise, input from a fast pipe could prevent any network activity for seconds. */
+/**
+ * The event loop runs after this many records. Otherwise, input from a fast pipe could prevent any network
+ * activity for seconds.
+ */
 const RECORDS_PER_YIELD = 1_000;
 
 /** How long records may wait after the first SIGINT or SIGTERM. A second signal ends the command at once. */
@@ -136,7 +139,10 @@ class Production {
     return partition === undefined || partition < this.#partitionCount;
   }
 
-  /** Throws if the topic does not have the record's partition. Otherwise the producer would wait for it until `delivery.timeout.ms`. */
+  /**
+   * Throws if the topic does not have the record's partition. Otherwise the producer would wait for it until
+   * `delivery.timeout.ms`.
+   */
   async findPartition(record: ParsedRecord, number: number): Promise<void> {
     await this.learnPartitions();
     if (this.hasPartition(record)) return;

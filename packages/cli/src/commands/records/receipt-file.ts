@@ -1,6 +1,6 @@
-// Writes the receipt file of `produce --receipts`: one line for the acknowledged records of a batch. An existing file is never overwritten.
-// If the command is killed, the last lines may be missing, but the file contains only acknowledged records. `close` resolves when all data
-// is on disk.
+// Writes the receipt file of `produce --receipts`: one line for the acknowledged records of a batch. An
+// existing file is never overwritten. If the command is killed, the last lines may be missing, but the file
+// contains only acknowledged records. `close` resolves when all data is on disk.
 import { open, type FileHandle } from 'node:fs/promises';
 import type { Receipt } from '@tidemark/client';
 import { formatReceiptLine, MAX_RECORDS_PER_LINE } from '@tidemark/operations';

@@ -1,4 +1,5 @@
-// Prints the records of `tidemark consume` in the selected format, and counts them until the requested range is complete.
+// Prints the records of `tidemark consume` in the selected format, and counts them until the requested range
+// is complete.
 import type { Consumer, ConsumerBatch } from '@tidemark/client';
 import type { HeaderView, PartitionReadRange } from '@tidemark/operations';
 import type { CommandContext } from '../../command-context.ts';
@@ -81,7 +82,8 @@ export class RecordPrinter {
     this.#limit = limit;
     const { stderr, stdout } = context.io;
     this.#progress = new ProgressLine(
-      // If stdout is a terminal, the printed records already show the progress, unless a filter skips most of them.
+      // If stdout is a terminal, the printed records already show the progress, unless a filter skips most of
+      // them.
       {
         isTerminal: stderr.isTTY === true && (stdout.isTTY !== true || filter !== undefined),
         write: (text) => void stderr.write(text),

@@ -1,5 +1,6 @@
-// Implements `tidemark verify`: compares a receipt file with the current contents of the partitions. Returns exit code 0 if no acknowledged
-// record is lost, moved or changed, 1 if any is or the partitions cannot be read, and 2 if the file cannot be read.
+// Implements `tidemark verify`: compares a receipt file with the current contents of the partitions. Returns
+// exit code 0 if no acknowledged record is lost, moved or changed, 1 if any is or the partitions cannot be
+// read, and 2 if the file cannot be read.
 import { verifyReceipts } from '@tidemark/operations';
 import { withOperations } from '../../cluster-access.ts';
 import type { CommandContext, CommandIo } from '../../command-context.ts';

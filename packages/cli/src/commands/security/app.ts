@@ -41,7 +41,10 @@ function toApplication(
   };
 }
 
-/** The path is relative if it can be, because the command may run in a container, where the folder has another name. */
+/**
+ * The path is relative if it can be, because the command may run in a container, where the folder has another
+ * name.
+ */
 function authorityFile({ clientConfig: config }: ClusterSettings): string | undefined {
   const path = config['ssl.truststore.location'] ?? '';
   if (path === '') return undefined;

@@ -1,4 +1,5 @@
-// The text that shows how an application connects, for each kind of client. Its parts can be used as they are.
+// The text that shows how an application connects, for each kind of client. Its parts can be used as they
+// are.
 import { isTls } from '@tidemark/config';
 import type { Application, PasswordListener, PasswordListeners } from '@tidemark/operations';
 

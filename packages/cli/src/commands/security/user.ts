@@ -20,8 +20,8 @@ interface CreateOptions {
 const MAX_PASSWORD = 4096;
 
 /**
- * Reads the password from the first line of a file or of standard input. There is no option for the password itself, because other users
- * could see it in the process list.
+ * Reads the password from the first line of a file or of standard input. There is no option for the password
+ * itself, because other users could see it in the process list.
  */
 export async function readPassword(
   context: CommandContext,

@@ -1,5 +1,6 @@
-// Implements `tidemark dev --brokers N`: runs a cluster of N server processes and restarts any that exit. The ports start at `--port` in
-// steps of 10, those for Kafka clients at `--kafka-port`. The data of node k is in `<folder>/nk`.
+// Implements `tidemark dev --brokers N`: runs a cluster of N server processes and restarts any that exit. The
+// ports start at `--port` in steps of 10, those for Kafka clients at `--kafka-port`. The data of node k is in
+// `<folder>/nk`.
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -21,7 +22,10 @@ const START_MS = 60_000;
 /** Delay before a restart, in ms, so that the failure is visible in the cluster. */
 const RESTART_MS = 2_000;
 
-/** Creates the folder of the object store, and returns the settings for all development servers. `data` is an absolute path. */
+/**
+ * Creates the folder of the object store, and returns the settings for all development servers. `data` is an
+ * absolute path.
+ */
 export async function prepareDevSettings(data: string): Promise<Readonly<Record<string, string>>> {
   const objects = join(data, 'objects');
   await mkdir(objects, { recursive: true }).catch((cause: unknown) => {
@@ -33,7 +37,8 @@ export async function prepareDevSettings(data: string): Promise<Readonly<Record<
     // Topics are created automatically, as in Kafka, because many examples for Kafka clients rely on that.
     'auto.create.topics.enable': 'true',
     'remote.log.storage.url': pathToFileURL(objects).href,
-    // The store is beside the data, which has the same password hashes, so a real secret would protect nothing.
+    // The store is beside the data, which has the same password hashes, so a real secret would protect
+    // nothing.
     'remote.backup.secret': 'only-for-development',
   };
 }
@@ -42,8 +47,8 @@ export async function prepareDevSettings(data: string): Promise<Readonly<Record<
 export const KAFKA_PORT = 9092;
 
 /**
- * Returns a port for Kafka clients for each server. Without `kafkaPort`, ports that are in use are replaced by free ones, so that Tidemark can
- * run beside Kafka. `port` is that of the first CLIENT listener.
+ * Returns a port for Kafka clients for each server. Without `kafkaPort`, ports that are in use are replaced
+ * by free ones, so that Tidemark can run beside Kafka. `port` is that of the first CLIENT listener.
  */
 export async function devKafkaPorts(
   count: number,

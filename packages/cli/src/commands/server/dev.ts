@@ -1,5 +1,6 @@
-// Implements `tidemark dev`: runs one server for development (`dev-cluster.ts` runs several). It uses the default port, so that other
-// commands find it without flags. The data is kept in `--dir`, or in a temporary folder that is removed at the end.
+// Implements `tidemark dev`: runs one server for development (`dev-cluster.ts` runs several). It uses the
+// default port, so that other commands find it without flags. The data is kept in `--dir`, or in a temporary
+// folder that is removed at the end.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

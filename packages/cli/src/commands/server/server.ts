@@ -1,4 +1,5 @@
-// Implements `tidemark server`. Collects the configuration inputs. The broker package handles signals, logging and exit codes.
+// Implements `tidemark server`. Collects the configuration inputs. The broker package handles signals,
+// logging and exit codes.
 import { readFileSync } from 'node:fs';
 import { runServer as run, withMemoryDefaults } from '@tidemark/broker';
 import {
@@ -58,7 +59,8 @@ export async function runServer(
   _args: readonly string[],
   { endWithParent = false, inHost = false, printConfig = false, ...node }: ServerOptions,
 ): Promise<number | undefined> {
-  // The IPC channel closes when the parent exits for any reason, so that a killed parent leaves no servers running.
+  // The IPC channel closes when the parent exits for any reason, so that a killed parent leaves no servers
+  // running.
   if (endWithParent) {
     const end = (): void => void process.kill(process.pid, 'SIGTERM');
     // The parent may have exited while this process was loading.
@@ -85,7 +87,8 @@ export async function runServer(
     ...inputs,
     isSupervised: inHost,
     announce: true,
-    // Reports the ports to the parent before the node is ready. On a cluster's first start, the other nodes need them to form the quorum.
+    // Reports the ports to the parent before the node is ready. On a cluster's first start, the other nodes
+    // need them to form the quorum.
     ...(endWithParent ? { onListening: (listening) => process.send?.({ listening }) } : {}),
   });
 }

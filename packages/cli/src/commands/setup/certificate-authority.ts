@@ -1,5 +1,6 @@
 // Creates a cluster's certificate authority, and issues certificates with it. All keys are ECDSA P-256, which
-// browsers and all Kafka and gRPC clients accept. The X.509 library needs `reflect-metadata` to be loaded first.
+// browsers and all Kafka and gRPC clients accept. The X.509 library needs `reflect-metadata` to be loaded
+// first.
 import 'reflect-metadata';
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';

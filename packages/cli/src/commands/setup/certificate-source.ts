@@ -1,5 +1,5 @@
-// Provides the certificates for the setup commands, from the cluster's authority or from the operator's files.
-// The files of the operator and of the authority are checked before they are used.
+// Provides the certificates for the setup commands, from the cluster's authority or from the operator's
+// files. The files of the operator and of the authority are checked before they are used.
 import { X509Certificate } from 'node:crypto';
 import { matchesPrincipal, parsePrincipals, userPrincipal } from '@tidemark/config';
 import { subjectOf } from '@tidemark/net';
@@ -30,7 +30,9 @@ export interface CertificateSource {
   node(host: Host, altNames: readonly string[]): Promise<Identity>;
 }
 
-/** Matches the nodes' certificates from the cluster's authority, so a new host needs no change on the others. */
+/**
+ * Matches the nodes' certificates from the cluster's authority, so a new host needs no change on the others.
+ */
 export const ISSUED_NODE_PRINCIPALS = 'User:CN=node-*';
 export const OWN_CERTIFICATES_HINT = 'see docs/operations/production.md#use-your-own-certificates';
 

@@ -1,5 +1,5 @@
-// The operator's folder of a cluster, with the authority, the administrator's profile and a folder for each host.
-// Contract: no file is overwritten, and only its owner can read a file other than ca.pem.
+// The operator's folder of a cluster, with the authority, the administrator's profile and a folder for each
+// host. Contract: no file is overwritten, and only its owner can read a file other than ca.pem.
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { CommandFailure, usageFailure } from '../../exit.ts';
@@ -71,7 +71,9 @@ export function createFiles(folder: string, files: Files): void {
   }
 }
 
-/** Moves those of the files and folders that exist into a new folder below `previous`, and returns its path. */
+/**
+ * Moves those of the files and folders that exist into a new folder below `previous`, and returns its path.
+ */
 export function archive(folder: string, names: readonly string[]): string {
   const target = join(folder, 'previous', new Date().toISOString().replaceAll(':', '-'));
   for (const name of names.filter((each) => existsSync(join(folder, each)))) {

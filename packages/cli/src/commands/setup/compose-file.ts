@@ -126,8 +126,8 @@ export class ComposeFile {
   /** Returns the text for `host`, which is one of `hosts`. */
   copyFor(host: Host, hosts: readonly Host[]): string {
     const copy = new ComposeFile(host.name, this.#document.toString());
-    // The name of the project selects the volumes. A new one keeps the node from starting with stale data that
-    // an earlier node has left on the same host.
+    // The name of the project selects the volumes. A new one keeps the node from starting with stale data
+    // that an earlier node has left on the same host.
     copy.#document.set('name', `tidemark-${host.nodeId}-${randomBytes(3).toString('hex')}`);
     // `broker.rack` and `host.id` affect where replicas are placed, so they are copied only to a replacement
     // host with the same node ID.

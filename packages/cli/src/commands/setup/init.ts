@@ -1,5 +1,6 @@
-// Implements `tidemark cluster init`, which writes the files of a cluster that is secure from its first start.
-// The administrator has a certificate instead of a password, because a password could only be stored later.
+// Implements `tidemark cluster init`, which writes the files of a cluster that is secure from its first
+// start. The administrator has a certificate instead of a password, because a password could only be stored
+// later.
 import { resolve } from 'node:path';
 import { checkPrincipalPatterns } from '@tidemark/config';
 import type { CommandContext } from '../../command-context.ts';

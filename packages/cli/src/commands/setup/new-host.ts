@@ -1,5 +1,5 @@
-// Implements `tidemark cluster add-host` and `replace-host`. They only write files in the cluster's folder. The
-// other nodes learn of the new host when it starts, so they need no restart.
+// Implements `tidemark cluster add-host` and `replace-host`. They only write files in the cluster's folder.
+// The other nodes learn of the new host when it starts, so they need no restart.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CommandContext } from '../../command-context.ts';

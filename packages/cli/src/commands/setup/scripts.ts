@@ -1,5 +1,6 @@
-// The shell scripts in a cluster's folder. They are scripts because they need the operator's `docker` and `ssh`,
-// which a command in the image cannot use. They read the compose files, so they stay valid when hosts change.
+// The shell scripts in a cluster's folder. They are scripts because they need the operator's `docker` and
+// `ssh`, which a command in the image cannot use. They read the compose files, so they stay valid when hosts
+// change.
 import type { Files } from './cluster-folder.ts';
 
 /** The folder on each host, below the home directory of the SSH user. */

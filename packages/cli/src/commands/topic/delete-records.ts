@@ -1,5 +1,5 @@
-// Implements `tidemark topic delete-records`: raises the log start offset of partitions. This cannot be undone, so the command shows the
-// affected offsets and prompts for confirmation first.
+// Implements `tidemark topic delete-records`: raises the log start offset of partitions. This cannot be
+// undone, so the command shows the affected offsets and prompts for confirmation first.
 import { formatPartition, planRecordDeletion, type PlannedRecordDeletion } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { parsePositionOption, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -35,7 +35,8 @@ export async function deleteRecords(
     const named = due.map((each) => `${formatPartition(each)} below ${each.beforeOffset}`).join(', ');
     await confirm(context, `Permanently delete ${total} offsets: ${named}?`);
   }
-  // Partitions that already start at the offset are included, because some replicas may not have applied the change yet.
+  // Partitions that already start at the offset are included, because some replicas may not have applied the
+  // change yet.
   if (!dryRun) await withAdmin(context.cluster, (admin) => admin.topics.deleteRecords(rows));
   await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
   return undefined;

@@ -1,4 +1,5 @@
-// Implements `tidemark objects list-doubtful` and `delete-doubtful`. The broker deletes only what the listing has shown.
+// Implements `tidemark objects list-doubtful` and `delete-doubtful`. The broker deletes only what the listing
+// has shown.
 import type { Admin, DoubtfulFolder } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';

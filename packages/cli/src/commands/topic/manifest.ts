@@ -1,4 +1,5 @@
-// Implements `tidemark topic export` and `apply`: saves the definitions of a cluster to a file and applies such a file.
+// Implements `tidemark topic export` and `apply`: saves the definitions of a cluster to a file and applies
+// such a file.
 import { writeFile } from 'node:fs/promises';
 import {
   applyChanges,

@@ -1,4 +1,5 @@
-// Implements `tidemark restore`: first the backup of the cluster, then the stored topics that it lacks. A topic that fails does not stop the others.
+// Implements `tidemark restore`: first the backup of the cluster, then the stored topics that it lacks. A
+// topic that fails does not stop the others.
 import type { Admin, ClusterRestoreOptions, RestoredCluster, RestoreOptions } from '@tidemark/client/admin';
 import { parseQueueTopicName, TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';

@@ -1,4 +1,5 @@
-// The part of the report of `tidemark restore` that describes the backup: what it has, how old each part is, and whose records are missing.
+// The part of the report of `tidemark restore` that describes the backup: what it has, how old each part is,
+// and whose records are missing.
 import type { BackedUpTopic, RestoredCluster } from '@tidemark/client/admin';
 import { formatAge, formatBytes, formatCount } from '../../output/quantity.ts';
 import { renderTable, type Column } from '../../output/report.ts';

@@ -1,4 +1,5 @@
-// Implements `tidemark topic copy`: copies records to another topic with all their fields. The offsets are assigned by the target topic.
+// Implements `tidemark topic copy`: copies records to another topic with all their fields. The offsets are
+// assigned by the target topic.
 import { copyRecords, prepareTopicCopy } from '@tidemark/operations';
 import { withAdmin, withOperations } from '../../cluster-access.ts';
 import { parsePositionOption, writeWithBackpressure, type CommandContext } from '../../command-context.ts';

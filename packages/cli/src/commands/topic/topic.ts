@@ -1,4 +1,5 @@
-// Implements `tidemark topic ...`. Commands for several topics show the outcome of each one. The first error determines the exit code.
+// Implements `tidemark topic ...`. Commands for several topics show the outcome of each one. The first error
+// determines the exit code.
 import type { RetentionGroupInfo } from '@tidemark/client/admin';
 import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';

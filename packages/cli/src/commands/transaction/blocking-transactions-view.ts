@@ -1,4 +1,5 @@
-// Explains which open transactions delay consumers with `isolation.level=read_committed`, and what to do about it. Pure functions.
+// Explains which open transactions delay consumers with `isolation.level=read_committed`, and what to do
+// about it. Pure functions.
 import type { NextStep } from '@tidemark/operations';
 import { formatPartitions, type OpenTransaction, type UnstablePartition } from '@tidemark/operations';
 import { isoTime } from '../../format/output-format.ts';

@@ -77,8 +77,9 @@ function transactionView(info: TransactionInfo): string {
 }
 
 /**
- * Asks for confirmation, and returns the transaction that was current before the prompt, if there is a prompt.
- * The producer may begin another transaction while the user decides, and the answer must not apply to that one.
+ * Asks for confirmation, and returns the transaction that was current before the prompt, if there is a
+ * prompt. The producer may begin another transaction while the user decides, and the answer must not apply to
+ * that one.
  */
 async function confirmTransaction(
   context: CommandContext,

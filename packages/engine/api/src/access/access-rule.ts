@@ -1,5 +1,6 @@
-// The permissions that a request needs, with the operations and resources of Kafka's KafkaApis and ControllerApis. Every request declares
-// its rule. A rule names the fields that it reads and writes, and compiles only if request and response have them with the right types.
+// The permissions that a request needs, with the operations and resources of Kafka's KafkaApis and
+// ControllerApis. Every request declares its rule. A rule names the fields that it reads and writes, and
+// compiles only if request and response have them with the right types.
 
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import type { AclOperation, AclResourceType } from '@tidemark/core';
@@ -30,8 +31,8 @@ interface TopicFields {
 type TopicItem = TopicFields & ({ readonly topic: string } | { readonly name: string });
 
 /**
- * Returns the names of the topics that a request item refers to. An item can contain a name, an id or both, which may refer to two
- * different topics.
+ * Returns the names of the topics that a request item refers to. An item can contain a name, an id or both,
+ * which may refer to two different topics.
  */
 export type TopicNameResolver = (item: TopicFields) => readonly string[];
 
@@ -202,7 +203,10 @@ function configItem(resource: ConfigResourceOutput | null) {
   return named('cluster', CLUSTER_RESOURCE, { resource });
 }
 
-/** Requires the operation on the topic or group of each item of `resources`, or on the cluster for the configuration of brokers. */
+/**
+ * Requires the operation on the topic or group of each item of `resources`, or on the cluster for the
+ * configuration of brokers.
+ */
 export const onConfigs = <Resource>(
   operation: AclOperation,
   resourceOf: (item: Resource) => ConfigResourceOutput | null,

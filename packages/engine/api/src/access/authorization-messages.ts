@@ -1,5 +1,5 @@
-// The messages of authorization errors. They name the principal, the operation and the resource. They contain only names that the client has
-// sent or may describe.
+// The messages of authorization errors. They name the principal, the operation and the resource. They contain
+// only names that the client has sent or may describe.
 
 import type { AclOperation, AclResourceType } from '@tidemark/core';
 import { needsExactAcl, type Authorizer } from './authorizer.ts';

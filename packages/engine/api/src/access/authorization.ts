@@ -1,5 +1,6 @@
-// Checks the access rule of a request. Returns the permitted part of the request, and a function that completes the response: it inserts
-// the errors of the denied items at their positions, or removes what the client may not see.
+// Checks the access rule of a request. Returns the permitted part of the request, and a function that
+// completes the response: it inserts the errors of the denied items at their positions, or removes what the
+// client may not see.
 
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { type AclOperation, type AclResourceType, type ErrorName, TidemarkError } from '@tidemark/core';

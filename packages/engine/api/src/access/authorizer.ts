@@ -1,9 +1,10 @@
-// Checks ACLs like Kafka's StandardAuthorizer. Super users may do everything. Other principals need an ACL that allows the operation and
-// none that denies it. Resources without ACLs are denied unless `allow.everyone.if.no.acl.found` is set. Permission to read, write, delete
-// or alter a resource includes permission to describe it.
+// Checks ACLs like Kafka's StandardAuthorizer. Super users may do everything. Other principals need an ACL
+// that allows the operation and none that denies it. Resources without ACLs are denied unless
+// `allow.everyone.if.no.acl.found` is set. Permission to read, write, delete or alter a resource includes
+// permission to describe it.
 //
-// Unlike in Kafka, the records of an internal topic need an ACL with its exact name. They belong to other topics, groups and transactional
-// IDs, whose ACLs a wildcard would bypass.
+// Unlike in Kafka, the records of an internal topic need an ACL with its exact name. They belong to other
+// topics, groups and transactional IDs, whose ACLs a wildcard would bypass.
 
 import { type BrokerConfig, parsePrincipals } from '@tidemark/config';
 import type { AccessImage, AclBinding, MetadataImage } from '@tidemark/controller';
@@ -70,7 +71,10 @@ export const needsExactAcl = (operation: AclOperation, type: AclResourceType, na
 
 /** Maximum number of cached decisions. The cache is cleared when an ACL changes. */
 const MAX_REMEMBERED = 50_000;
-/** Longer names cannot belong to existing resources. They are not cached, so that a client cannot fill the memory with them. */
+/**
+ * Longer names cannot belong to existing resources. They are not cached, so that a client cannot fill the
+ * memory with them.
+ */
 const MAX_REMEMBERED_NAME = 512;
 
 /** The authorizer that applies if `authorizer.class.name` is set. */
@@ -91,8 +95,8 @@ interface TypeIndex {
   readonly literal: ReadonlyMap<string, readonly AclBinding[]>;
   readonly prefixed: ReadonlyMap<string, readonly AclBinding[]>;
   /**
-   * Lengths of all prefixes in ACLs. Only these are looked up: a name can be as long as a request, and checking every prefix of it would
-   * take seconds.
+   * Lengths of all prefixes in ACLs. Only these are looked up: a name can be as long as a request, and
+   * checking every prefix of it would take seconds.
    */
   readonly prefixLengths: ReadonlySet<number>;
 }

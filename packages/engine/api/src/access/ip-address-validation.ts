@@ -1,4 +1,5 @@
-// The IP addresses in ACLs and quotas must be written exactly as those of callers. In any other notation a rule would never match.
+// The IP addresses in ACLs and quotas must be written exactly as those of callers. In any other notation a
+// rule would never match.
 
 import type { NodeContext } from '../node-context.ts';
 

@@ -23,7 +23,10 @@ const OPERATIONS = {
 
 type Context = Pick<NodeContext, 'authorizer'>;
 
-/** The operations that the client may perform on a resource (KIP-430). As in Kafka, it gets none on a cluster that it may not describe. */
+/**
+ * The operations that the client may perform on a resource (KIP-430). As in Kafka, it gets none on a cluster
+ * that it may not describe.
+ */
 export function allowedOperations(
   { authorizer }: Context,
   caller: Caller,

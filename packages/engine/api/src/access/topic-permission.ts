@@ -8,8 +8,8 @@ import { topicAuthorizationErrorMessage, withHint } from './authorization-messag
 import type { Caller } from './caller.ts';
 
 /**
- * A request can name a topic by name, by id or by both, in which case both are checked. Returns undefined if access is allowed or the id is
- * unknown.
+ * A request can name a topic by name, by id or by both, in which case both are checked. Returns undefined if
+ * access is allowed or the id is unknown.
  */
 export type TopicPermission = (wire: {
   readonly topic: string;

@@ -1,6 +1,8 @@
-// The open connections of clients to this node, over all listeners and both protocols. Connections between nodes are not included.
+// The open connections of clients to this node, over all listeners and both protocols. Connections between
+// nodes are not included.
 //
-// Contract: a protocol adapter calls `add`, then `identify` whenever the identity may have changed, and `remove` when the connection closes.
+// Contract: a protocol adapter calls `add`, then `identify` whenever the identity may have changed, and
+// `remove` when the connection closes.
 
 import { type AccessImage, EMPTY_ACCESS_IMAGE } from '@tidemark/controller';
 import { type BrokerId, type Clock, failure, type Failure } from '@tidemark/core';
@@ -40,7 +42,10 @@ export class ClientConnections {
     return connection;
   }
 
-  /** Returns an error if the user's namespace has too many connections. The adapter must then reject the request and close the connection. */
+  /**
+   * Returns an error if the user's namespace has too many connections. The adapter must then reject the
+   * request and close the connection.
+   */
   identify(
     connection: ClientConnection,
     { principal, clientId }: ClientConnection['identity'],

@@ -60,8 +60,9 @@ function outOfSyncReplicas({ replicas, isr, addingReplicas }: PartitionImage): r
 }
 
 /**
- * `config` is the static configuration of this node. Dynamic configs of the cluster and the topics override it. `unopened` lists replicas
- * that brokers have reported as impossible to open. Such a replica remains leader only if no other replica can lead without data loss.
+ * `config` is the static configuration of this node. Dynamic configs of the cluster and the topics override
+ * it. `unopened` lists replicas that brokers have reported as impossible to open. Such a replica remains
+ * leader only if no other replica can lead without data loss.
  */
 export function partitionHealth(
   image: MetadataImage,

@@ -64,7 +64,10 @@ export function partitionReasons(
   return reasons;
 }
 
-/** Gives the cause of only the first replica on each broker, because a cause such as a full disk usually applies to all of them. */
+/**
+ * Gives the cause of only the first replica on each broker, because a cause such as a full disk usually
+ * applies to all of them.
+ */
 function reportedReasons(
   image: MetadataImage,
   replicas: readonly ReportedReplica[],

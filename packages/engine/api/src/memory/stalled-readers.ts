@@ -1,7 +1,7 @@
 // Takes memory back from clients that do not read their responses.
 //
-// Contract: a client may be as slow as it likes while there is enough memory. Otherwise, the call with the oldest
-// unread response is reset first.
+// Contract: a client may be as slow as it likes while there is enough memory. Otherwise, the call with the
+// oldest unread response is reset first.
 
 import { DeadlineTimer, type Clock } from '@tidemark/core';
 import type { MemoryPart, ReleaseMemory } from './memory-part.ts';

@@ -134,14 +134,18 @@ export class StreamMemory {
   }
 
   /**
-   * Calls `granted` in a microtask once the bytes are reserved, unless the returned function was called before.
-   * Only admitted streams may wait, each for one reservation at a time, which limits the number of waiters.
+   * Calls `granted` in a microtask once the bytes are reserved, unless the returned function was called
+   * before. Only admitted streams may wait, each for one reservation at a time, which limits the number of
+   * waiters.
    */
   wait(caller: Caller, bytes: number, use: MemoryUse, granted: (release: ReleaseMemory) => void): () => void {
     return this.#parts[use].wait(this.#findNamespace(caller), bytes, granted);
   }
 
-  /** Counts bytes that are already in memory, even beyond the limit. The caller must wait before it takes more. */
+  /**
+   * Counts bytes that are already in memory, even beyond the limit. The caller must wait before it takes
+   * more.
+   */
   charge(caller: Caller, bytes: number, use: MemoryUse): ReleaseMemory {
     return this.#parts[use].charge(this.#findNamespace(caller), bytes);
   }

@@ -6,8 +6,8 @@ import type { ApiCall } from '../request.ts';
 const MAX_RESPONSE_MS = 250;
 
 /**
- * Returns how long the handler may keep trying, in whole ms from 1 to `maxMs`. The time ends shortly before the
- * deadline, so that the caller receives the cause of a failure instead of a bare DEADLINE_EXCEEDED.
+ * Returns how long the handler may keep trying, in whole ms from 1 to `maxMs`. The time ends shortly before
+ * the deadline, so that the caller receives the cause of a failure instead of a bare DEADLINE_EXCEEDED.
  */
 export function timeLeftMs(clock: Clock, { deadlineMs }: Pick<ApiCall, 'deadlineMs'>, maxMs: number): number {
   if (deadlineMs === undefined) return maxMs;

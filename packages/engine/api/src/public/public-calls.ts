@@ -57,8 +57,8 @@ export class PublicCalls {
   }
 
   /**
-   * Refuses new calls, and ends each stream when it is drained, or after `timeoutMs`. The broker must still lead
-   * its partitions, so that it can store what the streams have received.
+   * Refuses new calls, and ends each stream when it is drained, or after `timeoutMs`. The broker must still
+   * lead its partitions, so that it can store what the streams have received.
    */
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;

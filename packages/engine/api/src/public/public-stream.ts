@@ -1,5 +1,6 @@
-// What all streams of the public API have in common: heartbeats in both directions, and an end with a status when
-// the client is silent or the broker cannot serve. Heartbeats are messages, because proxies answer HTTP/2 pings.
+// What all streams of the public API have in common: heartbeats in both directions, and an end with a status
+// when the client is silent or the broker cannot serve. Heartbeats are messages, because proxies answer
+// HTTP/2 pings.
 
 import { TidemarkError } from '@tidemark/core';
 import type { Heartbeat, LivenessOutput } from '@tidemark/messages';
@@ -31,8 +32,8 @@ export interface PublicStreamDefinition<Context, Received, Sent> extends StreamD
 }
 
 /**
- * Declares a stream of the public API. Its handler sees no heartbeats. At a shutdown, the handler's `drain` is called
- * once, while the broker still leads its partitions, and the stream then ends with UNAVAILABLE.
+ * Declares a stream of the public API. Its handler sees no heartbeats. At a shutdown, the handler's `drain`
+ * is called once, while the broker still leads its partitions, and the stream then ends with UNAVAILABLE.
  */
 export function definePublicStream<
   Context extends PublicStreamContext,

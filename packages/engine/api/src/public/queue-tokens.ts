@@ -1,5 +1,5 @@
-// The tokens and delivery IDs of QueueService. Callers pass the cluster ID together with whatever else a token is
-// bound to, so that its checksum covers that without making it longer.
+// The tokens and delivery IDs of QueueService. Callers pass the cluster ID together with whatever else a
+// token is bound to, so that its checksum covers that without making it longer.
 
 import { integer, optional, struct, text, uuid } from '@tidemark/codec';
 import { tokenCodec } from './token-codec.ts';

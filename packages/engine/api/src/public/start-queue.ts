@@ -1,8 +1,8 @@
 // Spreads the starts of streams over the turns of the event loop.
 //
-// When a broker fails, thousands of streams resume on another one at once, and each start sends several requests.
-// If all began together, those requests would time out together, and the broker would miss its own heartbeats. The
-// turns of a busy broker take longer, so the rate follows what it can handle.
+// When a broker fails, thousands of streams resume on another one at once, and each start sends several
+// requests. If all began together, those requests would time out together, and the broker would miss its own
+// heartbeats. The turns of a busy broker take longer, so the rate follows what it can handle.
 
 import type { Clock } from '@tidemark/core';
 

@@ -1,7 +1,7 @@
 // The envelope of the tokens with which clients resume their work on another broker.
 //
-// Contract: a token is not a secret, and a client can build one. The envelope only detects mistakes, so handlers
-// must authorize everything that a payload names, and check its sizes.
+// Contract: a token is not a secret, and a client can build one. The envelope only detects mistakes, so
+// handlers must authorize everything that a payload names, and check its sizes.
 
 import { encodeUtf8, readInt32, TidemarkError, writeInt32 } from '@tidemark/core';
 import { crc32cOfParts } from '@tidemark/record';

@@ -1,6 +1,6 @@
-// Enforces client quotas on this broker: bytes produced and fetched, request time, partitions created and deleted, and new connections. A client over its
-// quota receives `throttle_ms`. The broker also enforces the delay: it stops reading the client's streams and delays its fetches and unary
-// calls.
+// Enforces client quotas on this broker: bytes produced and fetched, request time, partitions created and
+// deleted, and new connections. A client over its quota receives `throttle_ms`. The broker also enforces the
+// delay: it stops reading the client's streams and delays its fetches and unary calls.
 
 import { TokenBucket } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
@@ -17,7 +17,10 @@ import {
   NAMESPACE_ENTITY,
 } from './quota-lookup.ts';
 
-/** Burst after an idle period, in ms of the rate. For mutations and connections it equals Kafka's default of 11 quota windows of 1 s. */
+/**
+ * Burst after an idle period, in ms of the rate. For mutations and connections it equals Kafka's default of
+ * 11 quota windows of 1 s.
+ */
 const BURST_MS: Readonly<Record<QuotaName, number>> = {
   producer_byte_rate: 1_000,
   consumer_byte_rate: 1_000,
@@ -26,12 +29,15 @@ const BURST_MS: Readonly<Record<QuotaName, number>> = {
   connection_creation_rate: 11_000,
 };
 /**
- * Above this number of buckets, full ones are removed, at most once every `SWEEP_MS`. Clients choose their client ids, so the number is
- * otherwise unlimited.
+ * Above this number of buckets, full ones are removed, at most once every `SWEEP_MS`. Clients choose their
+ * client ids, so the number is otherwise unlimited.
  */
 const MANY_BUCKETS = 10_000;
 const SWEEP_MS = 1000;
-/** While waiting, a call checks at this interval (in ms) whether it has been cancelled. A quota change ends the wait immediately. */
+/**
+ * While waiting, a call checks at this interval (in ms) whether it has been cancelled. A quota change ends
+ * the wait immediately.
+ */
 const CHECK_INTERVAL_MS = 1000;
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
 /** Estimated memory for a waiting call in addition to its records, in bytes. */
@@ -74,7 +80,10 @@ export interface CallerQuotas {
    * is then charged to a separate rate limit for keep-alives.
    */
   admitKeepAlive(): boolean;
-  /** Resolves when the quota allows the next request. If `isClosed` becomes true, resolves within about a second. */
+  /**
+   * Resolves when the quota allows the next request. If `isClosed` becomes true, resolves within about a
+   * second.
+   */
   ready(name: QuotaName, isClosed?: () => boolean): Promise<void>;
 }
 
@@ -125,8 +134,9 @@ export class ClientQuotas {
   }
 
   /**
-   * Must be called after every change of the quotas. Removes the usage under changed or deleted quotas and makes throttled calls check
-   * again. Otherwise clients would stay blocked for as long as the old rate demanded.
+   * Must be called after every change of the quotas. Removes the usage under changed or deleted quotas and
+   * makes throttled calls check again. Otherwise clients would stay blocked for as long as the old rate
+   * demanded.
    */
   changed(): void {
     const access = this.#access();
@@ -141,7 +151,8 @@ export class ClientQuotas {
   }
 
   of(caller: Caller): CallerQuotas {
-    // Caches the lookups until the access rules change, because a stream checks its quotas several times for each message.
+    // Caches the lookups until the access rules change, because a stream checks its quotas several times for
+    // each message.
     let seen: AccessImage | undefined;
     let found: Partial<Record<QuotaName, readonly ResolvedQuota[]>> = {};
     const quotas = (name: QuotaName): readonly ResolvedQuota[] => {
@@ -186,8 +197,8 @@ export class ClientQuotas {
   }
 
   /**
-   * Counts a new connection from an IP address. If the address exceeds its quota, the connection does not count, and must be closed after the
-   * returned time, in ms. Otherwise returns 0.
+   * Counts a new connection from an IP address. If the address exceeds its quota, the connection does not
+   * count, and must be closed after the returned time, in ms. Otherwise returns 0.
    */
   connected(ip: string): number {
     const quota = this.isOff ? undefined : findIpQuota(this.#access(), ip);
@@ -201,8 +212,8 @@ export class ClientQuotas {
   }
 
   /**
-   * Reserves memory for a call that waits for a quota. Returns a function that releases it, or undefined if too much memory is already
-   * reserved. If none is, a call of any size is accepted.
+   * Reserves memory for a call that waits for a quota. Returns a function that releases it, or undefined if
+   * too much memory is already reserved. If none is, a call of any size is accepted.
    */
   hold(recordBytes: number): (() => void) | undefined {
     const bytes = recordBytes + CALL_BYTES;
@@ -213,7 +224,10 @@ export class ClientQuotas {
     };
   }
 
-  /** Like `quota.ready`, but reserves memory for the waiting call. Throws THROTTLING_QUOTA_EXCEEDED if too much is reserved, or the call ends. */
+  /**
+   * Like `quota.ready`, but reserves memory for the waiting call. Throws THROTTLING_QUOTA_EXCEEDED if too
+   * much is reserved, or the call ends.
+   */
   async readyHeld(
     quota: CallerQuotas,
     name: QuotaName,
@@ -262,8 +276,8 @@ export class ClientQuotas {
 
   #bucket(name: QuotaName, quota: ResolvedQuota): Bucket {
     const nowMs = this.#clock.monotonicMs();
-    // The key includes the entity, because the same clients can share two quotas: one for the user, and one for the user's clients without
-    // an id.
+    // The key includes the entity, because the same clients can share two quotas: one for the user, and one
+    // for the user's clients without an id.
     const key = `${name}\0${quota.entity}\0${quota.sharedBy}`;
     const known = this.#buckets.get(key);
     if (known?.quota.limit === quota.limit) return known;

@@ -1,5 +1,5 @@
-// Finds the quota that applies to a client: the most specific one, in Kafka's order (KIP-55). A user's quota is shared by all clients of
-// that user. A quota for a client id is shared by all clients with that id.
+// Finds the quota that applies to a client: the most specific one, in Kafka's order (KIP-55). A user's quota
+// is shared by all clients of that user. A quota for a client id is shared by all clients with that id.
 
 import { IP_QUOTA, quotaKey, type AccessImage, type QuotaName } from '@tidemark/controller';
 

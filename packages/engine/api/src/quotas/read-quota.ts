@@ -1,5 +1,6 @@
-// The quotas of one fetch or fetch stream. Records that a filter removes count against `consumer_byte_rate` as if they were sent, and the time to
-// find them against `request_percentage`. Otherwise a filter that matches nothing could read the disk without limit.
+// The quotas of one fetch or fetch stream. Records that a filter removes count against `consumer_byte_rate`
+// as if they were sent, and the time to find them against `request_percentage`. Otherwise a filter that
+// matches nothing could read the disk without limit.
 
 import type { ScanMeter } from '@tidemark/replica';
 import type { CallerQuotas } from './client-quotas.ts';

@@ -1,4 +1,5 @@
-// Applies the quotas request_percentage and controller_mutation_rate to an authorized request. Streams measure each message themselves.
+// Applies the quotas request_percentage and controller_mutation_rate to an authorized request. Streams
+// measure each message themselves.
 
 import { errorDetail } from '@tidemark/messages';
 import { topicNameResolver } from '../access/topic-permission.ts';
@@ -14,8 +15,8 @@ import type { ApiCall, RequestDefinition } from '../request.ts';
 export const FREE_KEEP_ALIVE_MS = 1;
 
 /**
- * Waits until the client may run the request. Returns the response if the request is rejected instead. Throws THROTTLING_QUOTA_EXCEEDED if
- * too many throttled requests are already waiting.
+ * Waits until the client may run the request. Returns the response if the request is rejected instead. Throws
+ * THROTTLING_QUOTA_EXCEEDED if too many throttled requests are already waiting.
  */
 export async function throttleRequest<Context extends NodeContext, Request, Response>(
   context: Context,

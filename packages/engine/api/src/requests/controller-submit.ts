@@ -1,5 +1,5 @@
-// Submits a command to the active controller, then waits until this node's metadata includes the change. The next request to this node must
-// not see older metadata.
+// Submits a command to the active controller, then waits until this node's metadata includes the change. The
+// next request to this node must not see older metadata.
 
 import type { ControllerCommand, ResponseTo } from '@tidemark/controller';
 import { type Failure, isFailure, type TopicId } from '@tidemark/core';
@@ -24,8 +24,8 @@ export async function submitToController<C extends ControllerCommand>(
 }
 
 /**
- * Returns one result for each requested item, in request order: the item's own validation failure, the failure of the whole command, or the
- * controller's result.
+ * Returns one result for each requested item, in request order: the item's own validation failure, the
+ * failure of the whole command, or the controller's result.
  */
 export function resultsInRequestOrder<R>(
   requested: readonly object[],

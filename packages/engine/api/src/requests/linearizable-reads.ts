@@ -1,5 +1,5 @@
-// Linearizable reads on any node: they see every change that was acknowledged before the request (read index, Raft thesis 6.4). Requests
-// with `allow_stale` skip this.
+// Linearizable reads on any node: they see every change that was acknowledged before the request (read index,
+// Raft thesis 6.4). Requests with `allow_stale` skip this.
 
 import { type Failure, isFailure, TidemarkError } from '@tidemark/core';
 import type { ResponseError } from '@tidemark/messages';
@@ -8,7 +8,10 @@ import { quorumError } from './quorum/controller-hint.ts';
 import type { QuorumContext } from './quorum/quorum-context.ts';
 import { requestTimeoutOf } from './request-timeout.ts';
 
-/** Waits until this node's metadata is as recent as the quorum's, unless the request allows stale data. Returns an error if that fails. */
+/**
+ * Waits until this node's metadata is as recent as the quorum's, unless the request allows stale data.
+ * Returns an error if that fails.
+ */
 export async function waitForReadBarrier(
   context: QuorumContext,
   request: { readonly allowStale: boolean; readonly timeoutMs: number },

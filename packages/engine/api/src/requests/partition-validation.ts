@@ -1,5 +1,6 @@
-// Validates requests that name partitions. Invalid names, ids, indexes, numbers above 2^53 - 1 and duplicate partitions are rejected with
-// individual errors, so that the rest of the code only handles valid branded values.
+// Validates requests that name partitions. Invalid names, ids, indexes, numbers above 2^53 - 1 and duplicate
+// partitions are rejected with individual errors, so that the rest of the code only handles valid branded
+// values.
 
 import type { BrokerConfig } from '@tidemark/config';
 import {
@@ -95,9 +96,9 @@ export function checkEpoch(value: number | undefined, field: string): LeaderEpoc
 }
 
 /**
- * Validates every partition of a request, passes the valid ones to `run` in one call, and returns all results in request order. `run` is
- * called before the first `await` and must return its results in the given order. All occurrences of a duplicate partition are rejected,
- * because it is unclear which one was intended.
+ * Validates every partition of a request, passes the valid ones to `run` in one call, and returns all results
+ * in request order. `run` is called before the first `await` and must return its results in the given order.
+ * All occurrences of a duplicate partition are rejected, because it is unclear which one was intended.
  */
 export async function handlePartitions<Wire extends WirePartition, Domain, Result, Response>(
   wires: readonly Wire[],

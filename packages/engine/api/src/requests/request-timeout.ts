@@ -1,4 +1,5 @@
-// Limits the time until a response. The pending work is not cancelled: a change can still be committed after the timeout.
+// Limits the time until a response. The pending work is not cancelled: a change can still be committed after
+// the timeout.
 
 import { withTimeout } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';

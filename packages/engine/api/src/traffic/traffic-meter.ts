@@ -1,5 +1,6 @@
-// Measures how much clients produce and fetch on this broker, by partition and by client. Replication traffic is excluded, as in Kafka's
-// BytesInPerSec and BytesOutPerSec. The cost is a few map lookups for each partition in a request, regardless of the number of records.
+// Measures how much clients produce and fetch on this broker, by partition and by client. Replication traffic
+// is excluded, as in Kafka's BytesInPerSec and BytesOutPerSec. The cost is a few map lookups for each
+// partition in a request, regardless of the number of records.
 
 import type { Clock } from '@tidemark/core';
 import { batchBaseOffset } from '@tidemark/record';
@@ -117,7 +118,10 @@ export class TrafficMeter {
   }
 }
 
-/** Computes the number of records from the offsets, without decoding the batches. Compacted topics may contain fewer records. */
+/**
+ * Computes the number of records from the offsets, without decoding the batches. Compacted topics may contain
+ * fewer records.
+ */
 function recordsOf({ parts: [first], nextOffset }: Fetched): number {
   return first === undefined || first.length < 8 ? 0 : Math.max(0, nextOffset - batchBaseOffset(first));
 }

@@ -1,5 +1,6 @@
-// Traffic windows with a two-part key, such as topic and partition or principal and client id. Clients choose some of the names, so the
-// table has a limit. When it is full, the entries with the least traffic are removed. New entries also replace those without traffic.
+// Traffic windows with a two-part key, such as topic and partition or principal and client id. Clients choose
+// some of the names, so the table has a limit. When it is full, the entries with the least traffic are
+// removed. New entries also replace those without traffic.
 
 import { TrafficWindow } from './traffic-window.ts';
 
@@ -11,7 +12,9 @@ export interface TrafficEntry<Minor> {
 
 /** Maximum length of a name in characters. Longer names are not tracked, which limits the table's memory. */
 const MAX_NAME = 1024;
-/** Minimum interval between two passes over a full table, in ms. Limits the cost of requests with new names. */
+/**
+ * Minimum interval between two passes over a full table, in ms. Limits the cost of requests with new names.
+ */
 const SWEEP_MS = 1000;
 /** Minimum interval between two searches for entries without traffic, in ms. */
 const IDLE_SWEEP_MS = 60_000;
@@ -33,7 +36,9 @@ export class TrafficTable<Minor extends string | number> {
     return this.#size;
   }
 
-  /** Returns undefined if the name is too long, or if the table is full and was swept within the last second. */
+  /**
+   * Returns undefined if the name is too long, or if the table is full and was swept within the last second.
+   */
   window(major: string, minor: Minor, nowMs: number): TrafficWindow | undefined {
     const known = this.#windows.get(major)?.get(minor);
     if (known !== undefined) return known;

@@ -1,4 +1,5 @@
-// Counts bytes and records in a sliding window of 10 s slots. The oldest slot is overwritten. Counting allocates no memory.
+// Counts bytes and records in a sliding window of 10 s slots. The oldest slot is overwritten. Counting
+// allocates no memory.
 
 /** Average rates over about the last minute. "In" is produced by clients, "out" is fetched by them. */
 export interface TrafficRates {
@@ -40,7 +41,10 @@ export class TrafficWindow {
     return this.#sum(0) + this.#sum(2);
   }
 
-  /** `sinceMs` is the start of the measurement. All windows of a node use the same period, so that their rates are comparable. */
+  /**
+   * `sinceMs` is the start of the measurement. All windows of a node use the same period, so that their rates
+   * are comparable.
+   */
   rates(sinceMs: number, nowMs: number): TrafficRates {
     this.#advance(nowMs);
     const oldestMs = Math.max(sinceMs, (this.#slot - SLOTS + 1) * SLOT_MS);
@@ -59,7 +63,10 @@ export class TrafficWindow {
     return sum;
   }
 
-  /** Clears the slots that have started since the last call. Returns the position of the current slot's counters. */
+  /**
+   * Clears the slots that have started since the last call. Returns the position of the current slot's
+   * counters.
+   */
   #advance(nowMs: number): number {
     const slot = Math.floor(nowMs / SLOT_MS);
     for (let next = Math.max(this.#slot + 1, slot - SLOTS + 1); next <= slot; next++) {

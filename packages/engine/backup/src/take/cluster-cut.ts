@@ -127,7 +127,10 @@ interface Freeze {
   readonly timer: Timer;
 }
 
-/** Called for each led partition when its high watermark is frozen. `previousMs` is the start of the previous backup, or 0. */
+/**
+ * Called for each led partition when its high watermark is frozen. `previousMs` is the start of the previous
+ * backup, or 0.
+ */
 type FreezeListener = (partition: Partition, previousMs: number) => void;
 
 const notReady = (why: string): Failure => failure('OFFSET_NOT_AVAILABLE', why);

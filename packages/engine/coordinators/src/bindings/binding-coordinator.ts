@@ -1,7 +1,8 @@
 // Adds and removes the bindings of the groups that this broker coordinates. See docs/internals/routing.md.
 //
-// Contract: a change that has succeeded applies to every record that is sent afterwards, and to none that was acknowledged before the call. After an
-// error, the same request can be repeated. The coordinator completes an interrupted removal by itself.
+// Contract: a change that has succeeded applies to every record that is sent afterwards, and to none that was
+// acknowledged before the call. After an error, the same request can be repeated. The coordinator completes
+// an interrupted removal by itself.
 
 import { PeriodicTask } from '@tidemark/async';
 import {

@@ -18,8 +18,9 @@ export interface GroupProgress {
 }
 
 /**
- * A queue reads other topics than its own only through bindings. It can still have offsets in an unbound one: members subscribe by name, and may
- * be assigned a recreated topic before they learn that its bindings are gone.
+ * A queue reads other topics than its own only through bindings. It can still have offsets in an unbound one:
+ * members subscribe by name, and may be assigned a recreated topic before they learn that its bindings are
+ * gone.
  */
 export const readsOnlyIfBound = (image: MetadataImage, groupId: string, { name }: TopicImage): boolean =>
   name !== groupId && image.queue(groupId) !== undefined;

@@ -1,8 +1,9 @@
-// Coordinates one partition of an internal topic during one leadership of this broker: loads the partition into its shard, serves requests,
-// and resigns. This class decides whether to accept a request; `coordinator-event-loop.ts` executes it.
+// Coordinates one partition of an internal topic during one leadership of this broker: loads the partition
+// into its shard, serves requests, and resigns. This class decides whether to accept a request;
+// `coordinator-event-loop.ts` executes it.
 //
-// Contract: created when the leadership begins; `end` is the last call. Requests are served only after all loaded records are committed,
-// and only while the controllers are reachable. Every request gets a response.
+// Contract: created when the leadership begins; `end` is the last call. Requests are served only after all
+// loaded records are committed, and only while the controllers are reachable. Every request gets a response.
 
 import { Sleeper } from '@tidemark/async';
 import {
@@ -180,8 +181,9 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   }
 
   /**
-   * Calls `next` until it returns no records, in writes that each fit into one batch. Other requests can run in between. Resolves with false
-   * when a write failed. At most `maxUncommittedBytes` plus one batch are uncommitted.
+   * Calls `next` until it returns no records, in writes that each fit into one batch. Other requests can run
+   * in between. Resolves with false when a write failed. At most `maxUncommittedBytes` plus one batch are
+   * uncommitted.
    */
   protected async writeAll(
     next: (time: ShardTime, maxRecords: number) => ShardOutput<T>,
@@ -239,7 +241,10 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     this.onActive?.();
   }
 
-  /** Timeouts do not expire while the broker is isolated, and restart afterwards, because the clients may have been alive. */
+  /**
+   * Timeouts do not expire while the broker is isolated, and restart afterwards, because the clients may have
+   * been alive.
+   */
   #tick(time: ShardTime): ShardOutput<T> {
     const { leading, limits } = this.options;
     if (leading.isIsolated) {

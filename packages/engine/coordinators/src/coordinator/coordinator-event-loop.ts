@@ -1,11 +1,12 @@
-// Passes inputs to a shard one at a time, executes its outputs, and holds back replies until the high watermark has passed the records they
-// depend on.
+// Passes inputs to a shard one at a time, executes its outputs, and holds back replies until the high
+// watermark has passed the records they depend on.
 //
-// Ordering: the records of an output are collected and replayed within the turn of its input, at their future offsets, so that the next
-// input sees them. Only the high watermark shows whether they are committed. Collected records are appended as one batch at the end of the
-// event loop turn. While an earlier batch is uncommitted, they wait until it is committed or the linger time is over. An input that arrives
-// during another one (e.g. the high watermark moves during an append) is queued. Nothing is appended in another leader epoch, or if the log
-// does not end where this coordinator left it.
+// Ordering: the records of an output are collected and replayed within the turn of its input, at their future
+// offsets, so that the next input sees them. Only the high watermark shows whether they are committed.
+// Collected records are appended as one batch at the end of the event loop turn. While an earlier batch is
+// uncommitted, they wait until it is committed or the linger time is over. An input that arrives during
+// another one (e.g. the high watermark moves during an append) is queued. Nothing is appended in another
+// leader epoch, or if the log does not end where this coordinator left it.
 
 import {
   partitionName,
@@ -33,7 +34,9 @@ export interface CoordinatorEventLoopOptions<T extends ShardTypes> extends Coord
   readonly isActive: () => boolean;
   /** Called when a deadline of the shard has expired. */
   readonly tick: (time: ShardTime) => ShardOutput<T>;
-  /** Called when another writer has appended to the partition. The state in memory no longer matches the log. */
+  /**
+   * Called when another writer has appended to the partition. The state in memory no longer matches the log.
+   */
   readonly onForeignWrite: (why: Failure) => void;
   /** Called when records from `endOffset` on were replayed but are no longer in the log. */
   readonly onReverted: (endOffset: number) => void;
@@ -107,7 +110,10 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
     });
   }
 
-  /** Called when too few replicas are in sync. Records in the log may still be committed later, at an unknown time. */
+  /**
+   * Called when too few replicas are in sync. Records in the log may still be committed later, at an unknown
+   * time.
+   */
   onUnderMinIsr({ message }: Failure): void {
     this.input(() => {
       const failed = coordinatorFailure('NOT_ENOUGH_REPLICAS_AFTER_APPEND', message);
@@ -139,8 +145,8 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
   }
 
   /**
-   * A full disk reverts appends. If the log end changed for any other reason, another writer has appended and the state no longer matches
-   * the log.
+   * A full disk reverts appends. If the log end changed for any other reason, another writer has appended and
+   * the state no longer matches the log.
    */
   #checkLogEnd(): void {
     if (!this.#options.isActive()) return;
@@ -227,7 +233,9 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
     });
   }
 
-  /** Appends the collected records, if any. Returns the error if that failed; the records are then reverted. */
+  /**
+   * Appends the collected records, if any. Returns the error if that failed; the records are then reverted.
+   */
   #append(): Failure | undefined {
     this.#turnEnd?.cancel();
     this.#turnEnd = undefined;

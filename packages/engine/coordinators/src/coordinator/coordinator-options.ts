@@ -13,7 +13,10 @@ export interface CoordinatorLimits {
   readonly maxUncommittedBytes: number;
   /** Approximate size of one read when a partition is loaded, in bytes. */
   readonly loadChunkBytes: number;
-  /** `group.coordinator.append.linger.ms`: maximum time to collect records for the next batch while a batch is waiting for its commit. */
+  /**
+   * `group.coordinator.append.linger.ms`: maximum time to collect records for the next batch while a batch is
+   * waiting for its commit.
+   */
   readonly appendLingerMs: number;
   /** Delay between two attempts to read or to remove something, in ms. */
   readonly retryMs: number;
@@ -23,7 +26,9 @@ export interface CoordinatorOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly limits: CoordinatorLimits;
-  /** How long a request waits for its records to be committed, and the setting that defines it, for errors. */
+  /**
+   * How long a request waits for its records to be committed, and the setting that defines it, for errors.
+   */
   readonly commitTimeout: { readonly ms: number; readonly setting: string };
   /** Called when a background task failed and will continue, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
@@ -34,7 +39,10 @@ export interface CoordinatorOptions {
 export interface CoordinatedPartitionOptions extends CoordinatorOptions {
   readonly partition: Partition;
   readonly leading: LeadingReplica;
-  /** Payload of the waiting requests in bytes, over all partitions of the coordinator. Each partition adds its own. */
+  /**
+   * Payload of the waiting requests in bytes, over all partitions of the coordinator. Each partition adds its
+   * own.
+   */
   readonly waiting: { bytes: number };
 }
 

@@ -1,8 +1,8 @@
-// The partitions of one internal topic that this broker coordinates: one `CoordinatedPartition` per led partition and leadership. Finds the
-// partition of a request by the hash of its key, such as a group ID.
+// The partitions of one internal topic that this broker coordinates: one `CoordinatedPartition` per led
+// partition and leadership. Finds the partition of a request by the hash of its key, such as a group ID.
 //
-// Contract: call `follow` before the replica manager opens its partitions. Every request gets a response, at worst an error that names the
-// coordinator. `close` responds to all waiting requests and rejects later ones.
+// Contract: call `follow` before the replica manager opens its partitions. Every request gets a response, at
+// worst an error that names the coordinator. `close` responds to all waiting requests and rejects later ones.
 
 import type { MetadataImage } from '@tidemark/controller';
 import {

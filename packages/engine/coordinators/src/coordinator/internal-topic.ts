@@ -1,5 +1,5 @@
-// Creates an internal topic when a client first looks up a coordinator on any broker. Contract: at most one request to the controller at a
-// time, shared by all callers. The controller validates the request.
+// Creates an internal topic when a client first looks up a coordinator on any broker. Contract: at most one
+// request to the controller at a time, shared by all callers. The controller validates the request.
 
 import { nodeRole, hasOtherNodes, type BrokerConfig } from '@tidemark/config';
 import type { BrokerImage, CreateTopicsCommand, MetadataImage, TopicImage } from '@tidemark/controller';
@@ -38,7 +38,10 @@ export class InternalTopic {
   readonly #settings: InternalTopicSettings;
   #creating: Promise<Failure | undefined> | undefined;
   #loggedRejection: string | undefined;
-  /** Whether the controller has rejected the last attempt, so that a retry does not help until the cluster changes. */
+  /**
+   * Whether the controller has rejected the last attempt, so that a retry does not help until the cluster
+   * changes.
+   */
   isRejected = false;
 
   constructor(options: InternalTopicOptions, settings: InternalTopicSettings) {

@@ -1,6 +1,7 @@
-// Reads a partition of an internal topic up to the start of this leadership and replays it into its shard. Reads in chunks and yields after
-// each, so that a large partition does not block other work. Contract: resolves when everything is replayed, or with a permanent error.
-// Temporary read errors are retried. Nothing is replayed after `sleeper` is closed. If the shard allows it, only the last record of each key is
+// Reads a partition of an internal topic up to the start of this leadership and replays it into its shard.
+// Reads in chunks and yields after each, so that a large partition does not block other work. Contract:
+// resolves when everything is replayed, or with a permanent error. Temporary read errors are retried. Nothing
+// is replayed after `sleeper` is closed. If the shard allows it, only the last record of each key is
 // replayed, after everything was read.
 
 import type { Sleeper } from '@tidemark/async';

@@ -1,5 +1,5 @@
-// Requests that wait for a response of a coordinator. Contract: each one settles exactly once. Responses to abandoned requests are
-// dropped. The caller limits how many requests wait.
+// Requests that wait for a response of a coordinator. Contract: each one settles exactly once. Responses to
+// abandoned requests are dropped. The caller limits how many requests wait.
 
 import type { Failure, RequestId, ShardReply } from '@tidemark/core';
 

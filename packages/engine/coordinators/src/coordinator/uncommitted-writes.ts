@@ -1,8 +1,10 @@
-// Records that a coordinator has written and that are not committed, in offset order: those collected for the next batch, and those in the
-// log above the high watermark. Records of many requests share one batch, which is appended like one from a producer with acks=all.
+// Records that a coordinator has written and that are not committed, in offset order: those collected for the
+// next batch, and those in the log above the high watermark. Records of many requests share one batch, which
+// is appended like one from a producer with acks=all.
 //
-// Contract: the records of one output are in the same batch. Their offsets are known when they are collected, because the coordinator is
-// the only writer. A failed append or a truncated log reverts everything from that offset on. Every reply is returned once.
+// Contract: the records of one output are in the same batch. Their offsets are known when they are collected,
+// because the coordinator is the only writer. A failed append or a truncated log reverts everything from that
+// offset on. Every reply is returned once.
 
 import {
   failure,
@@ -104,7 +106,8 @@ export class UncommittedWrites<T extends ShardTypes> {
       const each = this.#shard.encode(record);
       encoded.push(each);
       sizeBytes += FRAME_BYTES + each.key.length + (each.value?.length ?? 0);
-      // Stops early instead of encoding all records. The real overhead is below `FRAME_BYTES`, so records that would fit are not rejected.
+      // Stops early instead of encoding all records. The real overhead is below `FRAME_BYTES`, so records
+      // that would fit are not rejected.
       if (HEADER_BYTES + sizeBytes > maxBatchBytes + FRAME_BYTES * encoded.length)
         return this.#tooLarge(record);
     }
@@ -131,12 +134,16 @@ export class UncommittedWrites<T extends ShardTypes> {
     return baseOffset;
   }
 
-  /** Appends the collected records as one batch. On failure nothing changes, and the caller must revert to `logEndOffset`. */
+  /**
+   * Appends the collected records as one batch. On failure nothing changes, and the caller must revert to
+   * `logEndOffset`.
+   */
   append(): SuccessfulAppend | Failure {
     const error = this.#rejectionReason();
     if (error !== undefined) return error;
     const bytes = builderOf(this.#records, this.#gatheredBytes).build();
-    // The batch needs no validation: `encode` and `fits` have checked its size, and all its records have a key.
+    // The batch needs no validation: `encode` and `fits` have checked its size, and all its records have a
+    // key.
     const batch = { ...readBatchHeader(bytes), at: 0, hasJobId: false };
     const appended = this.#options.partition.append(bytes, [batch], { mayExceedSegment: true });
     if (!appended.ok) return appended;

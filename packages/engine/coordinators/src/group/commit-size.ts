@@ -1,4 +1,5 @@
-// Sizes of group requests and their records. Contract: the error names the exceeded limit. A rejected request had no effect.
+// Sizes of group requests and their records. Contract: the error names the exceeded limit. A rejected request
+// had no effect.
 
 import { failure, type Failure } from '@tidemark/core';
 import type { CommitOffsetsRequest, GroupRequest } from '@tidemark/group';

@@ -1,6 +1,8 @@
-// Adds up the lag of the consumer groups that this broker coordinates, with one request to each leader of their partitions.
+// Adds up the lag of the consumer groups that this broker coordinates, with one request to each leader of
+// their partitions.
 //
-// Contract: reads no log, so the lag is a difference of offsets. Partitions without a committed offset or without a leader are left out.
+// Contract: reads no log, so the lag is a difference of offsets. Partitions without a committed offset or
+// without a leader are left out.
 
 import { integer, listOf, struct, uuid, type CodecValue } from '@tidemark/codec';
 import { isFailure, type BrokerId, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';

@@ -1,5 +1,6 @@
-// Deleted topics that still have offsets in a `__consumer_offsets` partition. Contract: removes the offsets of one topic after another,
-// with retries. Offsets of a new topic with the same name are kept, because topics are identified by id.
+// Deleted topics that still have offsets in a `__consumer_offsets` partition. Contract: removes the offsets
+// of one topic after another, with retries. Offsets of a new topic with the same name are kept, because
+// topics are identified by id.
 
 import type { Sleeper } from '@tidemark/async';
 import type { DeletedTopic } from '@tidemark/group';
@@ -21,7 +22,10 @@ export interface DeletedTopicsOptions {
 export class DeletedTopics {
   readonly #options: DeletedTopicsOptions;
   readonly #topics = new Map<string, DeletedTopic>();
-  /** Topics whose tombstones are written, with the offset up to which they must be committed. May contain committed ones. */
+  /**
+   * Topics whose tombstones are written, with the offset up to which they must be committed. May contain
+   * committed ones.
+   */
   readonly #written = new Map<DeletedTopic, number>();
   #cutOffs = 0;
   #running = false;
@@ -43,8 +47,8 @@ export class DeletedTopics {
   }
 
   /**
-   * Called when records from `logEndOffset` on were reverted. Offsets whose tombstones were among them are restored and must be removed
-   * again.
+   * Called when records from `logEndOffset` on were reverted. Offsets whose tombstones were among them are
+   * restored and must be removed again.
    */
   cutOff(logEndOffset: number): void {
     this.#cutOffs += 1;

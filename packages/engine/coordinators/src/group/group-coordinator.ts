@@ -1,5 +1,5 @@
-// The consumer groups that this broker coordinates. Adds to `Coordinator` what only groups need: reads of offsets and groups, member ids,
-// offset retention, and the offsets of deleted topics.
+// The consumer groups that this broker coordinates. Adds to `Coordinator` what only groups need: reads of
+// offsets and groups, member ids, offset retention, and the offsets of deleted topics.
 
 import { PeriodicTask } from '@tidemark/async';
 import { type MetadataImage, havePermissionsChanged } from '@tidemark/controller';
@@ -49,7 +49,9 @@ export interface GroupCoordinatorOptions
   readonly settings: GroupSettings;
   /** `offsets.retention.check.interval.ms` */
   readonly retentionCheckMs: number;
-  /** Finds where a share group starts in a partition, and where the partition ends for it. Default: 0 for all. */
+  /**
+   * Finds where a share group starts in a partition, and where the partition ends for it. Default: 0 for all.
+   */
   readonly shareOffsets?: {
     readonly start: (partition: UninitializedPartition) => Promise<ResolvedStartOffset | Failure>;
     readonly end: (partition: SharePartitionRef) => Promise<ResolvedStartOffset | Failure>;
@@ -108,7 +110,9 @@ export class GroupCoordinator {
     });
   }
 
-  /** Until this is called, share groups have no states, so that their members get partitions but cannot fetch. */
+  /**
+   * Until this is called, share groups have no states, so that their members get partitions but cannot fetch.
+   */
   useShareStates(states: ShareStatePort): void {
     this.#shareStates = states;
   }
@@ -196,7 +200,10 @@ export class GroupCoordinator {
     return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
   }
 
-  /** Committed offsets of the given partitions. `undefined` selects all committed offsets of the group in existing topics. */
+  /**
+   * Committed offsets of the given partitions. `undefined` selects all committed offsets of the group in
+   * existing topics.
+   */
   fetchOffsets(groupId: GroupId, partitions: readonly OffsetPartition[] | undefined): ResolvedOffsets {
     const found = this.#coordinator.find(groupId);
     return isFailure(found) ? found : found.fetchOffsets(groupId, partitions);
@@ -238,13 +245,18 @@ export class GroupCoordinator {
     return isFailure(found) ? undefined : found.shareStates(groupId, topicId);
   }
 
-  /** The topics that a group reads, with the number of subscribed members. Undefined if this broker does not serve the group now. */
+  /**
+   * The topics that a group reads, with the number of subscribed members. Undefined if this broker does not
+   * serve the group now.
+   */
   membersByTopic(groupId: GroupId): ReadonlyMap<string, number> | undefined {
     const found = this.#coordinator.find(groupId);
     return isFailure(found) ? undefined : found.membersByTopic(groupId);
   }
 
-  /** Whether a partition never had a record, not even in an open transaction. False if its leader cannot tell. */
+  /**
+   * Whether a partition never had a record, not even in an open transaction. False if its leader cannot tell.
+   */
   async isPartitionEmpty(partition: Omit<SharePartitionRef, 'groupId'>): Promise<boolean> {
     const end = (await this.#options.shareOffsets?.highWatermark(partition)) ?? START;
     return end.ok && end.offset === 0;
@@ -273,13 +285,18 @@ export class GroupCoordinator {
     return isFailure(found) ? found : found.describe(groupId);
   }
 
-  /** Ends a transaction in one partition of `__consumer_offsets`. Resolves with undefined when that is committed. */
+  /**
+   * Ends a transaction in one partition of `__consumer_offsets`. Resolves with undefined when that is
+   * committed.
+   */
   async endTransaction(index: PartitionIndex, marker: TransactionMarker): Promise<Failure | undefined> {
     const served = this.#coordinator.served(index);
     return served === undefined ? failure('NOT_COORDINATOR') : served.endTransaction(marker);
   }
 
-  /** All groups that this broker coordinates, as far as they are loaded. `failure` is set if some are missing. */
+  /**
+   * All groups that this broker coordinates, as far as they are loaded. `failure` is set if some are missing.
+   */
   list(): { readonly groups: readonly GroupSummary[]; readonly failure: Failure | undefined } {
     const listed = this.#coordinator.partitions.map((served) => served.list());
     const groups = listed.flatMap((each) => (each.ok ? each.groups : []));
@@ -291,7 +308,10 @@ export class GroupCoordinator {
     return this.#coordinator.partitions.flatMap((served) => served.groupIds());
   }
 
-  /** Lists the groups of one `__consumer_offsets` partition at a time, so that the caller can yield in between. */
+  /**
+   * Lists the groups of one `__consumer_offsets` partition at a time, so that the caller can yield in
+   * between.
+   */
   *listEach(): IterableIterator<readonly GroupSummary[]> {
     for (const served of this.#coordinator.partitions) {
       const listed = served.list();

@@ -1,5 +1,5 @@
-// The groups of one `__consumer_offsets` partition: what `GroupShard` cannot decide alone, because it depends on the existing topics or on
-// the size of a batch.
+// The groups of one `__consumer_offsets` partition: what `GroupShard` cannot decide alone, because it depends
+// on the existing topics or on the size of a batch.
 
 import { hasOnlyPlaceholder, type MetadataImage } from '@tidemark/controller';
 import { failure, type Failure, type ProducerId, type ShardTime, type TopicId } from '@tidemark/core';
@@ -165,7 +165,9 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     return this.#markerEpochs.latest(producerId);
   }
 
-  /** Makes the offsets of a transaction visible or drops them. Resolves with undefined when that is committed. */
+  /**
+   * Makes the offsets of a transaction visible or drops them. Resolves with undefined when that is committed.
+   */
   async endTransaction(marker: TransactionMarker): Promise<Failure | undefined> {
     const { producerId, producerEpoch, transactionVersion, committed } = marker;
     const error = this.rejection() ?? this.#markerEpochs.check(marker);
@@ -192,7 +194,10 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     await this.#remove((time, max) => this.#shard.expireOffsets(time, max));
   }
 
-  /** Deletes share groups that have no members, no queue and no topic to read, such as that of a queue that was deleted while its workers ran. */
+  /**
+   * Deletes share groups that have no members, no queue and no topic to read, such as that of a queue that
+   * was deleted while its workers ran.
+   */
   async deleteUnusedShareGroups(exists: (topicId: TopicId) => boolean): Promise<void> {
     for (const groupId of this.#shard.groupIds()) {
       const shared = this.#shard.sharedPartitions(groupId);
@@ -239,8 +244,8 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
   }
 
   protected override onActive(): void {
-    // This image is at least as new as the leadership and therefore as any earlier offset commit. A topic missing from it was deleted
-    // since.
+    // This image is at least as new as the leadership and therefore as any earlier offset commit. A topic
+    // missing from it was deleted since.
     const image = this.#image();
     for (const topic of this.#shard.takeLoadedTopics()) {
       const present = image.topicByName(topic.name)?.id;
@@ -298,8 +303,9 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
   }
 
   /**
-   * The tombstones of a large group do not fit into one batch, so its offsets are removed in several writes, and the group itself in the last
-   * one. Other requests are rejected meanwhile. If the coordinator stops halfway, the group can be deleted again.
+   * The tombstones of a large group do not fit into one batch, so its offsets are removed in several writes,
+   * and the group itself in the last one. Other requests are rejected meanwhile. If the coordinator stops
+   * halfway, the group can be deleted again.
    */
   async #deleteInChunks(request: WithoutRequestId<DeleteGroupRequest>): Promise<GroupResponse> {
     const { groupId } = request;

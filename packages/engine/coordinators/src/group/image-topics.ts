@@ -1,4 +1,5 @@
-// The topics of a metadata image for groups with the consumer protocol, and their topic patterns (RE2, as in Kafka).
+// The topics of a metadata image for groups with the consumer protocol, and their topic patterns (RE2, as in
+// Kafka).
 //
 // Contract: the cost of a pattern is limited for each call, so that it cannot block the event loop for long.
 

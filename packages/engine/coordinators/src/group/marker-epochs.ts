@@ -25,7 +25,10 @@ export class MarkerEpochs {
     return this.#epochs.get(producerId);
   }
 
-  /** Returns TRANSACTION_COORDINATOR_FENCED if a newer coordinator has already sent a marker for this producer. */
+  /**
+   * Returns TRANSACTION_COORDINATOR_FENCED if a newer coordinator has already sent a marker for this
+   * producer.
+   */
   check(marker: TransactionMarker): Failure | undefined {
     const { producerId, producerEpoch, coordinatorEpoch } = marker;
     const latest = this.#epochs.get(producerId);

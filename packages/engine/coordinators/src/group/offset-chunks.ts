@@ -1,8 +1,8 @@
-// Splits large offset requests. A coordinator writes the result of one request into one batch, which is limited by `max.message.bytes`. A
-// larger request is divided into several that each fit.
+// Splits large offset requests. A coordinator writes the result of one request into one batch, which is
+// limited by `max.message.bytes`. A larger request is divided into several that each fit.
 //
-// Contract: no part exceeds a batch, unless a single offset does. The parts are handled in order without other requests in between. After a
-// crash some parts may be missing; each offset is valid on its own.
+// Contract: no part exceeds a batch, unless a single offset does. The parts are handled in order without
+// other requests in between. After a crash some parts may be missing; each offset is valid on its own.
 
 import type { GroupReply, GroupRequest, OffsetToCommit } from '@tidemark/group';
 import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';

@@ -1,5 +1,5 @@
-// Prepares offset requests for the group state machine: adds topic ids to offsets, and splits a request that is too large for one batch.
-// Contract: one response, with a result for each partition in request order.
+// Prepares offset requests for the group state machine: adds topic ids to offsets, and splits a request that
+// is too large for one batch. Contract: one response, with a result for each partition in request order.
 
 import type { MetadataImage } from '@tidemark/controller';
 import { isFailure } from '@tidemark/core';

@@ -1,8 +1,8 @@
-// Matches committed offsets with topics by id. The name of a deleted topic can be reused, and an offset of the old topic would skip or
-// repeat records in the new one.
+// Matches committed offsets with topics by id. The name of a deleted topic can be reused, and an offset of
+// the old topic would skip or repeat records in the new one.
 //
-// Contract: an offset is committed only with the id of an existing topic, and returned only for that topic. If a client omits the id, the
-// topic that this broker currently knows by that name is used.
+// Contract: an offset is committed only with the id of an existing topic, and returned only for that topic.
+// If a client omits the id, the topic that this broker currently knows by that name is used.
 
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure, type TopicName } from '@tidemark/core';
@@ -19,7 +19,10 @@ export interface ResolvedOffset extends OffsetPartition {
   readonly committed: CommittedOffset | undefined;
   /** An open transaction may replace the offset. */
   readonly isPending: boolean;
-  /** No offset is committed, but the group has read a deleted topic with the same name, so it starts at the beginning of the partition. */
+  /**
+   * No offset is committed, but the group has read a deleted topic with the same name, so it starts at the
+   * beginning of the partition.
+   */
   readonly startsAtBeginning: boolean;
   /** Set if the client specifies a topic id that this broker does not know or that has another name. */
   readonly rejection: Failure | undefined;
@@ -46,7 +49,10 @@ export function resolveOffsetTopic<PartitionRef extends OffsetPartition>(
   return failure('UNKNOWN_TOPIC_OR_PARTITION', message);
 }
 
-/** Returns the committed offsets of the given partitions in the same order. `undefined` selects all existing topics. */
+/**
+ * Returns the committed offsets of the given partitions in the same order. `undefined` selects all existing
+ * topics.
+ */
 export function resolveCommittedOffsets(
   image: MetadataImage,
   partitions: readonly OffsetPartition[] | undefined,
@@ -62,7 +68,8 @@ export function resolveCommittedOffsets(
   if (!fetched.ok) return fetched;
   const offsets = partitions.map((topicPartition, index): ResolvedOffset => {
     const topic = topics[index]!;
-    // A topic that does not exist has no committed offsets. If the client specified an id, another broker may know the topic.
+    // A topic that does not exist has no committed offsets. If the client specified an id, another broker may
+    // know the topic.
     if (isFailure(topic)) {
       const rejection = topicPartition.topicId === undefined ? undefined : topic;
       return { ...topicPartition, ...NO_OFFSET, rejection };

@@ -1,5 +1,6 @@
-// Keeps a new queue from taking over a group that reads other topics, whose members would then get no more records. The
-// controller cannot check this, because only the coordinator of a group knows what the group reads.
+// Keeps a new queue from taking over a group that reads other topics, whose members would then get no more
+// records. The controller cannot check this, because only the coordinator of a group knows what the group
+// reads.
 
 import { text } from '@tidemark/codec';
 import { adoptionRequired, hasOnlyPlaceholder } from '@tidemark/controller';

@@ -1,4 +1,5 @@
-// Lets any broker delete the share group of a deleted queue. Until then, the group only takes memory: the next queue with its name can use it.
+// Lets any broker delete the share group of a deleted queue. Until then, the group only takes memory: the
+// next queue with its name can use it.
 
 import { struct, text } from '@tidemark/codec';
 import { failure, OFFSETS_TOPIC, type Failure } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// What the share groups of one `__consumer_offsets` partition need from other brokers: share states are created before members get partitions,
-// and deleted with the group.
+// What the share groups of one `__consumer_offsets` partition need from other brokers: share states are
+// created before members get partitions, and deleted with the group.
 
 import type { Sleeper } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
@@ -27,7 +27,9 @@ export interface ShareReset extends Omit<SharePartitionOffset, 'found'> {
 }
 
 export interface SharePorts {
-  /** Creates the share state of a partition where the group starts. Resolves with undefined when it is stored. */
+  /**
+   * Creates the share state of a partition where the group starts. Resolves with undefined when it is stored.
+   */
   initialize(partition: UninitializedPartition): Promise<Failure | undefined>;
   /** Resolves with undefined when there is no state. */
   delete(partition: SharePartitionRef): Promise<Failure | undefined>;
@@ -77,8 +79,8 @@ export class ShareGroups {
   }
 
   /**
-   * Deletes the share states of these topics, or of all topics of the group. The caller rejects other requests of the group
-   * meanwhile. If the coordinator stops halfway, the states can be deleted again.
+   * Deletes the share states of these topics, or of all topics of the group. The caller rejects other
+   * requests of the group meanwhile. If the coordinator stops halfway, the states can be deleted again.
    */
   async deleteStates(groupId: GroupId, topicIds?: ReadonlySet<TopicId>): Promise<GroupResponse> {
     const { submit, ports, sleeper, isActive } = this.#options;
@@ -143,7 +145,10 @@ export class ShareGroups {
     );
   }
 
-  /** Lets the group continue at other offsets. Results are in order. The caller rejects other requests of the group meanwhile. */
+  /**
+   * Lets the group continue at other offsets. Results are in order. The caller rejects other requests of the
+   * group meanwhile.
+   */
   async reset(
     groupId: GroupId,
     partitions: readonly ShareReset[],

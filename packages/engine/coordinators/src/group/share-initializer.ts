@@ -1,5 +1,6 @@
-// Creates the share states that share groups wait for, and then notifies the groups. Contract: groups do not wait for each other, and partitions
-// that fail are tried again until they are deleted or this broker stops coordinating the group.
+// Creates the share states that share groups wait for, and then notifies the groups. Contract: groups do not
+// wait for each other, and partitions that fail are tried again until they are deleted or this broker stops
+// coordinating the group.
 
 import { Backoff, type Sleeper } from '@tidemark/async';
 import type { Failure, PartitionIndex } from '@tidemark/core';

@@ -1,7 +1,8 @@
-// Finds the offset at which a share group starts in a partition (`share.auto.offset.reset`), by querying the partition's leader on any broker.
+// Finds the offset at which a share group starts in a partition (`share.auto.offset.reset`), by querying the
+// partition's leader on any broker.
 //
-// Contract: `find` resolves within `TIMEOUT_MS`. Records that are committed after the group has first heard of the partition are not
-// skipped, unless a retry is necessary and the clocks of their producers are late.
+// Contract: `find` resolves within `TIMEOUT_MS`. Records that are committed after the group has first heard
+// of the partition are not skipped, unless a retry is necessary and the clocks of their producers are late.
 
 import { flag, integer, struct, uuid } from '@tidemark/codec';
 import type { OffsetReset } from '@tidemark/config';

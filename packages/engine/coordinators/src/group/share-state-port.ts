@@ -1,5 +1,6 @@
-// The port to the share states of `__share_group_state`, which leaders of data partitions keep for share groups (KIP-932). The group
-// coordinator creates them before members get partitions, and deletes them with the group.
+// The port to the share states of `__share_group_state`, which leaders of data partitions keep for share
+// groups (KIP-932). The group coordinator creates them before members get partitions, and deletes them with
+// the group.
 
 import type { Failure, PartitionIndex, TopicId } from '@tidemark/core';
 
@@ -22,8 +23,8 @@ export interface ShareOffsets {
 /** Calls work on every broker. They retry transient errors. */
 export interface ShareStatePort {
   /**
-   * Resolves with undefined when the state is stored. A newer `stateEpoch` replaces the state, the same one keeps it, and an older one is
-   * FENCED_STATE_EPOCH.
+   * Resolves with undefined when the state is stored. A newer `stateEpoch` replaces the state, the same one
+   * keeps it, and an older one is FENCED_STATE_EPOCH.
    */
   initialize(
     state: SharePartitionRef & { readonly stateEpoch: number; readonly startOffset: number },
@@ -32,8 +33,9 @@ export interface ShareStatePort {
   delete(id: SharePartitionRef): Promise<Failure | undefined>;
   summary(id: SharePartitionRef): Promise<ShareOffsets | Failure>;
   /**
-   * The leader of a queue's partition contacts the stored state only every few seconds. This call makes it write
-   * its changes, or notice that the state was replaced. It gives up quickly if the leader does not respond.
+   * The leader of a queue's partition contacts the stored state only every few seconds. This call makes it
+   * write its changes, or notice that the state was replaced. It gives up quickly if the leader does not
+   * respond.
    */
   refresh?(id: SharePartitionRef): Promise<void>;
 }

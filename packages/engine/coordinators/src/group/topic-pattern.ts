@@ -1,5 +1,5 @@
-// Compiles the topic pattern of a consumer (RE2, as in Kafka). Contract: a pattern is rejected before compiling it could block the event loop for
-// more than a fraction of a second.
+// Compiles the topic pattern of a consumer (RE2, as in Kafka). Contract: a pattern is rejected before
+// compiling it could block the event loop for more than a fraction of a second.
 
 import { failure, type Failure } from '@tidemark/core';
 import { RE2JS, RE2JSException, RE2Set } from 're2js';

@@ -1,6 +1,8 @@
-// Counts and deletes the groups and transactional IDs with the prefix of a namespace, at all of their coordinators.
+// Counts and deletes the groups and transactional IDs with the prefix of a namespace, at all of their
+// coordinators.
 //
-// Contract: a result covers every partition of both internal topics. Groups are deleted with their members, and open transactions are aborted.
+// Contract: a result covers every partition of both internal topics. Groups are deleted with their members,
+// and open transactions are aborted.
 import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
 import { type CodecValue, flag, integer, struct, text } from '@tidemark/codec';
 import {

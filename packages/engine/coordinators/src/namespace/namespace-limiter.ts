@@ -1,5 +1,6 @@
-// Limits the storage, groups and transactional IDs of namespaces. While any namespace has such a limit, each broker requests the usage of the others
-// once a second. A namespace can therefore exceed a limit by what it adds between two measurements.
+// Limits the storage, groups and transactional IDs of namespaces. While any namespace has such a limit, each
+// broker requests the usage of the others once a second. A namespace can therefore exceed a limit by what it
+// adds between two measurements.
 import { PeriodicTask } from '@tidemark/async';
 import { exceedsMaxStringBytes, listOf, struct } from '@tidemark/codec';
 import { type BrokerId, failure, type Failure, isFailure } from '@tidemark/core';
@@ -101,7 +102,10 @@ export class NamespaceLimiter {
     );
   }
 
-  /** Counts a new group or transactional ID, or returns POLICY_VIOLATION. Calls `isNew` only if there is a limit. */
+  /**
+   * Counts a new group or transactional ID, or returns POLICY_VIOLATION. Calls `isNew` only if there is a
+   * limit.
+   */
   admit(resource: keyof typeof COUNT_LIMITS, name: string, isNew: () => boolean): Failure | undefined {
     const { limitName, noun, remedy } = COUNT_LIMITS[resource];
     const namespace = this.#options.image().namespaceOf(name);

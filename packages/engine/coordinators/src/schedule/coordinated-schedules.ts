@@ -1,4 +1,5 @@
-// The scheduled records of one `__schedules` partition: what `ScheduleShard` cannot do alone, because it needs the log or other brokers.
+// The scheduled records of one `__schedules` partition: what `ScheduleShard` cannot do alone, because it
+// needs the log or other brokers.
 
 import { type ByteBudget, retry } from '@tidemark/async';
 import type { Owner } from '@tidemark/codec';

@@ -1,5 +1,6 @@
-// What became of a record that neither waits in `__schedules` nor was cancelled. The coordinator does not remember delivered records, and never
-// sees those of aborted transactions, so only the log of the topic has that information.
+// What became of a record that neither waits in `__schedules` nor was cancelled. The coordinator does not
+// remember delivered records, and never sees those of aborted transactions, so only the log of the topic has
+// that information.
 
 import { failure, TidemarkError, type Failure, type Offset } from '@tidemark/core';
 import { readBatchHeader } from '@tidemark/record';

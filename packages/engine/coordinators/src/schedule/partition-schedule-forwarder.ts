@@ -1,4 +1,5 @@
-// Sends the scheduled and unroutable records of one partition to `__schedules` during one leadership, in the order of the log.
+// Sends the scheduled and unroutable records of one partition to `__schedules` during one leadership, in the
+// order of the log.
 
 import { retry, Sleeper } from '@tidemark/async';
 import {
@@ -27,8 +28,8 @@ import type { ScheduleCallResponse, ForwardedScheduledRecord } from './schedule-
 
 const READ_BYTES = 512 * 1024;
 /**
- * Limits of one request. A larger record is sent alone. The records of a request share a batch in `__schedules`, and a delivery reads the whole batch for
- * each record.
+ * Limits of one request. A larger record is sent alone. The records of a request share a batch in
+ * `__schedules`, and a delivery reads the whole batch for each record.
  */
 const MAX_RECORDS = 200;
 const MAX_BYTES = 64 * 1024;
@@ -86,7 +87,10 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     return this.#from ?? 0;
   }
 
-  /** Called after each append of scheduled records, and when this broker becomes the leader of a log with some. See `AppendTimes.add`. */
+  /**
+   * Called after each append of scheduled records, and when this broker becomes the leader of a log with
+   * some. See `AppendTimes.add`.
+   */
   wake(range: AppendedRange, appendedAtMs: number): void {
     this.#appends.add(range, appendedAtMs);
     if (this.isRunning) return;
@@ -98,7 +102,10 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     this.#run().catch(this.#options.onFatal);
   }
 
-  /** Resolves with true when everything below `endOffset` is accepted, or with false after `timeoutMs` or the end of the leadership. */
+  /**
+   * Resolves with true when everything below `endOffset` is accepted, or with false after `timeoutMs` or the
+   * end of the leadership.
+   */
   async accepted(endOffset: number, timeoutMs: number): Promise<boolean> {
     const endMs = this.#options.clock.monotonicMs() + timeoutMs;
     const isAccepted = (): boolean => {
@@ -356,7 +363,10 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     });
   }
 
-  /** Sends each run of records with the same target to its coordinator. Returns false if the leadership has ended. */
+  /**
+   * Sends each run of records with the same target to its coordinator. Returns false if the leadership has
+   * ended.
+   */
   async #sendUnroutable(unroutable: readonly RequestedRecord[]): Promise<boolean> {
     const { schedules, maxWaitingRecords: maxWaiting, onForwarded } = this.#options;
     for (const rest = [...unroutable]; rest.length > 0;) {

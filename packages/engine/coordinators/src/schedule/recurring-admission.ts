@@ -1,6 +1,8 @@
-// Decides whether a due recurring record is written: it must pass the validation of Produce, and the current ACLs and quota of its owner.
+// Decides whether a due recurring record is written: it must pass the validation of Produce, and the current
+// ACLs and quota of its owner.
 //
-// Contract: an admitted record is charged, and then delivered like an acknowledged one. Any other is paused, so that it delays no other record.
+// Contract: an admitted record is charged, and then delivered like an acknowledged one. Any other is paused,
+// so that it delays no other record.
 
 import type { MetadataImage } from '@tidemark/controller';
 import {
@@ -32,7 +34,10 @@ export interface RecurringAdmissionOptions {
   readonly onPaused: (reason: Failure, message: string) => void;
 }
 
-/** Times until the next attempt, in ms. Checking the content costs a read, and checking the owner costs almost nothing. */
+/**
+ * Times until the next attempt, in ms. Checking the content costs a read, and checking the owner costs almost
+ * nothing.
+ */
 const RETRY_MS = { transient: 100, owner: 1_000, content: 5_000 };
 /**
  * Minimum time between log messages about throttling. A throttled record is paused again after each delivery,
@@ -40,7 +45,10 @@ const RETRY_MS = { transient: 100, owner: 1_000, content: 5_000 };
  */
 const LOG_THROTTLED_EVERY_MS = 60_000;
 
-/** The size of the record's batch, or the error with which Produce would reject it. `dueMs`: when it is to be delivered. */
+/**
+ * The size of the record's batch, or the error with which Produce would reject it. `dueMs`: when it is to be
+ * delivered.
+ */
 export function validateRecurring(
   producer: Pick<InternalProducer, 'validate'>,
   topic: TopicName,
@@ -78,7 +86,10 @@ export class RecurringAdmission {
     this.#options = options;
   }
 
-  /** Resolves with undefined if the record is admitted. `read` returns its payload. `previous`: why it was paused until now. */
+  /**
+   * Resolves with undefined if the record is admitted. `read` returns its payload. `previous`: why it was
+   * paused until now.
+   */
   async decide(
     destination: TopicIdPartition,
     record: RecurringRecord,

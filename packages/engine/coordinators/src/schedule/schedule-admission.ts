@@ -1,8 +1,10 @@
-// Decides during one leadership whether a partition accepts more scheduled records. A record that is acknowledged must be delivered, so this is
-// the only place that rejects one: if `__schedules` cannot be created, or at the limit of the partition or of the user.
+// Decides during one leadership whether a partition accepts more scheduled records. A record that is
+// acknowledged must be delivered, so this is the only place that rejects one: if `__schedules` cannot be
+// created, or at the limit of the partition or of the user.
 //
-// Only the leader adds records, so it has an upper bound of the waiting ones. It needs the coordinator only for the first request, and when
-// that bound reaches the limit. If the coordinator is unavailable, records are accepted up to the limit, and wait in the log.
+// Only the leader adds records, so it has an upper bound of the waiting ones. It needs the coordinator only
+// for the first request, and when that bound reaches the limit. If the coordinator is unavailable, records
+// are accepted up to the limit, and wait in the log.
 
 import { withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
@@ -42,7 +44,10 @@ export interface ScheduleForwarderOptions {
 export class ScheduleAdmission {
   readonly #partition: Partition;
   readonly #options: ScheduleForwarderOptions;
-  /** Number of scheduled records that were appended in this leadership, and how many of them are known to be forwarded. */
+  /**
+   * Number of scheduled records that were appended in this leadership, and how many of them are known to be
+   * forwarded.
+   */
   #appended = 0;
   #forwarded = 0;
   /**

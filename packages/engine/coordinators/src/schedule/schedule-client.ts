@@ -49,7 +49,10 @@ export class ScheduleClient {
     return this.#options.image().topicByName(SCHEDULES_TOPIC) !== undefined;
   }
 
-  /** Like `send`, but retries until the coordinator has responded, or for about `timeoutMs`. Every request can be repeated. */
+  /**
+   * Like `send`, but retries until the coordinator has responded, or for about `timeoutMs`. Every request can
+   * be repeated.
+   */
   sendWithTimeout<T extends ScheduleCall>(
     call: T,
     request: ScheduleCallRequest<T>,

@@ -53,7 +53,10 @@ type ResponseTo<T extends Request['type']> = Extract<
 
 const MAX_LISTED = 1_000;
 const MAX_LISTED_BYTES = 4 * 1_024 * 1_024;
-/** Maximum size of the records that are being delivered at a time. After an outage, records of all partitions can be due. */
+/**
+ * Maximum size of the records that are being delivered at a time. After an outage, records of all partitions
+ * can be due.
+ */
 const MAX_DELIVERING_BYTES = 8 * 1_024 * 1_024;
 
 /** Returns the key whose hash selects the `__schedules` partition for the records of a destination. */
@@ -113,7 +116,10 @@ export class ScheduleCoordinator {
     return isFailure(found) ? undefined : found.shard?.find(destination, offset);
   }
 
-  /** The records that this broker coordinates. `missing` says why records may be absent from the lists of all brokers. */
+  /**
+   * The records that this broker coordinates. `missing` says why records may be absent from the lists of all
+   * brokers.
+   */
   list(selection: ScheduleSelection): ScheduleListing & { readonly missing: Failure | undefined } {
     const image = this.#options.image();
     const unserved = (image.topicByName(SCHEDULES_TOPIC)?.partitions ?? []).findIndex(
@@ -133,7 +139,9 @@ export class ScheduleCoordinator {
     return this.#shards.reduce((sum, { waitingCount }) => sum + waitingCount, 0);
   }
 
-  /** Number of unroutable records that wait in the partitions of this broker, by the topic that they go to. */
+  /**
+   * Number of unroutable records that wait in the partitions of this broker, by the topic that they go to.
+   */
   get waitingUnroutable(): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const shard of this.#shards) {

@@ -1,7 +1,8 @@
 // Sends the scheduled records of led partitions to `__schedules`.
 //
-// Contract: a record is sent when it is committed and its transaction, if any, has not been aborted. A new leader continues after the last record
-// that was accepted. Until then, every replica keeps the record. Partitions without scheduled records cost nothing.
+// Contract: a record is sent when it is committed and its transaction, if any, has not been aborted. A new
+// leader continues after the last record that was accepted. Until then, every replica keeps the record.
+// Partitions without scheduled records cost nothing.
 
 import { failure, isInternalTopic, partitionName, type Failure, type Offset } from '@tidemark/core';
 import type { ValidatedBatch } from '@tidemark/record';
@@ -80,8 +81,8 @@ export class ScheduleForwarder implements LeadershipListener, ScheduleLimit, Ret
   }
 
   /**
-   * Resolves with undefined when `__schedules` has accepted all records below `endOffset`, or with OFFSET_NOT_AVAILABLE after about
-   * `timeoutMs`.
+   * Resolves with undefined when `__schedules` has accepted all records below `endOffset`, or with
+   * OFFSET_NOT_AVAILABLE after about `timeoutMs`.
    */
   async accepted(partition: Partition, endOffset: Offset, timeoutMs: number): Promise<Failure | undefined> {
     const forwarded = this.#led.get(partition);

@@ -167,8 +167,8 @@ const codecs = {
     response: struct({ result: text }),
   },
   /**
-   * The records with job IDs that wait or are being delivered. `nextOffset` is -1 after the last page. `accepted`: the offset of the last
-   * control record that was accepted before.
+   * The records with job IDs that wait or are being delivered. `nextOffset` is -1 after the last page.
+   * `accepted`: the offset of the last control record that was accepted before.
    */
   listJobs: {
     request: struct({ destination, fromOffset: offset }),

@@ -44,7 +44,10 @@ interface Waiter {
  * caller that needs to wait longer must send a new request.
  */
 const MAX_WAIT_MS = 1_000;
-/** When a group gets its limit, the leaders have this time to report the records that are locked already, in ms. */
+/**
+ * When a group gets its limit, the leaders have this time to report the records that are locked already, in
+ * ms.
+ */
 const FIRST_REPORTS_MS = 500;
 
 const OUTDATED = failure('FENCED_LEADER_EPOCH', 'the partition has sent a later request for slots');
@@ -66,7 +69,10 @@ export class ActiveLimiter {
     this.#grantsFromMs = options.clock.monotonicMs() + (stored === undefined ? FIRST_REPORTS_MS : 0);
   }
 
-  /** Resolves with the number of slots that the partition has in addition to `keptCount`. It can be less than requested, or 0. */
+  /**
+   * Resolves with the number of slots that the partition has in addition to `keptCount`. It can be less than
+   * requested, or 0.
+   */
   request(request: SlotRequest): Promise<number | Failure> {
     if (request.wantedCount < 0) {
       this.#table.lower(request, request.keptCount);

@@ -1,7 +1,7 @@
 // Reads and writes the states of share partitions at their coordinators, on any broker.
 //
-// Contract: transient errors are retried. `initialize`, `delete` and `summary` give up after `RETRY_TIMEOUT_MS`. The leader of a partition retries
-// until its leadership ends.
+// Contract: transient errors are retried. `initialize`, `delete` and `summary` give up after
+// `RETRY_TIMEOUT_MS`. The leader of a partition retries until its leadership ends.
 
 import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
 import {
@@ -153,8 +153,9 @@ export class ShareStateClient {
   }
 
   /**
-   * Creates the state of a partition that a group begins to consume. Has no effect if it exists with the same state epoch, and replaces a state
-   * with an older one. A start offset of -1 is decided when a member first fetches.
+   * Creates the state of a partition that a group begins to consume. Has no effect if it exists with the same
+   * state epoch, and replaces a state with an older one. A start offset of -1 is decided when a member first
+   * fetches.
    */
   async initialize({
     stateEpoch,
@@ -192,7 +193,10 @@ export class ShareStateClient {
     return { ok: true, stateEpoch, leaderEpoch, startOffset, completeCount };
   }
 
-  /** The committed state without its pages. Retries until `sleeper` is closed. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  /**
+   * The committed state without its pages. Retries until `sleeper` is closed. RESOURCE_NOT_FOUND if the group
+   * does not consume the partition.
+   */
   async committed(
     id: SharePartitionId,
     sleeper: Sleeper,

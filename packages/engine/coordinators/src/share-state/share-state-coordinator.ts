@@ -37,7 +37,10 @@ export interface ShareStateCoordinatorOptions extends CoordinatorOptions, Delete
 
 const MAX_RECORDS_PER_WRITE = 1_000;
 
-/** False if the group can only get the records of one partition, whose leader then counts the active records itself. */
+/**
+ * False if the group can only get the records of one partition, whose leader then counts the active records
+ * itself.
+ */
 export function needsSlotCoordinator(image: MetadataImage, groupId: string): boolean {
   const ownTopic = image.queue(groupId) && image.topicByName(groupId);
   return ownTopic?.partitions.length !== 1 || image.boundTopics(groupId).length > 0;
@@ -199,7 +202,10 @@ export class ShareStateCoordinator {
     return isFailure(found) ? found : found.limiter(groupId);
   }
 
-  /** The limiter of a group's active records, if this broker coordinates it. Undefined if the group needs none. */
+  /**
+   * The limiter of a group's active records, if this broker coordinates it. Undefined if the group needs
+   * none.
+   */
   activeLimiter(groupId: string): ActiveLimiter | Failure | undefined {
     const found = this.#coordinator.find(groupId);
     return isFailure(found) ? found : found.activeLimiter(groupId);

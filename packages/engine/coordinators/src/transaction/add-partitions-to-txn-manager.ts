@@ -1,7 +1,8 @@
-// Adds partitions to transactions at their coordinator, on any broker, before records or offsets are written to them (KIP-890).
+// Adds partitions to transactions at their coordinator, on any broker, before records or offsets are written
+// to them (KIP-890).
 //
-// Contract: `join` resolves within about `RETRY.timeoutMs` plus the timeout of one request. Transient errors are retried until then. The number
-// of waiting calls is limited; further ones fail with a retriable error.
+// Contract: `join` resolves within about `RETRY.timeoutMs` plus the timeout of one request. Transient errors
+// are retried until then. The number of waiting calls is limited; further ones fail with a retriable error.
 
 import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
 import { flag, integer, struct, text } from '@tidemark/codec';
@@ -110,7 +111,9 @@ export class AddPartitionsToTxnManager implements TransactionVerifier {
     return RETRIABLE.has(failed.error) ? failure('NOT_ENOUGH_REPLICAS', failed.message) : failed;
   }
 
-  /** Resolves with undefined when the coordinator has persisted that the partition belongs to the transaction. */
+  /**
+   * Resolves with undefined when the coordinator has persisted that the partition belongs to the transaction.
+   */
   async request(request: AddPartitionsCall): Promise<Failure | undefined> {
     // Reject a producer ID or epoch that is out of range here, because the request to the coordinator could
     // not encode it.

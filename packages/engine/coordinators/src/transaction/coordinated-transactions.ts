@@ -1,5 +1,5 @@
-// The transactions of one `__transaction_state` partition: what `TransactionShard` cannot do alone, because it needs producer IDs from the
-// controller or other brokers.
+// The transactions of one `__transaction_state` partition: what `TransactionShard` cannot do alone, because
+// it needs producer IDs from the controller or other brokers.
 
 import { deferred, fixedBackoff, retryUntilDone, settledWithin, type Deferred } from '@tidemark/async';
 import { isFailure, failure, invariant, type Failure, type ProducerId } from '@tidemark/core';
@@ -38,7 +38,9 @@ const CONCURRENT = failure('CONCURRENT_TRANSACTIONS', 'the transaction is being 
 /** Memory of a partition in a waiting request, without its name. */
 const PARTITION_BYTES = 64;
 
-/** How long InitProducerId waits for the markers of the previous transaction before its client has to retry. */
+/**
+ * How long InitProducerId waits for the markers of the previous transaction before its client has to retry.
+ */
 const MARKER_WAIT_MS = 250;
 
 export class CoordinatedTransactions extends CoordinatedPartition<TransactionShardTypes> {
@@ -102,7 +104,10 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
     return this.rejection() ?? { ok: true, transactions: this.#shard.list() };
   }
 
-  /** Returns prepared transactions to ask a producer about, as `TransactionShard.pollCheckBacks` does. None while this broker cannot end them. */
+  /**
+   * Returns prepared transactions to ask a producer about, as `TransactionShard.pollCheckBacks` does. None
+   * while this broker cannot end them.
+   */
   pollCheckBacks(
     maxCount: number,
     matches: (transactionalId: TransactionalId) => boolean,
@@ -112,8 +117,9 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
   }
 
   /**
-   * Resolves with undefined when this producer cannot end a transaction of this epoch any more. If it can, it is fenced, and its open
-   * transaction is aborted: the response is CONCURRENT_TRANSACTIONS until that is complete.
+   * Resolves with undefined when this producer cannot end a transaction of this epoch any more. If it can, it
+   * is fenced, and its open transaction is aborted: the response is CONCURRENT_TRANSACTIONS until that is
+   * complete.
    */
   async release({ producerId, producerEpoch }: ProducerIdAndEpoch): Promise<Failure | undefined> {
     const listed = this.list();
@@ -130,7 +136,9 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
     return undefined;
   }
 
-  /** Removes transactional IDs that are past `transactional.id.expiration.ms`, or that `isDeleted` selects. */
+  /**
+   * Removes transactional IDs that are past `transactional.id.expiration.ms`, or that `isDeleted` selects.
+   */
   async expire(isDeleted?: TransactionFilter): Promise<void> {
     await this.writeAll(
       (time, maxRecords) => this.#shard.expire(time, maxRecords, isDeleted),

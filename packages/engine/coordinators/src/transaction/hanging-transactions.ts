@@ -1,8 +1,9 @@
 // Ends the transaction of a producer in one partition, for an operator (KIP-664).
 //
-// Contract: the marker must not divide a transaction, so a producer must not commit in other partitions what is aborted in this one. The leader
-// of the partition therefore first queries every transaction coordinator. The one that knows the producer aborts the whole transaction and fences
-// the producer. The leader writes a marker itself only when no coordinator can end the transaction any more.
+// Contract: the marker must not divide a transaction, so a producer must not commit in other partitions what
+// is aborted in this one. The leader of the partition therefore first queries every transaction coordinator.
+// The one that knows the producer aborts the whole transaction and fences the producer. The leader writes a
+// marker itself only when no coordinator can end the transaction any more.
 
 import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
 import { integer, struct } from '@tidemark/codec';
@@ -86,9 +87,10 @@ export class HangingTransactions {
   }
 
   /**
-   * Resolves with undefined when the producer has no open transaction in the partition. Errors: INVALID_PRODUCER_EPOCH and
-   * TRANSACTION_COORDINATOR_FENCED if the transaction is a later one; INVALID_REQUEST for `__consumer_offsets`; those of
-   * `ReplicaManager.appendMarker`; COORDINATOR_NOT_AVAILABLE, NETWORK_EXCEPTION and similar if a coordinator does not respond, because it
+   * Resolves with undefined when the producer has no open transaction in the partition. Errors:
+   * INVALID_PRODUCER_EPOCH and TRANSACTION_COORDINATOR_FENCED if the transaction is a later one;
+   * INVALID_REQUEST for `__consumer_offsets`; those of `ReplicaManager.appendMarker`;
+   * COORDINATOR_NOT_AVAILABLE, NETWORK_EXCEPTION and similar if a coordinator does not respond, because it
    * might commit the transaction.
    */
   abort(transaction: HangingTransaction, timeoutMs: number): Promise<Failure | undefined> {

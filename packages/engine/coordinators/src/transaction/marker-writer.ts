@@ -1,7 +1,8 @@
 // Writes the outcome of transactions to their partitions, on any broker.
 //
-// Contract: `write` resolves with true when the marker is committed or the partition no longer exists, and retries every error until then.
-// It resolves with false when `sleeper` is closed, because another coordinator continues.
+// Contract: `write` resolves with true when the marker is committed or the partition no longer exists, and
+// retries every error until then. It resolves with false when `sleeper` is closed, because another
+// coordinator continues.
 
 import { retryUntilDone, type Sleeper } from '@tidemark/async';
 import { byteString, integer, struct, topicName, uuid, type FieldCodec } from '@tidemark/codec';

@@ -1,8 +1,8 @@
-// Stops waiting for a leader that has been replaced. A killed or frozen broker never responds, and until the timeout
-// of the call, its transaction would block the producer and all readers with `read_committed`.
+// Stops waiting for a leader that has been replaced. A killed or frozen broker never responds, and until the
+// timeout of the call, its transaction would block the producer and all readers with `read_committed`.
 //
-// Contract: the request may still arrive later. That is harmless only with transaction version 2, in which the
-// epoch keeps it from acting on the producer's next transaction.
+// Contract: the request may still arrive later. That is harmless only with transaction version 2, in which
+// the epoch keeps it from acting on the producer's next transaction.
 
 import { failure, partitionName, type Failure } from '@tidemark/core';
 import type { CallContext } from '@tidemark/replica';

@@ -96,7 +96,10 @@ export class TransactionCoordinator {
     return isFailure(found) ? found : found.describe(transactionalId);
   }
 
-  /** All transactional IDs that this broker coordinates, as far as they are loaded. `failure` is set if some are missing. */
+  /**
+   * All transactional IDs that this broker coordinates, as far as they are loaded. `failure` is set if some
+   * are missing.
+   */
   list(): { readonly transactions: readonly ListedTransaction[]; readonly failure: Failure | undefined } {
     const listed = this.#coordinator.partitions.map((served) => served.list());
     const transactions = listed.flatMap((each) => (each.ok ? [...each.transactions] : []));

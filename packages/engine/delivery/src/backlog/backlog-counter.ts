@@ -1,7 +1,8 @@
-// Counts the jobs in the part of a log that a share group has not read. The difference of two offsets would include transaction markers, aborted
-// and filtered records, and the control records of scheduled ones.
+// Counts the jobs in the part of a log that a share group has not read. The difference of two offsets would
+// include transaction markers, aborted and filtered records, and the control records of scheduled ones.
 //
-// Contract: each part of the log is read once, and its count is kept. A later call reads only the part in which its range begins, and new records.
+// Contract: each part of the log is read once, and its count is kept. A later call reads only the part in
+// which its range begins, and new records.
 
 import { Mutex } from '@tidemark/async';
 import { invariant, isFailure, type Failure } from '@tidemark/core';

@@ -84,7 +84,10 @@ export class BacklogIndexer {
     return EMPTY_BACKLOG;
   }
 
-  /** Reads a part of the log if necessary, and removes aborted records. Calls must not overlap. After an error, retry later. */
+  /**
+   * Reads a part of the log if necessary, and removes aborted records. Calls must not overlap. After an
+   * error, retry later.
+   */
   async update(): Promise<Failure | undefined> {
     const failed = this.isComplete ? undefined : await this.#read();
     const unsettled = await this.undecided.settle(({ firstOffset, lastOffset }) => {

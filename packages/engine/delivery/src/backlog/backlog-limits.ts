@@ -1,7 +1,8 @@
 // Enforces the backlog limits of share groups in the partitions that this broker leads.
 //
-// Contract: a limit covers the topics that the group is bound to, and topics that name it in `share.retention.groups`. Only the latter reject records,
-// so a user who may only read a topic cannot stop its producers. Create it after `SharePartitions.follow`, before the partitions are opened.
+// Contract: a limit covers the topics that the group is bound to, and topics that name it in
+// `share.retention.groups`. Only the latter reject records, so a user who may only read a topic cannot stop
+// its producers. Create it after `SharePartitions.follow`, before the partitions are opened.
 
 import type { MetadataImage } from '@tidemark/controller';
 import { DeadlineTimer, failure, type TopicId } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// What the leaders of a share group's partitions tell each other about its backlog. Request and response have the same form.
+// What the leaders of a share group's partitions tell each other about its backlog. Request and response have
+// the same form.
 
 import { flag, integer, listOf, struct, text } from '@tidemark/codec';
 import type { TopicId } from '@tidemark/core';

@@ -1,7 +1,8 @@
-// The backlog of one share group as one broker knows it: its own partitions exactly, and the others from the reports of their leaders.
+// The backlog of one share group as one broker knows it: its own partitions exactly, and the others from the
+// reports of their leaders.
 //
-// Contract: an append never waits for another broker. Between two exchanges of reports, a leader fills only its part of the free space. A partition
-// whose leader is unreachable or still counting keeps its last size.
+// Contract: an append never waits for another broker. Between two exchanges of reports, a leader fills only
+// its part of the free space. A partition whose leader is unreachable or still counting keeps its last size.
 
 import { BACKLOG_MAX_BYTES_CONFIG, BACKLOG_MAX_RECORDS_CONFIG } from '@tidemark/config';
 import type { TopicImage } from '@tidemark/controller';

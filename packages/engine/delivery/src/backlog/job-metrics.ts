@@ -1,6 +1,7 @@
 // The jobs of each share group in the partitions that this broker leads, for metrics.
 //
-// Contract: a scrape waits for at most `WAIT_MS`, and otherwise gets the previous counts. A partition that cannot be counted is left out.
+// Contract: a scrape waits for at most `WAIT_MS`, and otherwise gets the previous counts. A partition that
+// cannot be counted is left out.
 
 import { withTimeout } from '@tidemark/async';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';

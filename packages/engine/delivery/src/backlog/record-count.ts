@@ -1,6 +1,7 @@
 // Counts the committed records from an offset to the end of a partition: the lag of a consumer group.
 //
-// Contract: keeps no state and reads a limited part of the log, never from the object store. Each offset after that part counts as a record.
+// Contract: keeps no state and reads a limited part of the log, never from the object store. Each offset
+// after that part counts as a record.
 
 import { isFailure, type Failure } from '@tidemark/core';
 import { COMMITTED_RECORDS } from '../scan/job-selection.ts';

@@ -1,4 +1,5 @@
-// Lets the leader of a partition subscribe a share group to its topic, so that the group has a state before its first member joins.
+// Lets the leader of a partition subscribe a share group to its topic, so that the group has a state before
+// its first member joins.
 
 import { struct, text, uuid } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';

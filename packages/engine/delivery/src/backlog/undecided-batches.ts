@@ -1,4 +1,5 @@
-// The transactional batches in the backlog of a `read_committed` group, until the outcome of their transactions is known.
+// The transactional batches in the backlog of a `read_committed` group, until the outcome of their
+// transactions is known.
 
 import { isFailure, type Failure, type ProducerId } from '@tidemark/core';
 import { addSizes, EMPTY_BACKLOG, subtractSizes, type BacklogSize } from '@tidemark/queue';
@@ -45,7 +46,10 @@ export class UndecidedBatches {
     this.#count += 1;
   }
 
-  /** Removes the batches of transactions that have ended. Calls must not overlap. Fails with the storage errors of the log. */
+  /**
+   * Removes the batches of transactions that have ended. Calls must not overlap. Fails with the storage
+   * errors of the log.
+   */
   async settle(onAborted: (batch: UndecidedBatch) => void): Promise<Failure | undefined> {
     for (const [producerId, batches] of [...this.#byProducer]) {
       const openFrom = openTransactionOffset(this.#log, producerId);

@@ -1,6 +1,8 @@
-// The number of waiting jobs in all partitions that this broker leads, with a fixed limit on requests and log reads.
+// The number of waiting jobs in all partitions that this broker leads, with a fixed limit on requests and log
+// reads.
 //
-// Contract: a call counts at most `MAX_COUNTED` partitions, new ones first and then in turn. The others contribute their previous count.
+// Contract: a call counts at most `MAX_COUNTED` partitions, new ones first and then in turn. The others
+// contribute their previous count.
 
 import { isFailure, type Clock } from '@tidemark/core';
 import type { ReplicaManager } from '@tidemark/replica';

@@ -32,7 +32,10 @@ export interface DeadLetterCopy {
   readonly addedBytes: number;
 }
 
-/** Headers that a dead letter stores under another name, so that it does not expire, and is not delayed or rejected when it is sent again. */
+/**
+ * Headers that a dead letter stores under another name, so that it does not expire, and is not delayed or
+ * rejected when it is sent again.
+ */
 const RENAMED_HEADERS: ReadonlySet<string> = new Set([
   EXPIRATION_HEADER,
   DELIVER_AT_HEADER,

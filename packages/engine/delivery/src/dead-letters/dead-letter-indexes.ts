@@ -1,5 +1,5 @@
-// The open dead letters in the partitions that this broker leads. A partition is read when its leadership begins, or else when a request or the
-// metrics first need it.
+// The open dead letters in the partitions that this broker leads. A partition is read when its leadership
+// begins, or else when a request or the metrics first need it.
 
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';

@@ -1,6 +1,8 @@
-// One partition of a dead-letter topic, as its leader reads and writes it for one group during one leadership.
+// One partition of a dead-letter topic, as its leader reads and writes it for one group during one
+// leadership.
 //
-// Contract: calls of `readAll` and `catchUp` must not overlap. After `end`, all calls fail with NOT_LEADER_OR_FOLLOWER.
+// Contract: calls of `readAll` and `catchUp` must not overlap. After `end`, all calls fail with
+// NOT_LEADER_OR_FOLLOWER.
 
 import { Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Failure } from '@tidemark/core';

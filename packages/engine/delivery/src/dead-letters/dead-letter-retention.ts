@@ -1,7 +1,8 @@
-// Keeps the open dead letters of a queue, so that the retention of its dead-letter topic deletes only closed ones.
+// Keeps the open dead letters of a queue, so that the retention of its dead-letter topic deletes only closed
+// ones.
 //
-// Contract: the leader reads the log before it removes records, and keeps everything that it has not read. Followers apply no retention themselves:
-// they remove what the leader has removed.
+// Contract: the leader reads the log before it removes records, and keeps everything that it has not read.
+// Followers apply no retention themselves: they remove what the leader has removed.
 
 import type { MetadataImage } from '@tidemark/controller';
 import { isFailure, OffsetSet, type Offset } from '@tidemark/core';

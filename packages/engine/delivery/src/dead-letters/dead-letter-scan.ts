@@ -86,7 +86,10 @@ export class DeadLetterScan {
     return [...(this.#requests.get(requestId) ?? [])];
   }
 
-  /** Reads up to `endOffset`, which must be committed, unless `deadlineMs` comes first. Calls must not overlap. */
+  /**
+   * Reads up to `endOffset`, which must be committed, unless `deadlineMs` comes first. Calls must not
+   * overlap.
+   */
   readTo(endOffset: number, deadlineMs: number): Promise<Failure | undefined> {
     const read = (): Promise<Failure | undefined> => this.#readTo(endOffset, deadlineMs);
     // The first read pauses thinning, because a thinning pass that is already running does not know what this

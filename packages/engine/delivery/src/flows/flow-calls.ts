@@ -25,7 +25,9 @@ import { endedChildrenCodec, type EndedChildren } from './child-relay.ts';
 export interface FlowCallsOptions extends CallContext {
   readonly eventLogs: Pick<EventLogs, 'call' | 'logOf'>;
   readonly ledLog: (logId: TopicId) => LedEventLog | Failure;
-  /** Resolves when the metadata of this broker contains everything that was committed at the time of the call. */
+  /**
+   * Resolves when the metadata of this broker contains everything that was committed at the time of the call.
+   */
   readonly readBarrier: () => Promise<unknown>;
 }
 

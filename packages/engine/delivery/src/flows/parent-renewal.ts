@@ -1,7 +1,9 @@
-// Copies the events of unfinished parents to the end of their log, so that retention can delete the events of the other jobs around them.
+// Copies the events of unfinished parents to the end of their log, so that retention can delete the events of
+// the other jobs around them.
 //
-// Contract: the `parent` event is copied first, so a reader that begins with the copy finds all outcomes after it. A repeated event has no effect.
-// The old events stay needed until all copies are committed, and a new leader that still finds them copies them again.
+// Contract: the `parent` event is copied first, so a reader that begins with the copy finds all outcomes
+// after it. A repeated event has no effect. The old events stay needed until all copies are committed, and a
+// new leader that still finds them copies them again.
 
 import { decodeUtf8, isFailure } from '@tidemark/core';
 import { jobEventTypeOf, type FlowParent, type FlowParents } from '@tidemark/queue';

@@ -18,7 +18,9 @@ import { ParentRenewal } from './parent-renewal.ts';
 
 export interface ParentTrackerOptions extends EventLogSource {
   readonly image: () => MetadataImage;
-  /** Resolves when the metadata of this broker contains everything that was committed at the time of the call. */
+  /**
+   * Resolves when the metadata of this broker contains everything that was committed at the time of the call.
+   */
   readonly readBarrier: () => Promise<unknown>;
   readonly schedules: Pick<ScheduleClient, 'send'>;
   readonly subscribe: Subscribe;
@@ -61,7 +63,10 @@ export class ParentTracker {
     return this.#parents.firstOffset;
   }
 
-  /** The event logs of the queues that may have unfinished children. Undefined until the events of earlier leaders are read. */
+  /**
+   * The event logs of the queues that may have unfinished children. Undefined until the events of earlier
+   * leaders are read.
+   */
   get awaitedLogs():
     | { readonly logIds: FlowParents['awaitedLogs']; readonly hasUnread: boolean }
     | undefined {

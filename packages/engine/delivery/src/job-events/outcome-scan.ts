@@ -57,7 +57,10 @@ export class OutcomeScan {
     return this.#next(this.#offset) === Infinity || this.#source.sleeper.isClosed;
   }
 
-  /** Reads a part of the log. Visits the outcomes of a job in their order, and passes over offsets without a job. */
+  /**
+   * Reads a part of the log. Visits the outcomes of a job in their order, and passes over offsets without a
+   * job.
+   */
   async step(visit: OutcomeVisitor): Promise<void> {
     const { clock, sleeper } = this.#source;
     const from = this.#offset;

@@ -1,5 +1,5 @@
-// Keeps the jobs of a tiered queue on the disks while they hold IDs. A new leader reads them before it accepts a job with an ID, and writes must not
-// depend on the object store.
+// Keeps the jobs of a tiered queue on the disks while they hold IDs. A new leader reads them before it
+// accepts a job with an ID, and writes must not depend on the object store.
 //
 // Contract: only local retention is held back. Followers delete what their leader has deleted.
 

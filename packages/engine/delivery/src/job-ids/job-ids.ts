@@ -182,7 +182,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return { acquire, release };
   }
 
-  /** The job that holds an ID, in any partition of the topic. Errors other than those of `checkIds` are retriable. */
+  /**
+   * The job that holds an ID, in any partition of the topic. Errors other than those of `checkIds` are
+   * retriable.
+   */
   async find(partition: Partition, id: string): Promise<JobIdHolder | undefined | Failure> {
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
@@ -220,8 +223,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   }
 
   /**
-   * Cancels the job that `find` has returned. Undefined if it does not hold the ID at this offset any more. Errors: those of `find`,
-   * TOPIC_AUTHORIZATION_FAILED and POLICY_VIOLATION.
+   * Cancels the job that `find` has returned. Undefined if it does not hold the ID at this offset any more.
+   * Errors: those of `find`, TOPIC_AUTHORIZATION_FAILED and POLICY_VIOLATION.
    */
   async cancel(
     partition: Partition,

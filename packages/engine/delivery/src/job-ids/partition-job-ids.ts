@@ -1,5 +1,6 @@
-// The jobs with IDs in one led partition. The log and `__schedules` are their only storage, so a job and its ID are stored together or not at all.
-// This class reads them when they are first needed, follows the appends, and forgets IDs that are free again.
+// The jobs with IDs in one led partition. The log and `__schedules` are their only storage, so a job and its
+// ID are stored together or not at all. This class reads them when they are first needed, follows the
+// appends, and forgets IDs that are free again.
 //
 // Contract: after `isClosed`, the index is empty, and another instance has to be created.
 
@@ -37,7 +38,9 @@ export interface PartitionJobIdsOptions {
    * as the topic.
    */
   readonly windowMs: (topic: TopicName) => number;
-  /** Resolves when the metadata of this broker contains everything that was committed at the time of the call. */
+  /**
+   * Resolves when the metadata of this broker contains everything that was committed at the time of the call.
+   */
   readonly readBarrier: () => Promise<unknown>;
   /** Called with an unexpected exception, which indicates a bug. The process must exit. */
   readonly onFatal: (cause: unknown) => void;

@@ -1,6 +1,8 @@
-// Counts the completed jobs and failed attempts of a queue in each minute of the last hour, from its event log and for one leadership.
+// Counts the completed jobs and failed attempts of a queue in each minute of the last hour, from its event
+// log and for one leadership.
 //
-// Contract: each event is read once. Nothing is read between calls. A call reads for a limited time: first the new events, and then earlier ones.
+// Contract: each event is read once. Nothing is read between calls. A call reads for a limited time: first
+// the new events, and then earlier ones.
 
 import { Mutex } from '@tidemark/async';
 import { isFailure, type Failure } from '@tidemark/core';

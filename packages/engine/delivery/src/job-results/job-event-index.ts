@@ -1,7 +1,7 @@
 // Finds the events of a job in the event log of its queue, for one leadership. The events stay on disk.
 //
-// The index begins at the end of the log, so a caller that waits for a new job never waits for a scan. The earlier part is indexed when a query
-// first needs it. Nothing is read while no query is pending.
+// The index begins at the end of the log, so a caller that waits for a new job never waits for a scan. The
+// earlier part is indexed when a query first needs it. Nothing is read while no query is pending.
 
 import { decodeUtf8, encodeUtf8, isFailure, type Failure } from '@tidemark/core';
 import { jobEventTypeOf, jobEventTypes, type JobEventType } from '@tidemark/queue';
@@ -71,7 +71,9 @@ export class JobEventIndex {
     return found.map(({ offset, kind }) => ({ offset, type: jobEventTypes[kind]! }));
   }
 
-  /** Calls `listener` for each event of the job that `update` indexes. Returns the function that stops this. */
+  /**
+   * Calls `listener` for each event of the job that `update` indexes. Returns the function that stops this.
+   */
   listen(id: string, listener: IndexListener): () => void {
     const listeners = this.#listeners.get(id) ?? new Set();
     this.#listeners.set(id, listeners.add(listener));

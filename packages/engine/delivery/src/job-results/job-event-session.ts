@@ -1,7 +1,9 @@
-// The queries of one client on the event log of a queue. Queries that are ready together share their reads of the log.
+// The queries of one client on the event log of a queue. Queries that are ready together share their reads of
+// the log.
 //
-// Contract: each query gets one result, unless it is cancelled or the session fails. The result reflects at least the events that were committed
-// when the query arrived, so it waits for the transactions that were open then. Events are read only in `next`, which limits their memory.
+// Contract: each query gets one result, unless it is cancelled or the session fails. The result reflects at
+// least the events that were committed when the query arrived, so it waits for the transactions that were
+// open then. Events are read only in `next`, which limits their memory.
 
 import { deferred } from '@tidemark/async';
 import { isFailure, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';

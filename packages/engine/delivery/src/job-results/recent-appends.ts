@@ -1,5 +1,5 @@
-// Remembers the last small appends to a led event log while it has readers. So a reader that keeps up needs no
-// read of the log, and is not woken for a batch that has only state records.
+// Remembers the last small appends to a led event log while it has readers. So a reader that keeps up needs
+// no read of the log, and is not woken for a batch that has only state records.
 //
 // Contract: it is only a cache, of at most 64 KiB. The caller must not use an append before it is committed.
 

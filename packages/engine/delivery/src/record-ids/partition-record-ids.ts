@@ -1,5 +1,5 @@
-// The recent record IDs of one led partition. The log is their only storage, so a record and its ID are stored
-// together or not at all. This class reads the window from the log once, and then follows the appends.
+// The recent record IDs of one led partition. The log is their only storage, so a record and its ID are
+// stored together or not at all. This class reads the window from the log once, and then follows the appends.
 //
 // Contract: after `isClosed`, it holds no memory, and another instance has to be created.
 

@@ -1,5 +1,5 @@
-// Decides which records of a log are jobs for a share group: those that match its bindings and its filter, and, for `read_committed`, are not
-// in an open or an aborted transaction. Control records are never jobs.
+// Decides which records of a log are jobs for a share group: those that match its bindings and its filter,
+// and, for `read_committed`, are not in an open or an aborted transaction. Control records are never jobs.
 
 import {
   failure,

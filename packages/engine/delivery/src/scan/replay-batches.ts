@@ -10,8 +10,8 @@ import { scanRecords, type ScanSource } from './scan-records.ts';
 const POLL_MS = 5;
 
 /**
- * Visits all batches in the range, also those of transactions, and waits for those that are not committed yet.
- * Fails like `scanRecords`, and with LEADER_NOT_AVAILABLE after `sleeper` was closed.
+ * Visits all batches in the range, also those of transactions, and waits for those that are not committed
+ * yet. Fails like `scanRecords`, and with LEADER_NOT_AVAILABLE after `sleeper` was closed.
  */
 export async function replayBatches(
   source: ScanSource,

@@ -1,7 +1,9 @@
-// Reads a range of a led partition for counts, lists, indexes and dead letters. Only deliveries to members read the log in another way.
+// Reads a range of a led partition for counts, lists, indexes and dead letters. Only deliveries to members
+// read the log in another way.
 //
-// Contract: a scan visits offsets in ascending order, each at most once, and none at or above the high watermark. It passes over those that
-// retention has deleted, also during the scan. It pauses between reads, so that it takes at most half of the event loop's time.
+// Contract: a scan visits offsets in ascending order, each at most once, and none at or above the high
+// watermark. It passes over those that retention has deleted, also during the scan. It pauses between reads,
+// so that it takes at most half of the event loop's time.
 
 import { withTimeout } from '@tidemark/async';
 import {
@@ -50,7 +52,10 @@ export interface ScanBudget {
   readonly deadlineMs?: number;
   /** Maximum number of bytes to read. The scan can exceed it by one batch. */
   readonly maxBytes?: number;
-  /** Whether to wait for records that are only in the object store, or to end the scan there. Default: `always`. */
+  /**
+   * Whether to wait for records that are only in the object store, or to end the scan there. Default:
+   * `always`.
+   */
   readonly waitsForStore?: 'always' | 'until-deadline' | 'never';
   /**
    * Replaces the default CPU throttle, to share one throttle among several scans or to get shorter pauses.

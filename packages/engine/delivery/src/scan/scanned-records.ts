@@ -1,4 +1,5 @@
-// The records of one read of a scan. They are views of the log's memory: `copyRecord` makes one that can be kept.
+// The records of one read of a scan. They are views of the log's memory: `copyRecord` makes one that can be
+// kept.
 
 import type { Failure } from '@tidemark/core';
 import { batchBaseOffset, batchRecordCount, RecordCursor, type Codecs } from '@tidemark/record';

@@ -1,7 +1,8 @@
 // Tells members that records which they hold were cancelled, that their group is paused or drained, or that
 // they are fenced. A member with a stream to this broker listens here.
 //
-// Contract: a notice can be lost or repeated. The leader of a partition sends a cancellation again when the member renews the lock, or opens another stream.
+// Contract: a notice can be lost or repeated. The leader of a partition sends a cancellation again when the
+// member renews the lock, or opens another stream.
 
 import type { PartitionIndex, TopicId } from '@tidemark/core';
 

@@ -1,4 +1,5 @@
-// Delivers the records of a share partition in three steps: `read` locks them, `confirm` stores the locks, and `send` makes the last checks.
+// Delivers the records of a share partition in three steps: `read` locks them, `confirm` stores the locks,
+// and `send` makes the last checks.
 //
 // Contract: records that do not reach their member are taken back, and that delivery does not count.
 

@@ -79,7 +79,9 @@ export class InspectionResults {
     return true;
   }
 
-  /** Marks a range of records as deliverable, and the records between it and the previous range as skipped. */
+  /**
+   * Marks a range of records as deliverable, and the records between it and the previous range as skipped.
+   */
   deliver(firstOffset: number, lastOffset: number): void {
     this.#see(firstOffset, lastOffset);
     this.#skipTo(firstOffset);

@@ -35,7 +35,10 @@ export class LeaderState {
   readonly sleeper: Sleeper;
   readonly store: ShareStateStore;
   readonly reader: ShareRecordReader;
-  /** Resolves when the state is loaded, or with the reason why it cannot be. The next three fields are undefined until then. */
+  /**
+   * Resolves when the state is loaded, or with the reason why it cannot be. The next three fields are
+   * undefined until then.
+   */
   readonly loaded: Promise<Failure | undefined>;
   records: SharePartition | undefined;
   deadLetters: PendingDeadLetters | undefined;

@@ -1,4 +1,5 @@
-// Calls from the leaders of partitions to the rate limiter of a share group, which runs on the coordinator of the group's ID in `__share_group_state`.
+// Calls from the leaders of partitions to the rate limiter of a share group, which runs on the coordinator of
+// the group's ID in `__share_group_state`.
 
 import { integer, struct, text } from '@tidemark/codec';
 import { noPermits, type PermitResponse, type ShareStateCoordinator } from '@tidemark/coordinators';

@@ -1,6 +1,7 @@
 // Cancels records of a share partition, and tells the members that hold them.
 //
-// Contract: no member gets records during a cancellation, so its outcome holds even if this broker fails before the state of the group is stored.
+// Contract: no member gets records during a cancellation, so its outcome holds even if this broker fails
+// before the state of the group is stored.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import type { SharePartition } from '@tidemark/queue';

@@ -1,7 +1,8 @@
-// Looks at records before a share group gets them, if the group has a filter, an order or priorities, or if its records expire.
+// Looks at records before a share group gets them, if the group has a filter, an order or priorities, or if
+// its records expire.
 //
-// Contract: yields to other work after a limited time or number of records. The records of a batch that cannot be decoded are delivered, so that the
-// consumer reports the error.
+// Contract: yields to other work after a limited time or number of records. The records of a batch that
+// cannot be decoded are delivered, so that the consumer reports the error.
 
 import { sleep } from '@tidemark/async';
 import type { Clock, ShardTime } from '@tidemark/core';

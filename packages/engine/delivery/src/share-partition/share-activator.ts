@@ -25,7 +25,9 @@ export interface ShareActivatorOptions extends CallContext {
 }
 
 const INTERVAL_MS = 3_000;
-/** A confirmed activation is repeated after this time, because the leader may have dropped the state since. */
+/**
+ * A confirmed activation is repeated after this time, because the leader may have dropped the state since.
+ */
 const CONFIRMED_MS = 30_000;
 
 /**

@@ -1,6 +1,7 @@
 // Fetches records for a member of a share group: takes what is available, or waits until there is something.
 //
-// Contract: nothing polls. A record that becomes available wakes one waiting member; if that member takes something else, it wakes the next.
+// Contract: nothing polls. A record that becomes available wakes one waiting member; if that member takes
+// something else, it wakes the next.
 
 import type { ByteBudget } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
@@ -34,7 +35,10 @@ export interface PendingShareFetch {
   cancel(): void;
 }
 
-/** Maximum size of the records from one partition in a response, as for other consumers (`max.partition.fetch.bytes`). */
+/**
+ * Maximum size of the records from one partition in a response, as for other consumers
+ * (`max.partition.fetch.bytes`).
+ */
 const PARTITION_BYTES = 1024 * 1024;
 /**
  * Minimum wait of a fetch if the group has a rate or concurrency limit. Permits and slots have to be
@@ -218,7 +222,10 @@ export class ShareFetchPath {
     );
   }
 
-  /** Sorts indexes of partitions: the most urgent first, and then the one that has not been first for the longest time. */
+  /**
+   * Sorts indexes of partitions: the most urgent first, and then the one that has not been first for the
+   * longest time.
+   */
   #order(
     indexes: number[],
     partitions: readonly SharePartitionLeader[],

@@ -1,4 +1,5 @@
-// Asks the group coordinator whether a client is a member of its share group. Kafka does not check this, so that any client can take records.
+// Asks the group coordinator whether a client is a member of its share group. Kafka does not check this, so
+// that any client can take records.
 //
 // Contract: a positive response is used for `FRESH_MS`, and longer while the coordinator cannot be reached.
 

@@ -1,7 +1,8 @@
-// Serves one partition to one share group while this broker leads the partition: lets members wait for records, applies their acknowledgements, and
-// stores every change before it responds.
+// Serves one partition to one share group while this broker leads the partition: lets members wait for
+// records, applies their acknowledgements, and stores every change before it responds.
 //
-// Contract: every call settles. After `ended` is set, all calls fail with it, and another instance has to be created.
+// Contract: every call settles. After `ended` is set, all calls fail with it, and another instance has to be
+// created.
 
 import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import {
@@ -197,7 +198,9 @@ export class SharePartitionLeader implements PartitionWatcher {
     return state.records!.urgency(state.time) ?? DEFAULT_PRIORITY;
   }
 
-  /** Where `deliver` would read next. Undefined if it would fail, or while a limit of the group is reached. */
+  /**
+   * Where `deliver` would read next. Undefined if it would fail, or while a limit of the group is reached.
+   */
   async nextRead(member: string, { endsFormerLocks }: AcquireOptions): Promise<NextRead | undefined> {
     if ((await this.#ready(member, endsFormerLocks)) !== undefined) return undefined;
     const { topic, topicId, index } = this.#options.partition;
@@ -316,7 +319,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     state.unlocked();
   }
 
-  /** Whether `deliver` can return something: records or an error. Also true if the state has to be loaded or checked for this member. */
+  /**
+   * Whether `deliver` can return something: records or an error. Also true if the state has to be loaded or
+   * checked for this member.
+   */
   hasUpdates(member: string): boolean {
     return this.#state.ended !== undefined || !this.#state.members.has(member) || this.#canDeliver;
   }
@@ -387,7 +393,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#available();
   }
 
-  /** Called when this broker does not lead the partition any more, when the state was replaced, or on shutdown. */
+  /**
+   * Called when this broker does not lead the partition any more, when the state was replaced, or on
+   * shutdown.
+   */
   end(why: Failure): void {
     const state = this.#state;
     if (state.ended !== undefined) return;

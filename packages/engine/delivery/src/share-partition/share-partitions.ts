@@ -404,7 +404,10 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(progress) && progress.error === 'RESOURCE_NOT_FOUND' ? NOT_STARTED : progress;
   }
 
-  /** Cancels a job of a queue, also if its group does not consume the partition yet. See `ShareControls.cancel`. */
+  /**
+   * Cancels a job of a queue, also if its group does not consume the partition yet. See
+   * `ShareControls.cancel`.
+   */
   async cancel(
     partition: Partition,
     offset: number,
@@ -420,7 +423,10 @@ export class SharePartitions implements LeadershipListener {
     return (await store()) ?? 'cancelled';
   }
 
-  /** Calls `listener` with the cancelled records that the member holds, now and later. Returns a function that removes it. */
+  /**
+   * Calls `listener` with the cancelled records that the member holds, now and later. Returns a function that
+   * removes it.
+   */
   onCancelled(groupId: string, member: string, listener: CancellationListener): () => void {
     const remove = this.#notices.listen(groupId, member, listener);
     for (const leader of this.#groupLeaders(groupId)) leader.sendCancellations(member);

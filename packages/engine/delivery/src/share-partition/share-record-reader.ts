@@ -1,6 +1,7 @@
 // Reads the log of a partition for one share group, and inspects the records if the group needs that.
 //
-// Contract: no read waits for the object store. A download must not delay other partitions of a fetch, or other requests of the group.
+// Contract: no read waits for the object store. A download must not delay other partitions of a fetch, or
+// other requests of the group.
 
 import type { Clock, Offset } from '@tidemark/core';
 import { countRecords, type AcquiredRange, type SharePartition } from '@tidemark/queue';
@@ -100,7 +101,10 @@ export class ShareRecordReader {
       : this.#track(firstOffset, reading);
   }
 
-  /** How much to read for a delivery. A worker that takes one job of a long backlog must not make the broker read a megabyte. */
+  /**
+   * How much to read for a delivery. A worker that takes one job of a long backlog must not make the broker
+   * read a megabyte.
+   */
   bytesFor({ maxBytes, maxRecords, isExact }: AcquireOptions): number {
     if (!isExact) return maxBytes;
     return Math.min(maxBytes, Math.max(MIN_READ_BYTES, Math.ceil(2 * maxRecords * this.#bytesPerRecord)));

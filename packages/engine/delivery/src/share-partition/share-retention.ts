@@ -29,7 +29,9 @@ export interface RetentionHold {
   readonly offset: number;
   /** The size of the segments that retention would remove without this group. */
   readonly bytes: number;
-  /** Set if the group keeps all records because it has not started, or because its state could not be read. */
+  /**
+   * Set if the group keeps all records because it has not started, or because its state could not be read.
+   */
   readonly error: Failure | undefined;
 }
 

@@ -1,8 +1,8 @@
-// The stored state of one share partition, as its leader uses it. It loads the state once, and then carries out
-// the appends and checkpoints that `StateWrites` decides on.
+// The stored state of one share partition, as its leader uses it. It loads the state once, and then carries
+// out the appends and checkpoints that `StateWrites` decides on.
 //
-// Contract: every call settles. After a failed write, or when the state was replaced, `end` is called, and the
-// owner must call `close`.
+// Contract: every call settles. After a failed write, or when the state was replaced, `end` is called, and
+// the owner must call `close`.
 
 import type { Sleeper } from '@tidemark/async';
 import {
@@ -246,7 +246,10 @@ export class ShareStateStore {
     return this.#closed;
   }
 
-  /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
+  /**
+   * Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is
+   * unknown.
+   */
   stored(options?: StoreOptions): Promise<Failure | undefined> {
     const lingers =
       options?.mayLinger === true && !(this.#records!.hasOutcomes && this.journal?.isAwaited === true);
@@ -261,7 +264,10 @@ export class ShareStateStore {
     return this.#request((waiter, nowMs) => this.#writes!.checkpoint(waiter, nowMs));
   }
 
-  /** Stores finished records as available, after which the state has to be loaded again. See `RecordWindow.checkRedelivery` for the errors. */
+  /**
+   * Stores finished records as available, after which the state has to be loaded again. See
+   * `RecordWindow.checkRedelivery` for the errors.
+   */
   redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
     const records = this.#records!;
     const error =
@@ -273,8 +279,9 @@ export class ShareStateStore {
   }
 
   /**
-   * Moves the group, and resolves when that is stored. The state has to be loaded again if records are to be delivered again. Fails with
-   * OFFSET_OUT_OF_RANGE after the end of the log, and with the errors of `SharePartition.skip`. No read may be in progress.
+   * Moves the group, and resolves when that is stored. The state has to be loaded again if records are to be
+   * delivered again. Fails with OFFSET_OUT_OF_RANGE after the end of the log, and with the errors of
+   * `SharePartition.skip`. No read may be in progress.
    */
   async seek(seek: ShareSeek): Promise<Failure | undefined> {
     const { partition, settings } = this.#options;

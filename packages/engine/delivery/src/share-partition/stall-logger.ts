@@ -1,4 +1,5 @@
-// Tells operators that a share group gets no later records of a partition, because too many earlier ones are unfinished.
+// Tells operators that a share group gets no later records of a partition, because too many earlier ones are
+// unfinished.
 
 import { failure, partitionName } from '@tidemark/core';
 import type { SharePartitionStatus } from '@tidemark/queue';

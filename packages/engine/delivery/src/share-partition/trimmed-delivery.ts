@@ -6,7 +6,10 @@ import { batchBaseOffset, batchLastOffset, sliceBatch, toEmptyBatch } from '@tid
 import { fetchedBatches, type BatchTrimmer, type RecordSelector, type ScanMeter } from '@tidemark/replica';
 import type { AcquiredBatches } from './share-leader-types.ts';
 
-/** Whether most records in the batches are not for the member, for example if a worker takes one of many jobs that were added together. */
+/**
+ * Whether most records in the batches are not for the member, for example if a worker takes one of many jobs
+ * that were added together.
+ */
 export const isMostlyUnacquired = ({ acquired, offsetCount }: AcquiredBatches): boolean =>
   2 * countRecords(acquired) < offsetCount;
 

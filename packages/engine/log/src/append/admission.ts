@@ -1,5 +1,5 @@
-// Decides whether a log accepts appends. Contract: while the disk is full, one append at a time is admitted as a probe. If it succeeds, the
-// log accepts appends again.
+// Decides whether a log accepts appends. Contract: while the disk is full, one append at a time is admitted
+// as a probe. If it succeeds, the log accepts appends again.
 
 import { failure, type Failure } from '@tidemark/core';
 import { DISK_FULL_MESSAGE } from '../disk/disk-failure.ts';

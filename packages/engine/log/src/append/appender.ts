@@ -1,6 +1,7 @@
-// The synchronous part of an append: checks producer sequences, assigns offsets in call order, writes the base offset and leader epoch into
-// the caller's bytes, updates segments and indexes, and queues the bytes for the next write. Contract: an append either fails without any
-// change or is queued. No per-record work and no copying.
+// The synchronous part of an append: checks producer sequences, assigns offsets in call order, writes the
+// base offset and leader epoch into the caller's bytes, updates segments and indexes, and queues the bytes
+// for the next write. Contract: an append either fails without any change or is queued. No per-record work
+// and no copying.
 
 import { failure, invariant, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
@@ -44,21 +45,27 @@ export interface AppendOptions {
    */
   readonly leaderEpoch: LeaderEpoch;
   /**
-   * A leader assigns offsets. A follower keeps the offsets in the batches, which must not begin below the log end. They can begin above it
-   * and have gaps between them, because compaction removes batches on the leader. Only the first batch of a log that starts inside it
-   * (`truncateFullyAndStartAt`) can begin below the log end.
+   * A leader assigns offsets. A follower keeps the offsets in the batches, which must not begin below the log
+   * end. They can begin above it and have gaps between them, because compaction removes batches on the
+   * leader. Only the first batch of a log that starts inside it (`truncateFullyAndStartAt`) can begin below
+   * the log end.
    */
   readonly origin: 'leader' | 'follower';
   /**
-   * True: the caller never changes the bytes again, so the tail cache can retain them. False: the caller must not modify them before `written`
-   * settles, and the tail cache copies them.
+   * True: the caller never changes the bytes again, so the tail cache can retain them. False: the caller must
+   * not modify them before `written` settles, and the tail cache copies them.
    */
   readonly handOver?: boolean | undefined;
   /** True: the batches are not expected to be read soon, so the tail cache does not keep them. */
   readonly skipCache?: boolean | undefined;
-  /** True: accept the append regardless of the pending bytes. For callers that have their own limits and cannot handle a rejection. */
+  /**
+   * True: accept the append regardless of the pending bytes. For callers that have their own limits and
+   * cannot handle a rejection.
+   */
   readonly isUrgent?: boolean | undefined;
-  /** True: accept batches above `segment.bytes`. For records that the caller cannot split or reject any more. */
+  /**
+   * True: accept batches above `segment.bytes`. For records that the caller cannot split or reject any more.
+   */
   readonly mayExceedSegment?: boolean | undefined;
 }
 
@@ -70,7 +77,10 @@ export interface AppendInfo {
   readonly logAppendTimeMs: number;
   /** True if an earlier append had the same sequences. The offsets are those of that append. */
   readonly duplicate: boolean;
-  /** Resolves after the write to the page cache. Rejects with KAFKA_STORAGE_ERROR if it failed; nothing was appended then. */
+  /**
+   * Resolves after the write to the page cache. Rejects with KAFKA_STORAGE_ERROR if it failed; nothing was
+   * appended then.
+   */
   readonly written: Promise<void>;
 }
 
@@ -122,7 +132,9 @@ export class Appender {
     return this.#queueAppend(bytes, batches, options);
   }
 
-  /** Starts a new segment unless the active one is empty. Used by retention to remove an old active segment. */
+  /**
+   * Starts a new segment unless the active one is empty. Used by retention to remove an old active segment.
+   */
   roll(): boolean {
     const { segments } = this.#state;
     if (segments.active.sizeBytes === 0) return false;
@@ -153,7 +165,8 @@ export class Appender {
       if (segment.shouldRoll({ sizeBytes, lastOffset, maxTimestamp }, config, nowMs)) {
         if (batch.at > partAt)
           addToWriteGroup(group, segment, partPosition, bytes.subarray(partAt, batch.at));
-        // Name the segment after the previous log end, so that recovery can distinguish a torn segment from a gap left by compaction.
+        // Name the segment after the previous log end, so that recovery can distinguish a torn segment from a
+        // gap left by compaction.
         const isNear = lastOffset - state.nextOffset <= MAX_RELATIVE_OFFSET;
         segment = this.#roll(group, segment, isNear ? state.nextOffset : batchBase);
         partAt = batch.at;
@@ -229,7 +242,10 @@ export class Appender {
     return failure('RECORD_LIST_TOO_LARGE', message);
   }
 
-  /** Checks a follower's batches: they must begin at or above the log end, with increasing offsets and non-decreasing epochs. */
+  /**
+   * Checks a follower's batches: they must begin at or above the log end, with increasing offsets and
+   * non-decreasing epochs.
+   */
   #checkOffsets(batches: readonly AppendBatch[]): Failure | undefined {
     let expected = this.#state.nextOffset;
     let epoch = this.#state.epochs.latest?.epoch ?? -1;
@@ -257,9 +273,10 @@ export class Appender {
   }
 
   /**
-   * Returns undefined if the append can proceed. All batches are checked before any change, each as if the previous ones were appended.
-   * Duplicates are acknowledged only if all batches are duplicates: otherwise the producer could mistake the response for that of a new batch.
-   * Control batches without a producer do not count, because the leader has added them.
+   * Returns undefined if the append can proceed. All batches are checked before any change, each as if the
+   * previous ones were appended. Duplicates are acknowledged only if all batches are duplicates: otherwise
+   * the producer could mistake the response for that of a new batch. Control batches without a producer do
+   * not count, because the leader has added them.
    */
   #checkSequences(batches: readonly AppendBatch[]): AppendResult | undefined {
     const { producers, nextOffset } = this.#state;

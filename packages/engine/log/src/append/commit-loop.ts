@@ -1,6 +1,7 @@
-// The asynchronous part of an append: one gathered write at a time, while later appends collect for the next one. Contract: a group is
-// written completely or not at all. If the disk is full, the log is reverted to its state before the group and the partial write is
-// truncated. Any other error takes the folder offline, and nothing more is written.
+// The asynchronous part of an append: one gathered write at a time, while later appends collect for the next
+// one. Contract: a group is written completely or not at all. If the disk is full, the log is reverted to its
+// state before the group and the partial write is truncated. Any other error takes the folder offline, and
+// nothing more is written.
 
 import { invariant } from '@tidemark/core';
 import { DISK_FULL_MESSAGE, storageError } from '../disk/disk-failure.ts';
@@ -13,7 +14,10 @@ import type { AppendAdmission } from './admission.ts';
 import type { CommitQueue, WriteGroup, RollSnapshot } from './commit-queue.ts';
 
 export interface CommitEvents {
-  /** Called when a group is in the page cache, with its number of records and the producer snapshots of the segments it started. */
+  /**
+   * Called when a group is in the page cache, with its number of records and the producer snapshots of the
+   * segments it started.
+   */
   onWritten(records: number, snapshots: readonly RollSnapshot[]): void;
   /** Called when all queued appends from `nextOffset` on were reverted. */
   onRolledBack(nextOffset: number, error: Error): void;

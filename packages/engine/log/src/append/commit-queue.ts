@@ -1,6 +1,6 @@
-// Appends that wait to be written, in order. They are collected in groups, and each group becomes one write (or two if a segment rolls).
-// Contract: the admission of appends bounds the size. Each group stores the log state before it, so that a failed write can revert this
-// group and all later ones.
+// Appends that wait to be written, in order. They are collected in groups, and each group becomes one write
+// (or two if a segment rolls). Contract: the admission of appends bounds the size. Each group stores the log
+// state before it, so that a failed write can revert this group and all later ones.
 
 import { deferred, type Deferred } from '@tidemark/async';
 import { releaseBytes, retainBytes, unpoolBytes } from '@tidemark/core';
@@ -65,12 +65,18 @@ export class CommitQueue {
     return this.#groups.length === 0 && this.#inFlight === undefined;
   }
 
-  /** The segment that becomes active again if the pending appends cannot be written; undefined if nothing is pending. */
+  /**
+   * The segment that becomes active again if the pending appends cannot be written; undefined if nothing is
+   * pending.
+   */
   get revertible(): Segment | undefined {
     return (this.#inFlight ?? this.#groups[0])?.mark.segment;
   }
 
-  /** Returns the group for the next append of `sizeBytes`. Starts a new one if the last group is full or being written. */
+  /**
+   * Returns the group for the next append of `sizeBytes`. Starts a new one if the last group is full or being
+   * written.
+   */
   open(log: QueuedLog, sizeBytes: number): WriteGroup {
     const last = this.#groups.at(-1);
     if (
@@ -131,7 +137,10 @@ export class CommitQueue {
     return all;
   }
 
-  /** Resolves when the batch that ends at `lastOffset` is written. Used for retries of a batch that is still queued. */
+  /**
+   * Resolves when the batch that ends at `lastOffset` is written. Used for retries of a batch that is still
+   * queued.
+   */
   writtenPromise(lastOffset: number): Promise<void> | undefined {
     if (this.#inFlight !== undefined && lastOffset < this.#inFlight.endOffset) {
       return this.#inFlight.written.promise;

@@ -1,5 +1,6 @@
-// Connects the stages of an append, and decides when the log is synced. Contract: the acknowledgeable end is the flushed offset with
-// `flush.policy=ack` and the written offset with `os`. It decreases only through truncation.
+// Connects the stages of an append, and decides when the log is synced. Contract: the acknowledgeable end is
+// the flushed offset with `flush.policy=ack` and the written offset with `os`. It decreases only through
+// truncation.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { type Failure, invariant, type Offset, TidemarkError, type Timer } from '@tidemark/core';
@@ -77,7 +78,10 @@ export class LogWriter {
     this.#advance();
   }
 
-  /** Call this when a truncation has ended, also if it has failed. Resumes the syncs that `sync.hold` has paused. */
+  /**
+   * Call this when a truncation has ended, also if it has failed. Resumes the syncs that `sync.hold` has
+   * paused.
+   */
   truncated(): void {
     const { nextOffset } = this.#state;
     this.#acknowledgeable = Math.min(this.#acknowledgeable, nextOffset);

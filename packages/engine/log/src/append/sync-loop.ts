@@ -1,6 +1,7 @@
-// Syncs written data: one sync at a time, which covers everything written before it started. Contract: rolled segments and new directory
-// entries are synced before the offsets after them count as flushed. No sync runs during a truncation, because it would report the old log
-// end as flushed. After a failed sync the folder is offline and its files are never synced again (Rebello et al., ATC'20).
+// Syncs written data: one sync at a time, which covers everything written before it started. Contract: rolled
+// segments and new directory entries are synced before the offsets after them count as flushed. No sync runs
+// during a truncation, because it would report the old log end as flushed. After a failed sync the folder is
+// offline and its files are never synced again (Rebello et al., ATC'20).
 
 import { deferred, type Deferred } from '@tidemark/async';
 import { invariant, TidemarkError } from '@tidemark/core';
@@ -45,7 +46,10 @@ export class SyncLoop {
     if (this.#isRequested) this.request();
   }
 
-  /** Resolves when everything below `offset` is durable. The caller must ensure that it gets written, and then call `wrote`. */
+  /**
+   * Resolves when everything below `offset` is durable. The caller must ensure that it gets written, and then
+   * call `wrote`.
+   */
   async through(offset: number): Promise<void> {
     if (this.#context.offline !== undefined) throw TidemarkError.from(this.#context.offline);
     if (this.#state.flushedOffset >= offset) return;

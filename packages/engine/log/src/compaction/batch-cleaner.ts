@@ -31,7 +31,10 @@ type Visit = (record: CompactedRecord) => void;
 /** The result of cleaning a batch: the original if it is unchanged, and undefined if no record is left. */
 export type CleanedBatch = Uint8Array | undefined;
 
-/** Removes replaced records from single batches. Its methods throw or reject with a `TidemarkError` if the batch cannot be read. */
+/**
+ * Removes replaced records from single batches. Its methods throw or reject with a `TidemarkError` if the
+ * batch cannot be read.
+ */
 export class BatchCleaner {
   readonly #context: LogContext;
   readonly #budget: EventLoopBudget;

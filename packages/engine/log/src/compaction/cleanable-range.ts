@@ -1,8 +1,9 @@
-// Determines how much of a compacted log can be cleaned, and whether cleaning is due (Kafka's LogCleanerManager). Contract: only complete
-// segments, and never:
+// Determines how much of a compacted log can be cleaned, and whether cleaning is due (Kafka's
+// LogCleanerManager). Contract: only complete segments, and never:
 // - the active segment
 // - segments above the last stable offset, because the outcome of a transaction may still be unknown
-// - segments above the durable recovery point, where recovery would treat a gap between two segments as a torn write
+// - segments above the durable recovery point, where recovery would treat a gap between two segments as a
+//   torn write
 // - segments with records younger than `min.compaction.lag.ms`
 // - segments in which an earlier pass has stopped at a record ID, until `record.id.window.ms` has passed
 
@@ -23,7 +24,10 @@ export interface CleanableRange {
   readonly endOffset: number;
   /** Bytes that were never cleaned, as a fraction of all bytes in `segments`. */
   readonly dirtyRatio: number;
-  /** Whether the ratio exceeds `min.cleanable.dirty.ratio` or a record has waited longer than `max.compaction.lag.ms`. */
+  /**
+   * Whether the ratio exceeds `min.cleanable.dirty.ratio` or a record has waited longer than
+   * `max.compaction.lag.ms`.
+   */
   readonly isDue: boolean;
   /** Offsets of records that compaction must keep even if a later record has the same key. */
   readonly held?: OffsetSet;
@@ -57,7 +61,8 @@ export async function findCleanableRange(
   for (const [index, segment] of segments.all().entries()) {
     const next = segments.at(index + 1);
     segment.writtenBy(nowMs);
-    // The file of the next segment must exist: if cleaning removes the end of this segment, only the next one's name shows where it ended.
+    // The file of the next segment must exist: if cleaning removes the end of this segment, only the next
+    // one's name shows where it ended.
     if (next === undefined || !next.isCreated) break;
     const end = segments.endOffsetOf(index, nextOffset);
     if (end > limit) break;

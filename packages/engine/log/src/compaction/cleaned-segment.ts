@@ -1,5 +1,6 @@
-// Writes the segment that replaces a group of old ones, batch by batch through one buffer. Contract: the file has the suffix `.cleaned`
-// until `finish`, which syncs it. An existing file of that name is left over from a crash and overwritten.
+// Writes the segment that replaces a group of old ones, batch by batch through one buffer. Contract: the file
+// has the suffix `.cleaned` until `finish`, which syncs it. An existing file of that name is left over from a
+// crash and overwritten.
 
 import { TidemarkError, type DiskFile } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
@@ -28,8 +29,8 @@ export class CleanedSegment {
   }
 
   /**
-   * `old` are the segments to replace. The new segment inherits their times. Otherwise every cleaning would extend the retention of its
-   * records.
+   * `old` are the segments to replace. The new segment inherits their times. Otherwise every cleaning would
+   * extend the retention of its records.
    */
   static async begin(context: LogContext, state: LogState, old: readonly Segment[]): Promise<CleanedSegment> {
     const segment = newSegment(state, old[0]!.baseOffset, old[0]!.createdMs);
@@ -47,7 +48,8 @@ export class CleanedSegment {
   }
 
   /**
-   * Counts the batch and copies it into the buffer. Returns false if the buffer is full; the caller must then pass the batch to `flush`.
+   * Counts the batch and copies it into the buffer. Returns false if the buffer is full; the caller must then
+   * pass the batch to `flush`.
    */
   add(batch: Uint8Array): boolean {
     const { segment } = this;

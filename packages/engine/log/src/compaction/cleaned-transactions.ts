@@ -1,6 +1,7 @@
-// Tracks transactions while a cleaning reads the log from its start (Kafka's CleanedTransactionMetadata). Contract: every batch is passed to
-// `batchRead` or `markerRead` in offset order, and `enter` is called before the first batch of each segment. The log is only cleaned below
-// its last stable offset, so the outcome of every transaction is known.
+// Tracks transactions while a cleaning reads the log from its start (Kafka's CleanedTransactionMetadata).
+// Contract: every batch is passed to `batchRead` or `markerRead` in offset order, and `enter` is called
+// before the first batch of each segment. The log is only cleaned below its last stable offset, so the
+// outcome of every transaction is known.
 
 import type { BatchHeader, ControlRecordType } from '@tidemark/record';
 import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
@@ -46,8 +47,8 @@ export class CleanedTransactions {
   }
 
   /**
-   * Returns whether the transaction has no batches left, so that the marker is no longer needed. Otherwise, the index of the cleaned segment
-   * must contain the returned aborted transaction.
+   * Returns whether the transaction has no batches left, so that the marker is no longer needed. Otherwise,
+   * the index of the cleaned segment must contain the returned aborted transaction.
    */
   markerRead(
     { producerId, lastOffset }: BatchHeader,

@@ -1,8 +1,11 @@
-// Limits of a log folder's cleaner, with Kafka's defaults (CleanerConfig). The owner of the folder decides whether (`log.cleaner.enable`)
-// and when (`log.cleaner.backoff.ms`) the cleaner runs.
+// Limits of a log folder's cleaner, with Kafka's defaults (CleanerConfig). The owner of the folder decides
+// whether (`log.cleaner.enable`) and when (`log.cleaner.backoff.ms`) the cleaner runs.
 
 export interface CleanerSettings {
-  /** `log.cleaner.dedupe.buffer.size`: memory for the keys of one cleaning in bytes, including the overhead per entry. */
+  /**
+   * `log.cleaner.dedupe.buffer.size`: memory for the keys of one cleaning in bytes, including the overhead
+   * per entry.
+   */
   readonly dedupeBufferBytes: number;
   /** `log.cleaner.io.max.bytes.per.second`: limit for reads and writes together. */
   readonly ioBytesPerSecond: number;

@@ -1,14 +1,16 @@
-// One cleaning of one log. First maps each key of the dirty part to its last offset, as far as memory allows. Then rewrites all segments up
-// to there without the records that were replaced by later ones (Kafka's Cleaner).
+// One cleaning of one log. First maps each key of the dirty part to its last offset, as far as memory allows.
+// Then rewrites all segments up to there without the records that were replaced by later ones (Kafka's
+// Cleaner).
 //
 // Contract:
 // - Offsets and order do not change. The last value of each key is kept.
-// - A tombstone is kept until its delete horizon has passed, and then for as long as other replicas may need it (`PurgeTracker.delayMs`). The same
-//   applies to a marker.
-// - Records of aborted transactions are removed. A marker is kept while batches of its transaction are left, and for `delete.retention.ms`
-//   after that, so that a reader that has read some of them also reads the marker.
-// - The last batch of each producer and the last batch of the cleaned part are kept, possibly without records. Without the latter, a
-//   follower might never reach the log end.
+// - A tombstone is kept until its delete horizon has passed, and then for as long as other replicas may need
+//   it (`PurgeTracker.delayMs`). The same applies to a marker.
+// - Records of aborted transactions are removed. A marker is kept while batches of its transaction are left,
+//   and for `delete.retention.ms` after that, so that a reader that has read some of them also reads the
+//   marker.
+// - The last batch of each producer and the last batch of the cleaned part are kept, possibly without
+//   records. Without the latter, a follower might never reach the log end.
 // - Segments are replaced from oldest to newest, so that deleted values are removed before their tombstones.
 // - The log stays dirty from the first held record on. So no later tombstone goes before a held value, and a
 //   later pass removes that value when it is no longer held.
@@ -63,7 +65,10 @@ export class CleaningPass {
   readonly #transactions = new CleanedTransactions();
   /** The map contains all records of the dirty part below this offset. */
   #mappedEnd: number;
-  /** End of the last batch of the current group from which a tombstone or marker was removed; undefined if there is none. */
+  /**
+   * End of the last batch of the current group from which a tombstone or marker was removed; undefined if
+   * there is none.
+   */
   #purgedEnd: number | undefined;
   #delayedBatches = 0;
 
@@ -160,15 +165,18 @@ export class CleaningPass {
     });
   }
 
-  /** Returns the batch unchanged, a smaller batch, or undefined if it can be removed. `into` is the new segment. */
+  /**
+   * Returns the batch unchanged, a smaller batch, or undefined if it can be removed. `into` is the new
+   * segment.
+   */
   #clean(batch: Uint8Array, into: Segment): CleanedBatch | Promise<CleanedBatch> {
     const header = readBatchHeader(batch);
     const isScheduled = isScheduledBatch(header);
     if (header.isControl && !isScheduled) return this.#cleanMarker(batch, header, into);
     if (this.#transactions.batchRead(header)) return this.#withoutRecords(batch, header);
     if (isScheduled) return this.#cleanExpiring(batch, header);
-    // Keys of batches above `#mappedEnd` are not in the map. No delete horizon is set either, because the values deleted by these
-    // tombstones are not removed yet.
+    // Keys of batches above `#mappedEnd` are not in the map. No delete horizon is set either, because the
+    // values deleted by these tombstones are not removed yet.
     if (header.lastOffset >= this.#mappedEnd) return batch;
     const { deleteRetentionMs = DAY_MS } = this.#state.config;
     // Tombstones in the dirty part are never removed, and get a new delete horizon. Any horizon that they

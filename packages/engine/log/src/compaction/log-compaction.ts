@@ -1,6 +1,6 @@
-// Cleans one log: runs a pass, replaces the segments, saves the first dirty offset and handles errors. Contract: a failed disk takes the
-// folder offline. A full disk stops the pass and leaves the log unchanged. A log with data that cannot be cleaned is reported once and
-// skipped until it is reopened, as in Kafka.
+// Cleans one log: runs a pass, replaces the segments, saves the first dirty offset and handles errors.
+// Contract: a failed disk takes the folder offline. A full disk stops the pass and leaves the log unchanged.
+// A log with data that cannot be cleaned is reported once and skipped until it is reopened, as in Kafka.
 
 import { DiskError, failure, TidemarkError, type Failure } from '@tidemark/core';
 import { storageError } from '../disk/disk-failure.ts';

@@ -1,13 +1,16 @@
-// Maps each key in the part of a log that is being cleaned to its last offset. Contract: keys are stored and compared completely, because a
-// hash collision would lose the last value of a key. Memory is limited in bytes, including the overhead per entry. When it is full, new
-// keys are rejected and existing ones are kept.
+// Maps each key in the part of a log that is being cleaned to its last offset. Contract: keys are stored and
+// compared completely, because a hash collision would lose the last value of a key. Memory is limited in
+// bytes, including the overhead per entry. When it is full, new keys are rejected and existing ones are kept.
 
 import { crc32c } from '@tidemark/record';
 
 /** Size of an entry without its key: two slots, hash, key position, key length and offset. */
 const ENTRY_BYTES = 2 * 4 + 4 + 4 + 4 + 8;
 const FIRST_ENTRIES = 4;
-/** The high bits of the hash select one of 64 tables. Growing a single table with millions of keys would block the event loop. */
+/**
+ * The high bits of the hash select one of 64 tables. Growing a single table with millions of keys would block
+ * the event loop.
+ */
 const TABLE_BITS = 6;
 
 export class OffsetMap {
@@ -52,7 +55,10 @@ class KeyTable {
   readonly #limitBytes: number;
   #count = 0;
   #keyBytes = 0;
-  /** Entry number + 1, or 0 if the slot is free. The length is a power of two and at least twice the number of entries. */
+  /**
+   * Entry number + 1, or 0 if the slot is free. The length is a power of two and at least twice the number of
+   * entries.
+   */
   #slots = new Uint32Array(2 * FIRST_ENTRIES);
   #hashes = new Uint32Array(FIRST_ENTRIES);
   #keyAt = new Uint32Array(FIRST_ENTRIES);

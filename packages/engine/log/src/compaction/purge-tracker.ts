@@ -20,7 +20,9 @@ export class PurgeTracker {
    * again for each batch with a horizon.
    */
   delayMs: () => number = () => 0;
-  /** Number of batches whose tombstones or marker the latest complete cleaning kept only because of `delayMs`. */
+  /**
+   * Number of batches whose tombstones or marker the latest complete cleaning kept only because of `delayMs`.
+   */
   delayedBatches = 0;
 
   constructor(logEndOffset: number) {
@@ -58,8 +60,8 @@ export const mayBeCleaned = (context: LogContext, { config, name }: NamedLog): b
   isCompacted(config) || context.firstDirtyOffset(name) !== undefined;
 
 /**
- * Finds the first gap that compaction may have left in consecutive batches that were read from `offset` on. Returns an offset at or below
- * it, or Infinity if there is none.
+ * Finds the first gap that compaction may have left in consecutive batches that were read from `offset` on.
+ * Returns an offset at or below it, or Infinity if there is none.
  */
 export function firstCompactionGap(
   context: LogContext,

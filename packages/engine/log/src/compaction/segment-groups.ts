@@ -1,6 +1,7 @@
-// Groups neighboring segments that are cleaned into one, so that a log does not consist of many small files (Kafka's
-// Cleaner.groupSegmentsBySize). Contract: preserves the order. Before cleaning, a group is within `segment.bytes`, `segment.index.bytes`
-// and the int32 range of relative offsets. A larger segment forms its own group.
+// Groups neighboring segments that are cleaned into one, so that a log does not consist of many small files
+// (Kafka's Cleaner.groupSegmentsBySize). Contract: preserves the order. Before cleaning, a group is within
+// `segment.bytes`, `segment.index.bytes` and the int32 range of relative offsets. A larger segment forms its
+// own group.
 
 import type { LogConfig } from '../log-config.ts';
 import { MAX_RELATIVE_OFFSET, MAX_SEGMENT_BYTES, type Segment } from '../segment/segment.ts';

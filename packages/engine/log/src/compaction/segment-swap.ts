@@ -1,7 +1,7 @@
-// Replaces segments by the cleaned segment made from them. The swap is decided by the durable rename of the new log file from `.cleaned` to
-// `.swap`. Contract: a crash before it leaves the old segments. After it, the new segment is used, because opening the log completes the
-// swap. The old index files are durably removed before the new log file gets its final name. Readers see either the old or the new
-// segments.
+// Replaces segments by the cleaned segment made from them. The swap is decided by the durable rename of the
+// new log file from `.cleaned` to `.swap`. Contract: a crash before it leaves the old segments. After it, the
+// new segment is used, because opening the log completes the swap. The old index files are durably removed
+// before the new log file gets its final name. Readers see either the old or the new segments.
 
 import type { Disk } from '@tidemark/core';
 import { batchLastOffset } from '@tidemark/record';
@@ -23,8 +23,9 @@ import type { Segment } from '../segment/segment.ts';
 const INDEX_KINDS = ['index', 'timeindex'] as const;
 
 /**
- * `cleaned` must be written and synced as `.cleaned`. Returns the files to remove later, or undefined without any change if the log no
- * longer contains the old segments. After a rejection, memory and disk are inconsistent and the folder must go offline.
+ * `cleaned` must be written and synced as `.cleaned`. Returns the files to remove later, or undefined without
+ * any change if the log no longer contains the old segments. After a rejection, memory and disk are
+ * inconsistent and the folder must go offline.
  */
 export async function swapInCleanedSegment(
   context: LogContext,
@@ -44,7 +45,8 @@ export async function swapInCleanedSegment(
     segment.indexes ??= await context.indexes.load(segment, endOffset);
   }
   await state.manifest.withdraw();
-  // This also syncs the name of the next segment. If cleaning removes the end of this segment, only that name shows where it ended.
+  // This also syncs the name of the next segment. If cleaning removes the end of this segment, only that name
+  // shows where it ended.
   await disk.syncDirectory(directory);
   await disk.rename(path + CLEANED_SUFFIX, path + SWAP_SUFFIX);
   await disk.syncDirectory(directory);
@@ -94,7 +96,10 @@ export async function swapInCleanedSegment(
   }
 }
 
-/** Called when a log is opened. Removes incomplete cleaned segments and completes interrupted swaps. Takes and returns the names of its files. */
+/**
+ * Called when a log is opened. Removes incomplete cleaned segments and completes interrupted swaps. Takes and
+ * returns the names of its files.
+ */
 export async function finishSwaps(
   disk: Disk,
   directory: string,
@@ -124,7 +129,8 @@ async function finishSwap(
   for (const name of names) {
     const file = parseSegmentFile(name);
     if (file === undefined || file.kind === 'snapshot') continue;
-    // Old segments after the last batch of the new one contain only replaced records. They can stay and be cleaned again.
+    // Old segments after the last batch of the new one contain only replaced records. They can stay and be
+    // cleaned again.
     const isReplaced = file.baseOffset > baseOffset && file.baseOffset < endOffset;
     const isOldIndex = file.baseOffset === baseOffset && file.kind !== 'log';
     if (isReplaced || isOldIndex) await removeIfExists(disk, `${directory}/${name}`);

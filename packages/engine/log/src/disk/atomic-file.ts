@@ -1,5 +1,6 @@
-// Atomic replacement of files: write a temporary file, sync it, rename it, and sync the directory. Contract: once `replaceFile` resolves,
-// the new content survives a power failure. If it fails, the old content remains.
+// Atomic replacement of files: write a temporary file, sync it, rename it, and sync the directory. Contract:
+// once `replaceFile` resolves, the new content survives a power failure. If it fails, the old content
+// remains.
 
 import { DiskError, type Disk } from '@tidemark/core';
 import { TEMPORARY_SUFFIX } from '../segment/segment-files.ts';

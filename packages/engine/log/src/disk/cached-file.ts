@@ -1,5 +1,6 @@
-// An open file that can lose its descriptor between operations, and opens its path again when it needs one. Contract: written data is synced
-// before the descriptor is closed. The kernel may otherwise forget a failed writeback, and a sync through the next descriptor would succeed.
+// An open file that can lose its descriptor between operations, and opens its path again when it needs one.
+// Contract: written data is synced before the descriptor is closed. The kernel may otherwise forget a failed
+// writeback, and a sync through the next descriptor would succeed.
 
 import { DiskError, invariant, type DiskFile } from '@tidemark/core';
 

@@ -1,6 +1,7 @@
-// Text format of Kafka's checkpoint files: a version line, a count line and one line per entry. There are two kinds: a value per
-// partition (recovery point, log start offset, high watermark, topic ID) and a start offset per leader epoch. Contract: decoding returns undefined
-// for anything that does not match the format exactly, so that corrupt files are detected.
+// Text format of Kafka's checkpoint files: a version line, a count line and one line per entry. There are two
+// kinds: a value per partition (recovery point, log start offset, high watermark, topic ID) and a start
+// offset per leader epoch. Contract: decoding returns undefined for anything that does not match the format
+// exactly, so that corrupt files are detected.
 
 import { decodeUtf8, encodeUtf8, isTopicId, type TopicId } from '@tidemark/core';
 import { parsePartitionName } from '../partition-name.ts';

@@ -1,6 +1,7 @@
-// A Disk on which any number of files can be open with a limited number of file descriptors, like PostgreSQL's virtual file descriptors.
-// Contract: a file needs a descriptor only during an operation, and the least recently used one is closed to stay within the limit. Operations wait
-// while the process has no descriptors left: they never fail with EMFILE.
+// A Disk on which any number of files can be open with a limited number of file descriptors, like
+// PostgreSQL's virtual file descriptors. Contract: a file needs a descriptor only during an operation, and
+// the least recently used one is closed to stay within the limit. Operations wait while the process has no
+// descriptors left: they never fail with EMFILE.
 
 import { Semaphore, sleep } from '@tidemark/async';
 import {
@@ -16,7 +17,10 @@ import {
 import { CachedFile, type DescriptorSource } from './cached-file.ts';
 
 export interface DescriptorCacheOptions {
-  /** Maximum number of descriptors, at least 4. Files that are renamed or removed while they are open can exceed it. */
+  /**
+   * Maximum number of descriptors, at least 4. Files that are renamed or removed while they are open can
+   * exceed it.
+   */
   readonly maxOpenFiles: number;
   /** Operations on files in this directory do not queue behind others. */
   readonly urgentDirectory: string | undefined;

@@ -3,11 +3,12 @@
 import { DiskError, TidemarkError } from '@tidemark/core';
 
 /**
- * - `full`: no space left (ENOSPC, also used for EDQUOT). The partial write is reverted, nothing was acknowledged, and the operation can be
- *   repeated once there is free space.
+ * - `full`: no space left (ENOSPC, also used for EDQUOT). The partial write is reverted, nothing was
+ *   acknowledged, and the operation can be repeated once there is free space.
  * - `refused`: the system did not open or find a file (permissions). Only the log concerned cannot be opened.
- * - `failed`: the disk cannot be trusted and the folder goes offline permanently. A failed sync always belongs here, regardless of its
- *   error code: the kernel may have dropped the data, and another sync would succeed without it (Rebello et al., ATC'20).
+ * - `failed`: the disk cannot be trusted and the folder goes offline permanently. A failed sync always
+ *   belongs here, regardless of its error code: the kernel may have dropped the data, and another sync would
+ *   succeed without it (Rebello et al., ATC'20).
  */
 export type DiskFailure = 'full' | 'refused' | 'failed';
 
@@ -50,7 +51,9 @@ export function isCausedByOpenFailure(thrown: unknown): boolean {
   return cause instanceof DiskError && classifyDiskError(cause) === 'refused';
 }
 
-/** Whether a log was not opened because it has lost records. Another replica or an operator must replace them. */
+/**
+ * Whether a log was not opened because it has lost records. Another replica or an operator must replace them.
+ */
 export function isDataLossError(thrown: unknown): thrown is TidemarkError {
   return thrown instanceof TidemarkError && thrown.error === 'CORRUPT_MESSAGE';
 }

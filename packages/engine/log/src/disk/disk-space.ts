@@ -1,6 +1,6 @@
-// Free space of a log folder: checks for it, and keeps a file in reserve for the small writes that must precede a deletion on a full disk,
-// and for the start of a node.
-// Contract: appends cannot use up the reserve while it is released, and free space refills the reserve before it is reported.
+// Free space of a log folder: checks for it, and keeps a file in reserve for the small writes that must
+// precede a deletion on a full disk, and for the start of a node. Contract: appends cannot use up the reserve
+// while it is released, and free space refills the reserve before it is reported.
 
 import { Mutex } from '@tidemark/async';
 import type { Disk } from '@tidemark/core';

@@ -1,6 +1,8 @@
-// The checkpoint files of a log folder with Kafka's names and format: recovery points, log start offsets, high watermarks and the cleaner's
-// first dirty offsets, and in the same format the flushed offsets and topic IDs of its partitions. Contract: files are replaced atomically, but new topic IDs are appended. Concurrent saves are
-// combined, and each covers everything set before it was requested. Entries of partitions that are not open are kept.
+// The checkpoint files of a log folder with Kafka's names and format: recovery points, log start offsets,
+// high watermarks and the cleaner's first dirty offsets, and in the same format the flushed offsets and topic
+// IDs of its partitions. Contract: files are replaced atomically, but new topic IDs are appended. Concurrent
+// saves are combined, and each covers everything set before it was requested. Entries of partitions that are
+// not open are kept.
 
 import { Mutex } from '@tidemark/async';
 import { DiskError, type Disk, type TopicId } from '@tidemark/core';
@@ -74,7 +76,10 @@ class Checkpoint<V extends number | string> {
     return this.#save(this.#version);
   }
 
-  /** Like `save`, but appends the new entries if it can, so that the cost does not grow with the file. Read it with `decodeAppendedCheckpoint`. */
+  /**
+   * Like `save`, but appends the new entries if it can, so that the cost does not grow with the file. Read it
+   * with `decodeAppendedCheckpoint`.
+   */
   append(): Promise<void> {
     return this.#save(this.#version, true);
   }
@@ -139,8 +144,8 @@ const COMPACTED_FILE = 'compacted-offset-checkpoint';
 const CLEANER_FILE = 'cleaner-offset-checkpoint';
 
 /**
- * Marks an unknown first dirty offset: the log may have been cleaned up to its end. The value is above every log end, so the cleaner treats
- * the whole log as dirty, which is always safe.
+ * Marks an unknown first dirty offset: the log may have been cleaned up to its end. The value is above every
+ * log end, so the cleaner treats the whole log as dirty, which is always safe.
  */
 const UNKNOWN_FIRST_DIRTY = Number.MAX_SAFE_INTEGER;
 
@@ -224,8 +229,9 @@ export class LogDirCheckpoints {
   }
 
   /**
-   * Call this after loading. Marks the first dirty offset as unknown if it was unreadable, or if a cleaned log has lost its recovery point.
-   * Otherwise recovery would take the first gap in that log for a torn write and truncate there.
+   * Call this after loading. Marks the first dirty offset as unknown if it was unreadable, or if a cleaned
+   * log has lost its recovery point. Otherwise recovery would take the first gap in that log for a torn write
+   * and truncate there.
    */
   noteUnknown(names: Iterable<string>): void {
     for (const name of names) {

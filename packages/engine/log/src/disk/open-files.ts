@@ -1,5 +1,5 @@
-// Open file handles of one log folder, shared by readers and writers of the same path. Contract: a handle in use is never closed. Of the
-// unused ones, the most recently used stay open, up to the given limit.
+// Open file handles of one log folder, shared by readers and writers of the same path. Contract: a handle in
+// use is never closed. Of the unused ones, the most recently used stay open, up to the given limit.
 
 import { invariant, type Disk, type DiskFile } from '@tidemark/core';
 

@@ -1,5 +1,6 @@
-// Writes all parts, repeating short writes. Contract: resolves when every byte is written, or rejects with the disk's error. A write
-// without progress means that the disk is full, because a full tmpfs returns short writes before ENOSPC.
+// Writes all parts, repeating short writes. Contract: resolves when every byte is written, or rejects with
+// the disk's error. A write without progress means that the disk is full, because a full tmpfs returns short
+// writes before ENOSPC.
 
 import { DiskError, type DiskFile } from '@tidemark/core';
 

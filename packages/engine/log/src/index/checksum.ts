@@ -1,4 +1,5 @@
-// Kafka's index files have neither a length nor a CRC, so one that has lost entries looks valid. The manifest stores both for each of them.
+// Kafka's index files have neither a length nor a CRC, so one that has lost entries looks valid. The manifest
+// stores both for each of them.
 
 import { crc32c } from '@tidemark/record';
 

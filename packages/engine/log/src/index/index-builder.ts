@@ -1,6 +1,7 @@
-// Rebuilds the indexes of a segment from its log when the index files are missing or invalid. Contract: produces the same entries as
-// appending the batches. Reads only headers without checking the CRC. Stops at the first invalid batch, because later ones cannot be found
-// by offset either. Indexes that end too early are completed instead.
+// Rebuilds the indexes of a segment from its log when the index files are missing or invalid. Contract:
+// produces the same entries as appending the batches. Reads only headers without checking the CRC. Stops at
+// the first invalid batch, because later ones cannot be found by offset either. Indexes that end too early
+// are completed instead.
 
 import type { DiskFile } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
@@ -39,8 +40,8 @@ export async function buildIndexes(
 }
 
 /**
- * Sets the segment's state to its last index entry, if the batch there has the offset of the entry. Otherwise resets it to the start of the
- * segment with empty indexes. Returns whether the index entry was valid.
+ * Sets the segment's state to its last index entry, if the batch there has the offset of the entry. Otherwise
+ * resets it to the start of the segment with empty indexes. Returns whether the index entry was valid.
  */
 export async function resumeFromLastIndexEntry(
   segment: Segment,

@@ -1,5 +1,6 @@
-// Fixed-size index entries in one growing buffer, in the file format, so that writing the file needs no encoding. Contract: entries are
-// added and removed only at the end. The buffer doubles when full. Segment rolls limit its size.
+// Fixed-size index entries in one growing buffer, in the file format, so that writing the file needs no
+// encoding. Contract: entries are added and removed only at the end. The buffer doubles when full. Segment
+// rolls limit its size.
 
 export class IndexEntries {
   readonly entryBytes: number;

@@ -1,6 +1,7 @@
-// Sparse index from offset to file position for one segment (`.index`): int32 offset relative to the base offset, int32 position. Contract:
-// both columns strictly increase. An entry contains the last offset of a batch and the position where that batch begins, as in Kafka's
-// LogSegment.append. A lookup therefore returns the batch with the offset or an earlier one.
+// Sparse index from offset to file position for one segment (`.index`): int32 offset relative to the base
+// offset, int32 position. Contract: both columns strictly increase. An entry contains the last offset of a
+// batch and the position where that batch begins, as in Kafka's LogSegment.append. A lookup therefore returns
+// the batch with the offset or an earlier one.
 
 import { invariant, readInt32, writeInt32 } from '@tidemark/core';
 import { IndexEntries } from './index-entries.ts';
@@ -56,7 +57,10 @@ export class OffsetIndex {
     return entry < 0 ? undefined : this.offsetAt(entry);
   }
 
-  /** The position of the first entry above `offset`. The batch that contains the offset begins there or earlier. */
+  /**
+   * The position of the first entry above `offset`. The batch that contains the offset begins there or
+   * earlier.
+   */
   positionAfter(offset: number): number {
     const entry = this.#floor(offset) + 1;
     return entry < this.count ? this.positionAt(entry) : Infinity;

@@ -1,5 +1,6 @@
-// LRU cache for the indexes of rolled segments, limited in bytes. Contract: invalid index files are reported, rebuilt from the log and
-// written again. Files without a checksum are completed from the log first. No index file is written for a removed segment, although a reader may still use it.
+// LRU cache for the indexes of rolled segments, limited in bytes. Contract: invalid index files are reported,
+// rebuilt from the log and written again. Files without a checksum are completed from the log first. No index
+// file is written for a removed segment, although a reader may still use it.
 
 import { buildIndexes } from './index-builder.ts';
 import type { IndexCache, LogContext } from '../log-context.ts';

@@ -1,5 +1,6 @@
-// Both indexes of one segment, and how much of them is in the files. Contract: the files never contain entries at or above the offset
-// passed to `persist`, so they only refer to synced log data. Newer entries are in memory and can be rebuilt by recovery.
+// Both indexes of one segment, and how much of them is in the files. Contract: the files never contain
+// entries at or above the offset passed to `persist`, so they only refer to synced log data. Newer entries
+// are in memory and can be rebuilt by recovery.
 
 import { DiskError, type Disk } from '@tidemark/core';
 import { readWholeFile } from '../disk/atomic-file.ts';
@@ -74,8 +75,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Writes the missing entries below `offset` to the files and syncs them. Resolves with their checksums. Rejects with the disk's error.
-   * The entries in memory are not affected.
+   * Writes the missing entries below `offset` to the files and syncs them. Resolves with their checksums.
+   * Rejects with the disk's error. The entries in memory are not affected.
    */
   async persist(disk: Disk, directory: string, offset: number): Promise<IndexChecksums> {
     const { baseOffset } = this.offsets;
@@ -108,8 +109,9 @@ export class SegmentIndexes {
 }
 
 /**
- * Loads the indexes of a segment from its files. Returns undefined if a file is missing or invalid: its size is not a multiple of the entry
- * size, the entries do not increase, an entry is beyond the log, or it does not match its checksum.
+ * Loads the indexes of a segment from its files. Returns undefined if a file is missing or invalid: its size
+ * is not a multiple of the entry size, the entries do not increase, an entry is beyond the log, or it does
+ * not match its checksum.
  */
 export async function loadIndexes(
   disk: Disk,

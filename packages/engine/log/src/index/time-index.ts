@@ -1,6 +1,7 @@
-// Sparse index from timestamp to offset for one segment (`.timeindex`): int64 timestamp, int32 offset relative to the base offset.
-// Contract: timestamps strictly increase. An entry contains the largest timestamp up to some point of the segment, and the last offset of
-// the first batch that has it (Kafka's TimeIndex).
+// Sparse index from timestamp to offset for one segment (`.timeindex`): int64 timestamp, int32 offset
+// relative to the base offset. Contract: timestamps strictly increase. An entry contains the largest
+// timestamp up to some point of the segment, and the last offset of the first batch that has it (Kafka's
+// TimeIndex).
 
 import { invariant, readInt32, readInt64, writeInt32, writeInt64 } from '@tidemark/core';
 import { IndexEntries } from './index-entries.ts';
@@ -47,8 +48,8 @@ export class TimeIndex {
   }
 
   /**
-   * All records before the returned offset are older than `timestamp`. It is the offset of the last entry at or below the timestamp, or the
-   * base offset.
+   * All records before the returned offset are older than `timestamp`. It is the offset of the last entry at
+   * or below the timestamp, or the base offset.
    */
   lookup(timestamp: number): number {
     let low = 0;

@@ -19,8 +19,9 @@ export interface BatchWorker {
    */
   readonly inlineBytes: number;
   /**
-   * Runs `runBatchTask` outside the event loop. Never rejects. The batch must stay valid until the promise resolves, and is never modified or
-   * detached. Waiting tasks hold no copy of it, so the caller's limit for the memory of its batches also limits the queue.
+   * Runs `runBatchTask` outside the event loop. Never rejects. The batch must stay valid until the promise
+   * resolves, and is never modified or detached. Waiting tasks hold no copy of it, so the caller's limit for
+   * the memory of its batches also limits the queue.
    */
   run<N extends BatchTaskName>(task: BatchTask<N>): Promise<FinishedTask<N>>;
 }

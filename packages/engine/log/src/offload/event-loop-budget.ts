@@ -32,7 +32,10 @@ export class EventLoopBudget {
     this.#chunkBytes = chunkBytes;
   }
 
-  /** Defined while the budget is used up. Resolves in the next turn. Check again afterwards, because another caller may have been first. */
+  /**
+   * Defined while the budget is used up. Resolves in the next turn. Check again afterwards, because another
+   * caller may have been first.
+   */
   get pause(): Promise<void> | undefined {
     return this.#pause;
   }

@@ -1,5 +1,6 @@
-// The IDs of producers that may have written to a partition although its producer state does not contain them. Contract: `has` is true for every
-// such producer. It can also be true for others, because the IDs are kept as a limited number of ranges.
+// The IDs of producers that may have written to a partition although its producer state does not contain
+// them. Contract: `has` is true for every such producer. It can also be true for others, because the IDs are
+// kept as a limited number of ranges.
 
 /** A range of producer IDs, including both ends. */
 export type ProducerIdRange = readonly [first: number, last: number];

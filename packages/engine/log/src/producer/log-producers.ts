@@ -21,23 +21,26 @@ export class LogProducers {
     this.#state = state;
   }
 
-  /** The idempotent producers that are known, least recently active first, and then those with an open transaction. */
+  /**
+   * The idempotent producers that are known, least recently active first, and then those with an open
+   * transaction.
+   */
   get all(): readonly ProducerEntry[] {
     const all = [...this.#state.producers.entries()];
     return all.filter(({ producerId }) => producerId !== SCHEDULED_PRODUCER_ID);
   }
 
   /**
-   * The first offset from `offset` on at which there may be a batch of scheduled records. Undefined if there is none. See `isScheduledBatch` of
-   * `record`.
+   * The first offset from `offset` on at which there may be a batch of scheduled records. Undefined if there
+   * is none. See `isScheduledBatch` of `record`.
    */
   scheduledFrom(offset: Offset): Offset | undefined {
     return this.#state.producers.scheduledFrom(offset) as Offset | undefined;
   }
 
   /**
-   * The epochs and sequences of the producers of deleted records, for a replica that starts at the log start offset. In the format of a
-   * snapshot, with at most 1,000 producers (143 KB). Undefined if there are none.
+   * The epochs and sequences of the producers of deleted records, for a replica that starts at the log start
+   * offset. In the format of a snapshot, with at most 1,000 producers (143 KB). Undefined if there are none.
    */
   snapshotAtStart(): Uint8Array | undefined {
     const { producers, logStartOffset, nextOffset } = this.#state;
@@ -59,8 +62,8 @@ export class LogProducers {
   }
 
   /**
-   * Whether a producer without state may have written to this log: its state has expired or was evicted, or this replica has never seen its
-   * batches. Otherwise its first batch must have sequence 0.
+   * Whether a producer without state may have written to this log: its state has expired or was evicted, or
+   * this replica has never seen its batches. Otherwise its first batch must have sequence 0.
    */
   mayHaveForgotten(producerId: ProducerId): boolean {
     return this.#state.producers.forgottenAt(this.#state.nextOffset).has(producerId);
@@ -93,7 +96,10 @@ export class LogProducers {
     return this.#state.producers.begins(batch);
   }
 
-  /** Returns the error with which the leader must reject a marker: INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED. */
+  /**
+   * Returns the error with which the leader must reject a marker: INVALID_PRODUCER_EPOCH or
+   * TRANSACTION_COORDINATOR_FENCED.
+   */
   checkMarker(marker: ProducerMarker): Failure | undefined {
     return this.#state.producers.checkMarker(marker);
   }

@@ -1,5 +1,5 @@
-// Rebuilds the producer state at an offset from the latest snapshot at or below it and the batch headers after it. Contract: the result is
-// the same as if exactly the batches below the offset had been appended.
+// Rebuilds the producer state at an offset from the latest snapshot at or below it and the batch headers
+// after it. Contract: the result is the same as if exactly the batches below the offset had been appended.
 
 import { TidemarkError } from '@tidemark/core';
 import {
@@ -54,16 +54,20 @@ interface RebuiltLog {
   readonly producers: ProducerState;
 }
 
-/** Rebuilds the state at `offset` from disk. Resolves with the offset from which batches were read. See `newestSnapshot` for `listed`. */
+/**
+ * Rebuilds the state at `offset` from disk. Resolves with the offset from which batches were read. See
+ * `newestSnapshot` for `listed`.
+ */
 export async function rebuildProducers(
   context: LogContext,
   log: RebuiltLog,
   offset: number,
   listed?: readonly number[],
 ): Promise<number> {
-  // Start at the first segment, not at the log start offset. Batches below the log start offset are not readable, but their producers
-  // continue with the next sequence. A snapshot older than the first segment lacks batches that were removed since. An unknown producer can
-  // continue, but one known with an old sequence would be rejected forever.
+  // Start at the first segment, not at the log start offset. Batches below the log start offset are not
+  // readable, but their producers continue with the next sequence. A snapshot older than the first segment
+  // lacks batches that were removed since. An unknown producer can continue, but one known with an old
+  // sequence would be rejected forever.
   const firstOffset = log.segments.first.baseOffset;
   const newest = await newestSnapshot(context.disk, log.directory, offset, listed);
   const snapshot = newest !== undefined && newest.offset >= firstOffset ? newest : undefined;
@@ -79,9 +83,10 @@ export async function rebuildProducers(
 }
 
 /**
- * Call this after the batches up to `offset` were replayed. A transaction can be open in a snapshot although the cleaner has since purged its
- * marker, and would then block the last stable offset forever. The cleaner keeps a marker while the transaction has a batch, so this ends the
- * transactions that began before a gap and have no batch left.
+ * Call this after the batches up to `offset` were replayed. A transaction can be open in a snapshot although
+ * the cleaner has since purged its marker, and would then block the last stable offset forever. The cleaner
+ * keeps a marker while the transaction has a batch, so this ends the transactions that began before a gap and
+ * have no batch left.
  */
 export async function endPurgedTransactions(
   context: LogContext,
@@ -105,7 +110,8 @@ export async function endPurgedTransactions(
       () => purged.size === 0,
     );
   } catch (error) {
-    // A damaged batch may belong to these transactions, so they stay open. Readers find and report the damage.
+    // A damaged batch may belong to these transactions, so they stay open. Readers find and report the
+    // damage.
     if (error instanceof TidemarkError && error.error === 'CORRUPT_MESSAGE') return;
     throw error;
   }

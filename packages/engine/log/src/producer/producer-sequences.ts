@@ -1,4 +1,5 @@
-// What is known about an idempotent producer, and whether a batch continues or repeats its sequence (KIP-98, KIP-360). Pure.
+// What is known about an idempotent producer, and whether a batch continues or repeats its sequence (KIP-98,
+// KIP-360). Pure.
 
 import { failure, type Failure } from '@tidemark/core';
 
@@ -19,7 +20,10 @@ export interface ProducerBatch {
 export interface ProducerEntry {
   producerId: number;
   epoch: number;
-  /** Oldest first. Contains the last five batches, and more while the earlier ones could still become the latest after a rollback. */
+  /**
+   * Oldest first. Contains the last five batches, and more while the earlier ones could still become the
+   * latest after a rollback.
+   */
   batches: ProducerBatch[];
   /** Number of consecutive sequences, up to the last one of this epoch, that are known to be in the log. */
   contiguous: number;
@@ -27,12 +31,15 @@ export interface ProducerEntry {
   coordinatorEpoch: number;
   /** First offset of the open transaction; -1 if there is none. */
   currentTxnFirstOffset: number;
-  /** The epoch known from the last marker, the start of the last transaction or a snapshot. It remains after a rollback of all batches. */
+  /**
+   * The epoch known from the last marker, the start of the last transaction or a snapshot. It remains after a
+   * rollback of all batches.
+   */
   transactionEpoch: number;
   lastTimestamp: number;
   /**
-   * Monotonic time at which the producer was first found inactive; undefined if it was not checked since its last batch or since the log was
-   * opened.
+   * Monotonic time at which the producer was first found inactive; undefined if it was not checked since its
+   * last batch or since the log was opened.
    */
   silentSinceMs?: number | undefined;
 }

@@ -1,7 +1,8 @@
-// The `.snapshot` file in Kafka's ProducerStateManager format, version 1, with a CRC32C over everything after it. Kafka stores only the
-// latest batch of each producer. The older remembered batches follow in a trailer that Kafka ignores, so that retries of the last five
-// batches are recognized after a restart. The IDs of forgotten producers come last; Kafka's snapshots end before them.
-// Contract: a file with an invalid length or CRC is ignored, and an older snapshot is used.
+// The `.snapshot` file in Kafka's ProducerStateManager format, version 1, with a CRC32C over everything after
+// it. Kafka stores only the latest batch of each producer. The older remembered batches follow in a trailer
+// that Kafka ignores, so that retries of the last five batches are recognized after a restart. The IDs of
+// forgotten producers come last; Kafka's snapshots end before them. Contract: a file with an invalid length
+// or CRC is ignored, and an older snapshot is used.
 
 import { crc32c } from '@tidemark/record';
 import { readInt16, readInt32, readInt64, writeInt16, writeInt32, writeInt64 } from '@tidemark/core';

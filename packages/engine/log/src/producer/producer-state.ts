@@ -1,7 +1,9 @@
-// State of a partition's idempotent producers, used to recognize retries, and of their transactions (KIP-98, KIP-360, KIP-890; Kafka's
-// ProducerAppendInfo). Contract: `check` and `checkMarker` change nothing. `add` and `end` are called in append order. `rollback` reverts the
-// batches of failed writes. The number of producers is limited: beyond it, the least recently used one is forgotten, as if it had expired.
-// Producers with an open transaction are never forgotten. Their number has the same limit, above which new transactions are rejected.
+// State of a partition's idempotent producers, used to recognize retries, and of their transactions (KIP-98,
+// KIP-360, KIP-890; Kafka's ProducerAppendInfo). Contract: `check` and `checkMarker` change nothing. `add`
+// and `end` are called in append order. `rollback` reverts the batches of failed writes. The number of
+// producers is limited: beyond it, the least recently used one is forgotten, as if it had expired. Producers
+// with an open transaction are never forgotten. Their number has the same limit, above which new transactions
+// are rejected.
 
 import { failure, type Failure } from '@tidemark/core';
 import {
@@ -24,7 +26,10 @@ import {
 } from './producer-sequences.ts';
 import type { ProducerSnapshot } from './producer-snapshot.ts';
 
-/** Ends a transaction. `isStrict`: the transaction has version 2, so the epoch must be above that of its records (KIP-1228). */
+/**
+ * Ends a transaction. `isStrict`: the transaction has version 2, so the epoch must be above that of its
+ * records (KIP-1228).
+ */
 export interface ProducerMarker {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -81,7 +86,10 @@ export class ProducerState {
     this.#endOffset = endOffset;
   }
 
-  /** The producers whose open transaction began before a gap in a log that ends at `endOffset`, oldest transaction first. */
+  /**
+   * The producers whose open transaction began before a gap in a log that ends at `endOffset`, oldest
+   * transaction first.
+   */
   openAcrossGap(endOffset: number): readonly ProducerEntry[] {
     const gapOffset = endOffset > this.#endOffset ? this.#endOffset : this.#gapOffset;
     return [...this.#transactions.open.values()].filter((entry) => entry.currentTxnFirstOffset < gapOffset);
@@ -104,7 +112,10 @@ export class ProducerState {
     return oldest;
   }
 
-  /** The first offset of a transaction that is open or whose marker is not below the high watermark; Infinity if there is none. */
+  /**
+   * The first offset of a transaction that is open or whose marker is not below the high watermark; Infinity
+   * if there is none.
+   */
   firstUnstableOffset(highWatermark: number): number {
     return this.#transactions.firstUnstableOffset(highWatermark);
   }
@@ -142,7 +153,10 @@ export class ProducerState {
     return checked.ok && checked.duplicateOf === undefined;
   }
 
-  /** Checks a marker before the leader appends it. A marker can be repeated until the producer begins its next transaction. */
+  /**
+   * Checks a marker before the leader appends it. A marker can be repeated until the producer begins its next
+   * transaction.
+   */
   checkMarker({
     producerId,
     producerEpoch,
@@ -204,7 +218,8 @@ export class ProducerState {
       timestamp: batch.maxTimestamp,
     });
     entry.contiguous = Math.min(MAX_CONTIGUOUS_SEQUENCES, entry.contiguous + batch.lastOffsetDelta + 1);
-    // Remove the oldest batch only once the second oldest is written, so that a rollback leaves the latest written batch.
+    // Remove the oldest batch only once the second oldest is written, so that a rollback leaves the latest
+    // written batch.
     while (
       entry.batches.length > RETAINED_BATCHES_PER_PRODUCER &&
       entry.batches[1]!.lastOffset < writtenOffset
@@ -288,8 +303,9 @@ export class ProducerState {
   }
 
   /**
-   * The epochs and sequences of up to `maxProducers` producers at `offset`, derived from their remembered batches. Prefers producers without a
-   * batch from `offset` on, then recently active ones. Open transactions are left out: replaying their remaining batches opens them again.
+   * The epochs and sequences of up to `maxProducers` producers at `offset`, derived from their remembered
+   * batches. Prefers producers without a batch from `offset` on, then recently active ones. Open transactions
+   * are left out: replaying their remaining batches opens them again.
    */
   sequencesAt(offset: number, maxProducers: number, endOffset: number): ProducerSnapshot {
     const continued: ProducerEntry[] = [];
@@ -325,9 +341,10 @@ export class ProducerState {
   }
 
   /**
-   * Removes producers that were inactive for longer than `expirationMs`. Unlike Kafka, this does not use record timestamps: a producer of
-   * old records would expire while it is active, and its next retry would be appended twice. `nowMs` is monotonic. Returns whether
-   * any was removed. The `keptCount` most recently used producers stay in any case.
+   * Removes producers that were inactive for longer than `expirationMs`. Unlike Kafka, this does not use
+   * record timestamps: a producer of old records would expire while it is active, and its next retry would be
+   * appended twice. `nowMs` is monotonic. Returns whether any was removed. The `keptCount` most recently used
+   * producers stay in any case.
    */
   expire(nowMs: number, expirationMs: number, keptCount = 0): boolean {
     const before = this.#idle.size;

@@ -1,5 +1,5 @@
-// The producer snapshot files of a partition: listing, loading the latest valid one, and removal. Contract: a snapshot at offset S contains
-// the state after all batches below S. Invalid files are ignored.
+// The producer snapshot files of a partition: listing, loading the latest valid one, and removal. Contract: a
+// snapshot at offset S contains the state after all batches below S. Invalid files are ignored.
 
 import type { Disk } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '../disk/atomic-file.ts';
@@ -31,7 +31,10 @@ export function snapshotOffsets(files: readonly string[]): number[] {
   });
 }
 
-/** The latest valid snapshot at or below `offset`. `listed` are the offsets of the files, if the caller knows them. */
+/**
+ * The latest valid snapshot at or below `offset`. `listed` are the offsets of the files, if the caller knows
+ * them.
+ */
 export async function newestSnapshot(
   disk: Disk,
   directory: string,

@@ -1,6 +1,7 @@
-// Reads batches together with the aborted transactions that a reader of committed data must skip (`isolation.level=read_committed`).
-// Contract: both are from the same state of the log. Otherwise a compaction or truncation between the two reads could hide an aborted
-// transaction whose records were already read.
+// Reads batches together with the aborted transactions that a reader of committed data must skip
+// (`isolation.level=read_committed`). Contract: both are from the same state of the log. Otherwise a
+// compaction or truncation between the two reads could hide an aborted transaction whose records were already
+// read.
 
 import { DiskError, failure, TidemarkError, type Failure } from '@tidemark/core';
 import { isDataLossError } from '../disk/disk-failure.ts';

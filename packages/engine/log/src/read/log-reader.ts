@@ -1,7 +1,8 @@
-// Reads complete batches starting at an offset: synchronously from the tail cache, otherwise with one index lookup and one sequential read.
-// Contract: never splits a batch and never returns one that ends at or above the limit. Fails with CORRUPT_MESSAGE if the offsets, length
-// or CRC of a batch on disk are invalid. The CRC does not cover the base offset, so that is compared with the index and the adjacent batches.
-// A read that fails in this way is repeated once. If it fails again, the log counts as damaged.
+// Reads complete batches starting at an offset: synchronously from the tail cache, otherwise with one index
+// lookup and one sequential read. Contract: never splits a batch and never returns one that ends at or above
+// the limit. Fails with CORRUPT_MESSAGE if the offsets, length or CRC of a batch on disk are invalid. The CRC
+// does not cover the base offset, so that is compared with the index and the adjacent batches. A read that
+// fails in this way is repeated once. If it fails again, the log counts as damaged.
 
 import {
   type BufferLease,

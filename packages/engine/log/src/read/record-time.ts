@@ -1,5 +1,6 @@
-// Finds a record by timestamp in one batch. Contract: the result is exact if the batch can be decompressed. Without codecs, a compressed
-// batch yields its first offset, which is at or before the record. Throws if the batch cannot be read.
+// Finds a record by timestamp in one batch. Contract: the result is exact if the batch can be decompressed.
+// Without codecs, a compressed batch yields its first offset, which is at or before the record. Throws if the
+// batch cannot be read.
 
 import { TidemarkError, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {

@@ -1,7 +1,9 @@
-// Keeps the latest batches of each partition in memory, so that reads near the log end need no disk access. All partitions of a folder
-// share one budget, and the oldest append is evicted first. Contract: the budget counts the memory that is really retained. A view keeps
-// its whole buffer alive, so a buffer is charged completely, once, as long as the cache contains a view of it. A small view of a large
-// buffer is copied instead. Small appends are joined, so that the garbage collector has few entries to trace and readers get them as one part.
+// Keeps the latest batches of each partition in memory, so that reads near the log end need no disk access.
+// All partitions of a folder share one budget, and the oldest append is evicted first. Contract: the budget
+// counts the memory that is really retained. A view keeps its whole buffer alive, so a buffer is charged
+// completely, once, as long as the cache contains a view of it. A small view of a large buffer is copied
+// instead. Small appends are joined, so that the garbage collector has few entries to trace and readers get
+// them as one part.
 
 import { type BufferPool, isSparseView, releaseBytes, retainBytes, SLAB_BYTES } from '@tidemark/core';
 import { batchBaseOffset, batchLastOffset, batchSizeBytes } from '@tidemark/record';
@@ -106,8 +108,8 @@ export class TailCache {
   }
 
   /**
-   * Adds a written append. `isOwned`: the bytes will not change, so they need not be copied. An append that does not follow the last one
-   * clears the cache first.
+   * Adds a written append. `isOwned`: the bytes will not change, so they need not be copied. An append that
+   * does not follow the last one clears the cache first.
    */
   add(bytes: Uint8Array, baseOffset: number, endOffset: number, isOwned: boolean): void {
     if (this.#entries.length > this.#head && this.#entries.at(-1)!.endOffset !== baseOffset) this.clear();
@@ -176,8 +178,8 @@ export class TailCache {
   }
 
   /**
-   * Returns the batches from the one that contains `offset` on whose last offset is below `limit`. The caller must check that `offset` is
-   * not below `startOffset`. The parts are borrowed.
+   * Returns the batches from the one that contains `offset` on whose last offset is below `limit`. The caller
+   * must check that `offset` is not below `startOffset`. The parts are borrowed.
    */
   read(offset: number, limit: number, maxBytes: number, atLeastOne: boolean): BatchRange {
     const shared = this.#shared;
@@ -226,7 +228,10 @@ export class TailCache {
   }
 }
 
-/** The complete batches in `bytes`, from the one that contains `offset` on, that end below `limit` and fit into `maxBytes`. */
+/**
+ * The complete batches in `bytes`, from the one that contains `offset` on, that end below `limit` and fit
+ * into `maxBytes`.
+ */
 export function sliceBatches(
   bytes: Uint8Array,
   offset: number,

@@ -1,6 +1,6 @@
-// Finds offsets by time: the first record at or after a timestamp, and the record with the largest timestamp (Kafka's ListOffsets).
-// Contract: the time index selects a position in one segment, a scan of batch headers finds the batch, and only that batch is decoded.
-// Unwritten appends are ignored.
+// Finds offsets by time: the first record at or after a timestamp, and the record with the largest timestamp
+// (Kafka's ListOffsets). Contract: the time index selects a position in one segment, a scan of batch headers
+// finds the batch, and only that batch is decoded. Unwritten appends are ignored.
 
 import { DiskError, TidemarkError } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
@@ -75,9 +75,9 @@ export class TimeLookup {
   }
 
   /**
-   * Effective write time of the segment's youngest record, for retention and `min.compaction.lag.ms`: the largest timestamp of the
-   * remaining records. Records without a timestamp count from the time they were written. If it is unknown whether there are any, assumes
-   * so (see `learnUntimed`).
+   * Effective write time of the segment's youngest record, for retention and `min.compaction.lag.ms`: the
+   * largest timestamp of the remaining records. Records without a timestamp count from the time they were
+   * written. If it is unknown whether there are any, assumes so (see `learnUntimed`).
    */
   async newestTime(segment: Segment): Promise<number> {
     const { logStartOffset, writtenOffset } = this.#state;
@@ -159,7 +159,10 @@ export class TimeLookup {
     return offset >= this.#state.logStartOffset;
   }
 
-  /** The largest timestamp of records at or above `from` and the log start offset in batches that end below `limit`; -1 if there is none. */
+  /**
+   * The largest timestamp of records at or above `from` and the log start offset in batches that end below
+   * `limit`; -1 if there is none.
+   */
   async #largestBelow(segment: Segment, limit: number, from = 0): Promise<number> {
     const start = this.#startFrom(from);
     const largest = await this.largestTimestamp(segment);

@@ -1,5 +1,5 @@
-// Marker for a clean shutdown of a log folder with all data on disk (required for KIP-966). Contract: the marker is durably removed before
-// anything is appended, so it never applies to a later run.
+// Marker for a clean shutdown of a log folder with all data on disk (required for KIP-966). Contract: the
+// marker is durably removed before anything is appended, so it never applies to a later run.
 
 import { decodeUtf8, encodeUtf8, type BrokerEpoch, type Disk } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '../disk/atomic-file.ts';

@@ -1,5 +1,6 @@
-// Finds segments that are missing, too short or overwritten when a log is opened. Readers would otherwise skip their records silently.
-// Contract: changes no file, and reads only the beginning of each segment, and the end of segments that the manifest does not describe.
+// Finds segments that are missing, too short or overwritten when a log is opened. Readers would otherwise
+// skip their records silently. Contract: changes no file, and reads only the beginning of each segment, and
+// the end of segments that the manifest does not describe.
 
 import { TidemarkError } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, batchMagic } from '@tidemark/record';
@@ -9,7 +10,10 @@ import { endOfSegment } from '../segment/segment-end.ts';
 import { segmentFileName } from '../segment/segment-files.ts';
 import { MAX_RELATIVE_OFFSET, type Segment, type StoredSegment } from '../segment/segment.ts';
 
-/** The error for a log that cannot be opened without losing or resurrecting records. `what` completes "The log NAME". */
+/**
+ * The error for a log that cannot be opened without losing or resurrecting records. `what` completes "The log
+ * NAME".
+ */
 export function dataLossError(name: string, what: string): TidemarkError {
   return new TidemarkError('CORRUPT_MESSAGE', `The log ${name} ${what}.`);
 }

@@ -1,5 +1,5 @@
-// Start offset of each leader epoch. Used by followers for truncation (KIP-101, KIP-279) and by consumers for validation (KIP-320).
-// Contract: epochs and start offsets both increase.
+// Start offset of each leader epoch. Used by followers for truncation (KIP-101, KIP-279) and by consumers for
+// validation (KIP-320). Contract: epochs and start offsets both increase.
 
 import { invariant } from '@tidemark/core';
 import type { EpochEntry } from '../disk/checkpoint-file.ts';
@@ -9,7 +9,10 @@ export class LeaderEpochCache {
   /** True if the entries differ from those in the file. */
   isDirty = false;
 
-  /** `entries` come from the file. Entries out of order are dropped, because the batches contain their epochs too. */
+  /**
+   * `entries` come from the file. Entries out of order are dropped, because the batches contain their epochs
+   * too.
+   */
   constructor(entries: readonly EpochEntry[] = []) {
     this.#entries = [];
     for (const entry of entries) {
@@ -48,9 +51,10 @@ export class LeaderEpochCache {
   }
 
   /**
-   * Returns the largest epoch at or below the requested one with its end offset, which is the start of the next epoch, or `logEndOffset`
-   * for the latest one. Returns undefined if the epoch is above the latest one or the cache is empty. An epoch below all known ones is
-   * returned itself, with the start of the first one as its end.
+   * Returns the largest epoch at or below the requested one with its end offset, which is the start of the
+   * next epoch, or `logEndOffset` for the latest one. Returns undefined if the epoch is above the latest one
+   * or the cache is empty. An epoch below all known ones is returned itself, with the start of the first one
+   * as its end.
    */
   endOffsetFor(
     epoch: number,

@@ -1,6 +1,7 @@
-// The manifest of a log lists what its directory must contain, so that recovery can distinguish a lost file from one that never existed. Contract:
-// it may lag behind the log, but never claims more than is durable. It is therefore withdrawn before a listed segment is cut or replaced.
-// Without a manifest, the indexes are verified against the log.
+// The manifest of a log lists what its directory must contain, so that recovery can distinguish a lost file
+// from one that never existed. Contract: it may lag behind the log, but never claims more than is durable. It
+// is therefore withdrawn before a listed segment is cut or replaced. Without a manifest, the indexes are
+// verified against the log.
 
 import { decodeUtf8, DiskError, encodeUtf8 } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';

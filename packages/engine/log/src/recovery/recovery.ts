@@ -1,7 +1,7 @@
-// Opens the log of one partition from disk. Checks the data above the
-// recovery point, truncates torn writes, and updates indexes, epochs and producer state up to the log end. Contract: repeated recoveries
-// find the same log. All remaining data is synced before anything is appended after it. A log that has lost synced records
-// is not opened, and its segments are left as they are.
+// Opens the log of one partition from disk. Checks the data above the recovery point, truncates torn writes,
+// and updates indexes, epochs and producer state up to the log end. Contract: repeated recoveries find the
+// same log. All remaining data is synced before anything is appended after it. A log that has lost synced
+// records is not opened, and its segments are left as they are.
 
 import { invariant } from '@tidemark/core';
 import { batchBaseOffset, batchLeaderEpoch } from '@tidemark/record';
@@ -51,7 +51,9 @@ export interface RecoveryOptions {
   readonly config: LogConfig;
   /** The files in the directory, sorted by name. */
   readonly files: readonly string[];
-  /** The folder was closed cleanly, so everything is synced, and the recovery point is in the last segment. */
+  /**
+   * The folder was closed cleanly, so everything is synced, and the recovery point is in the last segment.
+   */
   readonly isClean: boolean;
   readonly recoveryPoint: number;
   /** The log was synced at least up to here. */
@@ -60,9 +62,15 @@ export interface RecoveryOptions {
   readonly logStartOffset: number | undefined;
   /** The log must reach this offset, because the records below it were acknowledged as synced. */
   readonly acknowledgedOffset: number;
-  /** An operator has accepted that records are lost. Each segment is then cut at its first invalid batch, and the later ones are kept. */
+  /**
+   * An operator has accepted that records are lost. Each segment is then cut at its first invalid batch, and
+   * the later ones are kept.
+   */
   readonly acceptsLoss: boolean;
-  /** Segments below this offset may have been cleaned, so there can be gaps between them. 0 if none were cleaned. */
+  /**
+   * Segments below this offset may have been cleaned, so there can be gaps between them. 0 if none were
+   * cleaned.
+   */
   readonly cleanedEndOffset: number;
   /** Some segments may have been cleaned, on this broker or on the one they were copied from. */
   readonly mayHaveGaps: boolean;
@@ -263,7 +271,10 @@ class Recovery {
     return header !== undefined && batchBaseOffset(header, 0) < startOffset ? startOffset : 0;
   }
 
-  /** Compares the segments with the manifest, and notes which of their indexes have a checksum. The scan begins in segment `index` at `from`. */
+  /**
+   * Compares the segments with the manifest, and notes which of their indexes have a checksum. The scan
+   * begins in segment `index` at `from`.
+   */
   async #checkSegments(
     listed: LogRecoveryManifest['segments'],
     index: number,
@@ -366,7 +377,10 @@ class Recovery {
     this.#isRepaired = from > this.#segments.first.baseOffset && !hasAllFiles;
   }
 
-  /** Scans the segments from `index` on, up to the first invalid data. Returns the log end offset and the index of its segment. */
+  /**
+   * Scans the segments from `index` on, up to the first invalid data. Returns the log end offset and the
+   * index of its segment.
+   */
   async #scanFrom(
     index: number,
     from: number,
@@ -421,8 +435,9 @@ class Recovery {
   }
 
   /**
-   * Whether a segment can follow one that ends at `endOffset`. A gap is valid if the cleaner left it, or if it is so wide that the next
-   * batch did not fit into the previous segment. Any other gap is a write lost in the crash.
+   * Whether a segment can follow one that ends at `endOffset`. A gap is valid if the cleaner left it, or if
+   * it is so wide that the next batch did not fit into the previous segment. Any other gap is a write lost in
+   * the crash.
    */
   #follows(before: Segment, segment: Segment, endOffset: number): boolean {
     const { recoveryPoint, cleanedEndOffset, mayHaveGaps } = this.#options;
@@ -432,7 +447,10 @@ class Recovery {
     return segment.baseOffset - before.baseOffset > MAX_RELATIVE_OFFSET;
   }
 
-  /** Truncates the last segment's file and syncs everything that was scanned, because it counts as flushed from now on. */
+  /**
+   * Truncates the last segment's file and syncs everything that was scanned, because it counts as flushed
+   * from now on.
+   */
   async #settle(index: number): Promise<void> {
     const { disk, files } = this.#context;
     for (const segment of this.#segments.slice(index, this.#segments.count)) {

@@ -1,6 +1,7 @@
-// Scans a segment after a shutdown, from a position known to be valid to its end, and updates its state in memory. Contract: above the
-// recovery point, everything from the first invalid or out-of-order batch on is excluded. Corrupt batches below it were synced, so they are
-// counted but never truncated; reading them fails.
+// Scans a segment after a shutdown, from a position known to be valid to its end, and updates its state in
+// memory. Contract: above the recovery point, everything from the first invalid or out-of-order batch on is
+// excluded. Corrupt batches below it were synced, so they are counted but never truncated; reading them
+// fails.
 
 import { TidemarkError } from '@tidemark/core';
 import {
@@ -47,8 +48,9 @@ export interface SegmentScanOptions {
 }
 
 /**
- * Loads the indexes of a segment and keeps the entries below `offset`, so that a scan can begin at the last one. Uses empty indexes, so
- * that the scan begins at 0, if there is no such entry or the files cannot be verified. Resolves with whether the files were used.
+ * Loads the indexes of a segment and keeps the entries below `offset`, so that a scan can begin at the last
+ * one. Uses empty indexes, so that the scan begins at 0, if there is no such entry or the files cannot be
+ * verified. Resolves with whether the files were used.
  */
 export async function loadTrustedIndexes(
   context: LogContext,
@@ -131,8 +133,8 @@ async function scanBatches(
     const timestamp = batchMaxTimestamp(bytes, at);
     segment.account(lastOffset, timestamp, scanner.sizeBytes, batchRecordCount(bytes, at));
     epochs.assign(batchLeaderEpoch(bytes, at), baseOffset);
-    // Compare the last offset, because a recovery point that was lowered to a log start offset can be inside a batch. That batch is not in
-    // the producer state yet.
+    // Compare the last offset, because a recovery point that was lowered to a log start offset can be inside
+    // a batch. That batch is not in the producer state yet.
     if (lastOffset >= options.producersFrom) {
       const aborted = replayProducer(producers, bytes, at, baseOffset, lastOffset);
       if (aborted !== undefined) segment.aborted.add(aborted);

@@ -1,6 +1,7 @@
-// Truncates a log: at its end, for a follower whose log has diverged, or completely, to restart at another offset. Contract: the order
-// guarantees that a crash leaves either the old or the new log. First withdraw the manifest and lower the recovery point, then remove files from newest to
-// oldest, then sync the truncated file and the directory. Appends are allowed only after that.
+// Truncates a log: at its end, for a follower whose log has diverged, or completely, to restart at another
+// offset. Contract: the order guarantees that a crash leaves either the old or the new log. First withdraw
+// the manifest and lower the recovery point, then remove files from newest to oldest, then sync the truncated
+// file and the directory. Appends are allowed only after that.
 
 import { deferred } from '@tidemark/async';
 import { DiskError, invariant } from '@tidemark/core';
@@ -18,8 +19,9 @@ import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import { readFirstTimestamp, scanSegment } from './segment-recovery.ts';
 
 /**
- * The new log end: the end of the last batch that ends at or below `offset`, with its segment and file position. This is also where a
- * recovery would find the log end, so it can be below a gap left by compaction.
+ * The new log end: the end of the last batch that ends at or below `offset`, with its segment and file
+ * position. This is also where a recovery would find the log end, so it can be below a gap left by
+ * compaction.
  */
 interface Cut {
   readonly index: number;
@@ -28,8 +30,8 @@ interface Cut {
 }
 
 /**
- * The log must be quiet: nothing is queued, being written or being synced. `offset` must be at or above the log start offset and below the
- * log end.
+ * The log must be quiet: nothing is queued, being written or being synced. `offset` must be at or above the
+ * log start offset and below the log end.
  */
 export async function truncateLog(context: LogContext, state: LogState, offset: number): Promise<void> {
   const cut = await findCut(context, state, offset);
@@ -70,7 +72,8 @@ async function cutAt(context: LogContext, state: LogState, cut: Cut): Promise<vo
 }
 
 /**
- * Removes everything and restarts the log at `offset`, in a segment that can contain batches from `baseOffset` on. The log must be quiet.
+ * Removes everything and restarts the log at `offset`, in a segment that can contain batches from
+ * `baseOffset` on. The log must be quiet.
  */
 export async function truncateFully(
   context: LogContext,
@@ -98,8 +101,8 @@ async function beginAt(
 ): Promise<void> {
   state.tail.clear();
   await removeSegmentFiles(context, state.segments.removeAfter(0));
-  // Remove the first segment last, after the removal of the others is durable. If one of the others survived a crash without it, the log
-  // would start there.
+  // Remove the first segment last, after the removal of the others is durable. If one of the others survived
+  // a crash without it, the log would start there.
   await context.disk.syncDirectory(state.directory);
   await removeSegmentFiles(context, state.segments.removeAfter(-1));
   state.segments.push(newSegment(state, baseOffset, context.clock.wallMs()));

@@ -1,6 +1,7 @@
-// Advances the log start offset and removes the segments below it. Contract: their producers are saved first. The new log start offset is durable before the first file is
-// renamed, so that a crash never leaves a gap in the log. On a full disk it cannot be saved; then the segments are renamed one by one, with
-// a sync after each. Files are removed `file.delete.delay.ms` after they were renamed.
+// Advances the log start offset and removes the segments below it. Contract: their producers are saved first.
+// The new log start offset is durable before the first file is renamed, so that a crash never leaves a gap in
+// the log. On a full disk it cannot be saved; then the segments are renamed one by one, with a sync after
+// each. Files are removed `file.delete.delay.ms` after they were renamed.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { DiskError, invariant, TidemarkError, type Timer } from '@tidemark/core';
@@ -37,7 +38,10 @@ export class LogRetention {
     this.#times = times;
   }
 
-  /** Whether all segments, including the active one, have expired, or the active one has reached `maxActiveMs`. */
+  /**
+   * Whether all segments, including the active one, have expired, or the active one has reached
+   * `maxActiveMs`.
+   */
   async isActiveExpired(nowMs: number, highWatermark: number): Promise<boolean> {
     const { segments, config } = this.#state;
     if (segments.active.sizeBytes === 0) return false;
@@ -66,8 +70,9 @@ export class LogRetention {
   }
 
   /**
-   * Removes expired segments and returns their number. Keeps the segments from `revertible()` on: while writes are pending, a full disk can
-   * revert the log to that segment. Keeps the records from `keptFrom()` on.
+   * Removes expired segments and returns their number. Keeps the segments from `revertible()` on: while
+   * writes are pending, a full disk can revert the log to that segment. Keeps the records from `keptFrom()`
+   * on.
    */
   async run(
     nowMs: number,
@@ -98,7 +103,8 @@ export class LogRetention {
   async startAt(offset: number): Promise<void> {
     const { segments, flushedOffset, logStartOffset } = this.#state;
     if (offset <= logStartOffset) {
-      // The offset may have been advanced while the disk was full. Nothing is written if it is already durable.
+      // The offset may have been advanced while the disk was full. Nothing is written if it is already
+      // durable.
       if (logStartOffset > 0) await this.#saveStart();
       return;
     }

@@ -1,6 +1,7 @@
-// Decides whether retention can remove a segment: because of the log size, its age, or because it is below the log start offset (Kafka's
-// UnifiedLog.deleteOldSegments). Contract: call this from the oldest segment on and stop at the first one to keep. Segments above the high
-// watermark are always kept. The caller must roll the active segment before removing it.
+// Decides whether retention can remove a segment: because of the log size, its age, or because it is below
+// the log start offset (Kafka's UnifiedLog.deleteOldSegments). Contract: call this from the oldest segment on
+// and stop at the first one to keep. Segments above the high watermark are always kept. The caller must roll
+// the active segment before removing it.
 
 import type { LogConfig } from '../log-config.ts';
 

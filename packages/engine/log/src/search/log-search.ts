@@ -1,5 +1,6 @@
-// Lets searches skip batches of closed segments that cannot have a matching record. Contract: search indexes are only a cache. If one is
-// missing, damaged, outdated or cannot be written, searches read the log, with the same result.
+// Lets searches skip batches of closed segments that cannot have a matching record. Contract: search indexes
+// are only a cache. If one is missing, damaged, outdated or cannot be written, searches read the log, with
+// the same result.
 
 import { DiskError, type Disk, type Offset } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, type SearchTerm } from '@tidemark/record';
@@ -63,8 +64,8 @@ export class LogSearch {
   }
 
   /**
-   * Creates the index of the segment that begins at `baseOffset`, if it can have one. Returns false if it could not be written, so that it is
-   * only in memory.
+   * Creates the index of the segment that begins at `baseOffset`, if it can have one. Returns false if it
+   * could not be written, so that it is only in memory.
    */
   async index(baseOffset: Offset, options: IndexingOptions): Promise<boolean> {
     const closed = this.#closedAt(baseOffset);
@@ -174,7 +175,10 @@ export class LogSearch {
     }
   }
 
-  /** Returns false if the disk is full, or does not let the file be created. Any other failed write takes the folder offline. */
+  /**
+   * Returns false if the disk is full, or does not let the file be created. Any other failed write takes the
+   * folder offline.
+   */
   async #save(segment: Segment, bytes: Uint8Array): Promise<boolean> {
     const { disk } = this.#context;
     const path = pathOf(segment);

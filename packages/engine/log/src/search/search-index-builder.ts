@@ -1,5 +1,6 @@
-// Builds the search index of a closed segment from its log file. Contract: batches whose records cannot be read, for example because they are too
-// large, are in blocks without a filter, so that searches read them and report the error.
+// Builds the search index of a closed segment from its log file. Contract: batches whose records cannot be
+// read, for example because they are too large, are in blocks without a filter, so that searches read them
+// and report the error.
 
 import type { DiskFile } from '@tidemark/core';
 import {

@@ -1,8 +1,10 @@
-// The search index of a closed segment. The segment is divided into blocks of consecutive batches, each with a Bloom filter of the terms of all
-// its records: keys, and headers with their values. Contract: it never rules out a record of the segment whose identity it has.
+// The search index of a closed segment. The segment is divided into blocks of consecutive batches, each with
+// a Bloom filter of the terms of all its records: keys, and headers with their values. Contract: it never
+// rules out a record of the segment whose identity it has.
 //
-// Format, in big-endian order: magic, version, identity of the segment, number of blocks; for each block its end offset, its size in the log and
-// the size of its filter (0: it may contain anything); the filters; CRC32C of everything before.
+// Format, in big-endian order: magic, version, identity of the segment, number of blocks; for each block its
+// end offset, its size in the log and the size of its filter (0: it may contain anything); the filters;
+// CRC32C of everything before.
 
 import { readInt32, readInt64, readUint32, writeInt32, writeInt64, type Offset } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, crc32c } from '@tidemark/record';
@@ -44,8 +46,8 @@ export interface SegmentIdentity {
   readonly endOffset: number;
   readonly sizeBytes: number;
   /**
-   * Position and header of the last batch. The header contains its leader epoch and CRC. Logs with the same batch at the same offset are the same
-   * up to there.
+   * Position and header of the last batch. The header contains its leader epoch and CRC. Logs with the same
+   * batch at the same offset are the same up to there.
    */
   readonly lastPosition: number;
   readonly lastHeader: Uint8Array;

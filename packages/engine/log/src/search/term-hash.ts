@@ -1,5 +1,5 @@
-// Hashes the terms of records: two 32-bit numbers, from which a Bloom filter derives all of its bits. The values are stored in search indexes,
-// so a change needs a new version of their format.
+// Hashes the terms of records: two 32-bit numbers, from which a Bloom filter derives all of its bits. The
+// values are stored in search indexes, so a change needs a new version of their format.
 
 import type { SearchTerm } from '@tidemark/record';
 

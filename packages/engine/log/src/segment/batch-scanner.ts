@@ -1,6 +1,7 @@
-// Iterates over the batches of a log file from a position on, with large sequential reads into one reused buffer. Contract: no allocation
-// per batch. After `next` returns 'batch', the getters describe the batch until the next call. After 'fill', the caller awaits `fill()` and
-// calls `next` again. 'end' means a valid end, and 'corrupt' sets `fault`.
+// Iterates over the batches of a log file from a position on, with large sequential reads into one reused
+// buffer. Contract: no allocation per batch. After `next` returns 'batch', the getters describe the batch
+// until the next call. After 'fill', the caller awaits `fill()` and calls `next` again. 'end' means a valid
+// end, and 'corrupt' sets `fault`.
 
 import type { DiskFile } from '@tidemark/core';
 import {
@@ -23,8 +24,8 @@ export interface ScanOptions {
   /** Whether to check the CRC of each batch. This requires reading all its bytes. */
   readonly checkCrc: boolean;
   /**
-   * Minimum base offset of the first batch. Later batches must begin at or above the end of the previous one. Gaps left by compaction are
-   * allowed.
+   * Minimum base offset of the first batch. Later batches must begin at or above the end of the previous one.
+   * Gaps left by compaction are allowed.
    */
   readonly expectedOffset?: number | undefined;
   /** Stops before the first batch that begins at or above this offset. */
@@ -113,7 +114,10 @@ export class BatchScanner {
     return 'batch';
   }
 
-  /** After 'corrupt': skips the batch if its length and offsets are valid and only its content is corrupt. Returns whether it did. */
+  /**
+   * After 'corrupt': skips the batch if its length and offsets are valid and only its content is corrupt.
+   * Returns whether it did.
+   */
   skipCorrupt(): boolean {
     const remaining = this.#endPosition - this.position;
     if (remaining < BATCH_HEADER_BYTES || this.#filled - this.#at < BATCH_HEADER_BYTES) return false;

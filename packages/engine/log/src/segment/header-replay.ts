@@ -1,5 +1,5 @@
-// Iterates over the batch headers between two offsets, across segments. Contract: calls `visit` for each complete batch in order. Does not
-// check the CRC. Rejects with CORRUPT_MESSAGE at an invalid batch.
+// Iterates over the batch headers between two offsets, across segments. Contract: calls `visit` for each
+// complete batch in order. Does not check the CRC. Rejects with CORRUPT_MESSAGE at an invalid batch.
 
 import { TidemarkError } from '@tidemark/core';
 import { batchBaseOffset, batchLastOffset } from '@tidemark/record';

@@ -1,5 +1,5 @@
-// Finds the end offset of an inactive segment from its last index entry and the batches after it. Contract: the result is confirmed by the
-// batches. The whole segment is read only if its index is not usable.
+// Finds the end offset of an inactive segment from its last index entry and the batches after it. Contract:
+// the result is confirmed by the batches. The whole segment is read only if its index is not usable.
 
 import { DiskError, readInt32, type Disk } from '@tidemark/core';
 import { batchLastOffset } from '@tidemark/record';
@@ -54,7 +54,10 @@ async function scanToEnd(
   }
 }
 
-/** The last entry of the offset index, or the start of the segment if the index is empty. Undefined if there is no valid index. */
+/**
+ * The last entry of the offset index, or the start of the segment if the index is empty. Undefined if there
+ * is no valid index.
+ */
 async function lastEntry(disk: Disk, { directory, baseOffset }: Segment): Promise<IndexEntry | undefined> {
   let file;
   try {

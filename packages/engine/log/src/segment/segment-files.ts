@@ -1,5 +1,6 @@
-// File names in a partition directory, as in Kafka: the base offset with twenty digits and an extension. Kafka has no `.searchindex`, and
-// ignores it. Contract: only files recognized by `parseSegmentFile` are opened, changed or removed as parts of a segment.
+// File names in a partition directory, as in Kafka: the base offset with twenty digits and an extension.
+// Kafka has no `.searchindex`, and ignores it. Contract: only files recognized by `parseSegmentFile` are
+// opened, changed or removed as parts of a segment.
 
 import type { DirectoryEntry } from '@tidemark/core';
 

@@ -1,4 +1,5 @@
-// The segments of a log, sorted by base offset. Contract: the last one is the active segment and always exists.
+// The segments of a log, sorted by base offset. Contract: the last one is the active segment and always
+// exists.
 
 import { invariant } from '@tidemark/core';
 import type { Segment } from './segment.ts';
@@ -70,7 +71,10 @@ export class SegmentList {
     return high;
   }
 
-  /** The end offset of the segment at `index`: the base offset of the next one, or `endOffset` for the active one. */
+  /**
+   * The end offset of the segment at `index`: the base offset of the next one, or `endOffset` for the active
+   * one.
+   */
   endOffsetOf(index: number, endOffset: number): number {
     return this.#segments[index + 1]?.baseOffset ?? endOffset;
   }

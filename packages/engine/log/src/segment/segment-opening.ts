@@ -11,7 +11,8 @@ export async function openForWriting(
   state: LogState,
   context: LogContext,
 ): Promise<FileLease> {
-  // Sync the names of the earlier segments first. If only this file's name survived a crash, the log would start here.
+  // Sync the names of the earlier segments first. If only this file's name survived a crash, the log would
+  // start here.
   if (!segment.isCreated && segment !== state.segments.first)
     await context.disk.syncDirectory(state.directory);
   segment.file ??= await context.files.hold(segment.path, segment.isCreated ? 'write' : 'create');

@@ -1,6 +1,6 @@
-// Removes segments: immediately after a truncation, or with a delay for retention. Contract: a truncation removes segments from newest to
-// oldest, so that a crash in between leaves no gap. Retention first renames files to `.deleted`, so that readers with an open file are not
-// affected.
+// Removes segments: immediately after a truncation, or with a delay for retention. Contract: a truncation
+// removes segments from newest to oldest, so that a crash in between leaves no gap. Retention first renames
+// files to `.deleted`, so that readers with an open file are not affected.
 
 import { DiskError, type Disk } from '@tidemark/core';
 import { removeIfExists } from '../disk/atomic-file.ts';
@@ -15,7 +15,8 @@ export async function removeSegmentFiles(context: LogContext, segments: readonly
   for (const segment of segments.toReversed()) {
     await release(context, segment);
     await removeLogAndIndexFiles(context.disk, segment);
-    // A reader may have opened the path again before it was removed. A new file of this name must not use the old handle.
+    // A reader may have opened the path again before it was removed. A new file of this name must not use the
+    // old handle.
     await context.files.forget(segment.path);
   }
 }
@@ -42,8 +43,8 @@ export async function renameSearchIndex(disk: Disk, segment: Segment): Promise<r
 }
 
 /**
- * Renames the files of segments removed by retention, except `.txnindex`, and returns the new paths. The caller must sync the directory and
- * then call `renameTransactionIndexes`.
+ * Renames the files of segments removed by retention, except `.txnindex`, and returns the new paths. The
+ * caller must sync the directory and then call `renameTransactionIndexes`.
  */
 export async function renameToDeleted(context: LogContext, segments: readonly Segment[]): Promise<string[]> {
   const renamed: string[] = [];
@@ -57,8 +58,8 @@ export async function renameToDeleted(context: LogContext, segments: readonly Se
 }
 
 /**
- * Renames the `.txnindex` files of removed segments. Call this when the removal of their logs is durable. If a crash brought back a log
- * without this index, readers would see its aborted records.
+ * Renames the `.txnindex` files of removed segments. Call this when the removal of their logs is durable. If
+ * a crash brought back a log without this index, readers would see its aborted records.
  */
 export async function renameTransactionIndexes(disk: Disk, segments: readonly Segment[]): Promise<string[]> {
   const renamed: string[] = [];
@@ -68,7 +69,9 @@ export async function renameTransactionIndexes(disk: Disk, segments: readonly Se
   return renamed;
 }
 
-/** Renames one file of a segment to `.deleted`. Returns the new path, or nothing if the file does not exist. */
+/**
+ * Renames one file of a segment to `.deleted`. Returns the new path, or nothing if the file does not exist.
+ */
 export async function renameFile(
   disk: Disk,
   { directory, baseOffset }: Segment,

@@ -1,5 +1,6 @@
-// State of one segment: its base offset, size and indexes. Contract: pure bookkeeping in memory that includes queued writes. `mark` and
-// `restore` revert it if those writes fail. The rules for rolls and index entries are Kafka's (LogSegment.append, LogSegment.shouldRoll).
+// State of one segment: its base offset, size and indexes. Contract: pure bookkeeping in memory that includes
+// queued writes. `mark` and `restore` revert it if those writes fail. The rules for rolls and index entries
+// are Kafka's (LogSegment.append, LogSegment.shouldRoll).
 
 import { invariant } from '@tidemark/core';
 import type { FileLease } from '../disk/open-files.ts';
@@ -56,15 +57,24 @@ export class Segment {
    * rewritten since the log was opened.
    */
   rewriteVersion = 0;
-  /** Whether there are batches without any record timestamp. Undefined if unknown, for segments written before the last start. */
+  /**
+   * Whether there are batches without any record timestamp. Undefined if unknown, for segments written before
+   * the last start.
+   */
   hasUntimed: boolean | undefined = false;
   /** Largest timestamp of the first batch; -1 if there is none. */
   firstTimestamp = -1;
-  /** Largest timestamp in the segment and the last offset of its batch; -1 if there is none. `undefined` if not loaded yet. */
+  /**
+   * Largest timestamp in the segment and the last offset of its batch; -1 if there is none. `undefined` if
+   * not loaded yet.
+   */
   maxTimestamp: number | undefined = -1;
   maxTimestampOffset: number;
   bytesSinceIndexEntry = 0;
-  /** Set for the active segment, and for a rolled one until its index files are written. Otherwise loaded on demand. */
+  /**
+   * Set for the active segment, and for a rolled one until its index files are written. Otherwise loaded on
+   * demand.
+   */
   indexes: SegmentIndexes | undefined;
   /** The aborted transactions whose markers are in this segment. */
   aborted: TransactionIndex;
@@ -77,7 +87,10 @@ export class Segment {
    *   completely.
    */
   searchIndexFile: 'none' | 'valid' | 'invalid' | 'impossible' = 'none';
-  /** The segment's entry for the manifest. Undefined until its indexes are written, and again after a truncation. */
+  /**
+   * The segment's entry for the manifest. Undefined until its indexes are written, and again after a
+   * truncation.
+   */
   stored: StoredSegment | undefined;
   /** The open log file. Set while the segment has data to write or sync. */
   file: FileLease | undefined;
@@ -124,7 +137,10 @@ export class Segment {
     );
   }
 
-  /** If the wall clock was set back since the last write, treats the segment as written now instead of in the future. */
+  /**
+   * If the wall clock was set back since the last write, treats the segment as written now instead of in the
+   * future.
+   */
   writtenBy(nowMs: number): void {
     this.createdMs = Math.min(this.createdMs, nowMs);
     this.writtenMs = Math.min(this.writtenMs, nowMs);
@@ -143,8 +159,8 @@ export class Segment {
   }
 
   /**
-   * Adds a batch at the end. The caller must check `shouldRoll` first. A batch emptied by compaction has no timestamp, although its header
-   * still contains the old one.
+   * Adds a batch at the end. The caller must check `shouldRoll` first. A batch emptied by compaction has no
+   * timestamp, although its header still contains the old one.
    */
   account(lastOffset: number, headerMaxTimestamp: number, sizeBytes: number, recordCount: number): void {
     invariant(lastOffset >= this.baseOffset, 'a batch is not below its segment');
@@ -165,7 +181,10 @@ export class Segment {
     this.bytesSinceIndexEntry += sizeBytes;
   }
 
-  /** Adds the segment's largest timestamp as the last time index entry. Called when the segment rolls and on a clean close. */
+  /**
+   * Adds the segment's largest timestamp as the last time index entry. Called when the segment rolls and on a
+   * clean close.
+   */
   finishTimeIndex(): void {
     if (this.maxTimestamp !== undefined && this.maxTimestamp >= 0) {
       this.#indexes().times.maybeAppend(this.maxTimestamp, this.maxTimestampOffset);
@@ -207,8 +226,8 @@ export class Segment {
 }
 
 /**
- * Estimates the time of a segment's first write after a restart: its first timestamp, limited to the time between the last writes to the
- * previous segment and to this one.
+ * Estimates the time of a segment's first write after a restart: its first timestamp, limited to the time
+ * between the last writes to the previous segment and to this one.
  */
 export function estimateSegmentCreationMs(
   beforeMs: number | undefined,

@@ -1,5 +1,6 @@
-// Finds the aborted transactions of a range of offsets in the indexes of all segments, and rebuilds damaged or unverified indexes from the log. Contract:
-// the search is synchronous if the entries are in memory, as they are for recent segments.
+// Finds the aborted transactions of a range of offsets in the indexes of all segments, and rebuilds damaged
+// or unverified indexes from the log. Contract: the search is synchronous if the entries are in memory, as
+// they are for recent segments.
 
 import type { LogContext } from '../log-context.ts';
 import { rebuildProducers, replayProducer } from '../producer/producer-rebuild.ts';
@@ -16,8 +17,9 @@ interface SearchedLog {
 }
 
 /**
- * Returns the aborted transactions with records below `upTo` and a marker at or above `from`, as Kafka does. Their first offset can be below
- * `from`. Rejects with a DiskError, e.g. if a segment was removed during the search, and with CORRUPT_MESSAGE.
+ * Returns the aborted transactions with records below `upTo` and a marker at or above `from`, as Kafka does.
+ * Their first offset can be below `from`. Rejects with a DiskError, e.g. if a segment was removed during the
+ * search, and with CORRUPT_MESSAGE.
  */
 export function findAbortedTransactions(
   context: LogContext,
@@ -93,8 +95,8 @@ function rebuildOnce(context: LogContext, log: SearchedLog, segment: Segment): P
 }
 
 /**
- * Reads the markers of the segment again. Has no effect if segments are removed or replaced in the meantime. The entries stay in memory until
- * the next checkpoint.
+ * Reads the markers of the segment again. Has no effect if segments are removed or replaced in the meantime.
+ * The entries stay in memory until the next checkpoint.
  */
 async function rebuildAborted(
   context: LogContext,

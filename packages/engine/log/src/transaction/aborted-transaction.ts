@@ -1,5 +1,5 @@
-// An aborted transaction as stored in `.txnindex` files (Kafka's AbortedTxn, version 0): version int16, producer id int64, first offset
-// int64, last offset int64, last stable offset int64.
+// An aborted transaction as stored in `.txnindex` files (Kafka's AbortedTxn, version 0): version int16,
+// producer id int64, first offset int64, last offset int64, last stable offset int64.
 
 import { readInt16, readInt64, writeInt16, writeInt64 } from '@tidemark/core';
 

@@ -1,6 +1,6 @@
-// The transactions of a partition that determine its last stable offset: open ones, and ended ones whose marker may still be above the high
-// watermark (Kafka's ProducerStateManager). Contract: open transactions are in the order of their first offsets. `revert` undoes changes of
-// failed writes.
+// The transactions of a partition that determine its last stable offset: open ones, and ended ones whose
+// marker may still be above the high watermark (Kafka's ProducerStateManager). Contract: open transactions
+// are in the order of their first offsets. `revert` undoes changes of failed writes.
 
 import type { ProducerEntry } from '../producer/producer-sequences.ts';
 import type { AbortedTransaction } from './aborted-transaction.ts';

@@ -1,5 +1,5 @@
-// Applies the marker in a control batch to the producer state. Contract: the same for appends, replication, recovery and truncation, so that
-// all replicas have the same open and aborted transactions.
+// Applies the marker in a control batch to the producer state. Contract: the same for appends, replication,
+// recovery and truncation, so that all replicas have the same open and aborted transactions.
 
 import {
   batchEndTxnMarker,
@@ -11,7 +11,9 @@ import {
 import type { ProducerState } from '../producer/producer-state.ts';
 import type { AbortedTransaction } from './aborted-transaction.ts';
 
-/** The marker is at `at` in `bytes` and has the given offset. Returns the transaction that it aborts, if any. */
+/**
+ * The marker is at `at` in `bytes` and has the given offset. Returns the transaction that it aborts, if any.
+ */
 export function endTransaction(
   producers: ProducerState,
   bytes: Uint8Array,

@@ -1,7 +1,8 @@
-// The aborted transactions whose markers are in one segment (`.txnindex`, Kafka's TransactionIndex). Contract: entries are in the order of
-// their markers. The file exists only if the segment has had an entry. `persist` writes only entries below the given offset, so that the
-// file never refers to markers that a crash can remove. Segments that are written to, or not persisted yet, have their entries in memory.
-// A file, or the lack of one, counts only if it matches the checksum in the manifest.
+// The aborted transactions whose markers are in one segment (`.txnindex`, Kafka's TransactionIndex).
+// Contract: entries are in the order of their markers. The file exists only if the segment has had an entry.
+// `persist` writes only entries below the given offset, so that the file never refers to markers that a crash
+// can remove. Segments that are written to, or not persisted yet, have their entries in memory. A file, or
+// the lack of one, counts only if it matches the checksum in the manifest.
 
 import { DiskError, invariant, type Disk, type DiskFile } from '@tidemark/core';
 import { readWholeFile } from '../disk/atomic-file.ts';
@@ -68,7 +69,10 @@ export class TransactionIndex {
   #source: 'memory' | 'file' | 'unverified';
   /** Set while the index is rebuilt from the log. */
   rebuilding: Promise<void> | undefined;
-  /** First offset of the oldest transaction that is open where the segment begins; Infinity if there is none, -1 if it is not known. */
+  /**
+   * First offset of the oldest transaction that is open where the segment begins; Infinity if there is none,
+   * -1 if it is not known.
+   */
   firstOpenOffset = -1;
 
   /** `found` describes the index file of an existing segment. Omit it for a new segment. */
@@ -154,7 +158,10 @@ export class TransactionIndex {
     for (const aborted of entries) this.add(aborted);
   }
 
-  /** Loads the entries into memory, because the segment will be written to. Returns false if they must be rebuilt. */
+  /**
+   * Loads the entries into memory, because the segment will be written to. Returns false if they must be
+   * rebuilt.
+   */
   async load(disk: Disk): Promise<boolean> {
     if (this.#source === 'memory') return true;
     const bytes = await this.#readVerified(disk);
@@ -168,7 +175,10 @@ export class TransactionIndex {
     return true;
   }
 
-  /** Writes the missing entries below `offset` and syncs them. Resolves with their checksum. Rejects with the disk's error. */
+  /**
+   * Writes the missing entries below `offset` and syncs them. Resolves with their checksum. Rejects with the
+   * disk's error.
+   */
   async persist(disk: Disk, offset: number): Promise<Checksum | undefined> {
     if (!this.isLoaded) return this.#checksum;
     if (this.#entries === undefined) return (this.#checksum = NO_ENTRIES);
@@ -291,7 +301,10 @@ function collectFrom(
   return 'unfinished';
 }
 
-/** An entry at or before the first one with a marker at or above `offset`, less than `CHUNK_ENTRIES` away from it. */
+/**
+ * An entry at or before the first one with a marker at or above `offset`, less than `CHUNK_ENTRIES` away from
+ * it.
+ */
 async function searchFile(file: DiskFile, count: number, offset: number): Promise<number> {
   const probe = new Uint8Array(ENTRY_BYTES);
   let [low, high] = [0, count];

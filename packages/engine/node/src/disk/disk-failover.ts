@@ -1,7 +1,7 @@
-// Withdraws a node whose disk hangs: it relinquishes its partitions and the controller role until the disk works again. Contract: a node
-// withdraws only if other nodes with working disks can take over, so a single node and a cluster whose disks are all slow carry on. A
-// wrong decision moves leaders but loses no data, because epochs and terms fence the node as usual. The reports also fence a broker whose
-// disk is full.
+// Withdraws a node whose disk hangs: it relinquishes its partitions and the controller role until the disk
+// works again. Contract: a node withdraws only if other nodes with working disks can take over, so a single
+// node and a cluster whose disks are all slow carry on. A wrong decision moves leaders but loses no data,
+// because epochs and terms fence the node as usual. The reports also fence a broker whose disk is full.
 
 import { isWitness } from '@tidemark/controller';
 import type { BrokerId, Clock, NodeId } from '@tidemark/core';
@@ -81,7 +81,10 @@ export class DiskFailover {
     return this.#withdrawnUntilMs === Infinity;
   }
 
-  /** When the last withdrawal ended, by the monotonic clock in ms. Infinity while it lasts, -Infinity if there was none. */
+  /**
+   * When the last withdrawal ended, by the monotonic clock in ms. Infinity while it lasts, -Infinity if there
+   * was none.
+   */
   get withdrawnUntilMs(): number {
     return this.#withdrawnUntilMs;
   }

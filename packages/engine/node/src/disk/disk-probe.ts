@@ -1,5 +1,6 @@
-// Writes and syncs one byte whenever nothing else has been synced for a while. So the watchdog also finds a hanging disk on an idle node, and
-// with flush.policy=os. Contract: one probe at a time. The file holds no data, and its absence or content means nothing.
+// Writes and syncs one byte whenever nothing else has been synced for a while. So the watchdog also finds a
+// hanging disk on an idle node, and with flush.policy=os. Contract: one probe at a time. The file holds no
+// data, and its absence or content means nothing.
 
 import { DiskError, type Disk, type DiskFile } from '@tidemark/core';
 import type { DiskWatchdog } from './disk-watchdog.ts';

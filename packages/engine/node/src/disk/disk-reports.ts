@@ -1,5 +1,6 @@
-// A node whose disk is suspect or full reports that to other nodes, which respond with the state of their own disks. Contract: nothing is sent while the
-// disk works. Reports and responses are soft state that expires unless it is repeated. Neither side touches its disk.
+// A node whose disk is suspect or full reports that to other nodes, which respond with the state of their own
+// disks. Contract: nothing is sent while the disk works. Reports and responses are soft state that expires
+// unless it is repeated. Neither side touches its disk.
 
 import { FieldReader, FieldWriter, flag, integer, MalformedRecord, struct } from '@tidemark/codec';
 import { type Clock, type NodeId, TidemarkError } from '@tidemark/core';

@@ -73,7 +73,10 @@ export class DiskWatchdog {
     return this.#hang;
   }
 
-  /** Whether the disk hangs, or has stalled for `suspectMs` and syncs nothing. That is a fault only if the disks of other nodes work. */
+  /**
+   * Whether the disk hangs, or has stalled for `suspectMs` and syncs nothing. That is a fault only if the
+   * disks of other nodes work.
+   */
   get isSuspect(): boolean {
     const isSilent = this.#tick - this.#lastSyncTick >= SUSPECT_TICKS / 2;
     return this.#hang !== undefined || (isSilent && this.#stalledTicks >= SUSPECT_TICKS);
@@ -89,7 +92,9 @@ export class DiskWatchdog {
     return Math.max(...this.#recent) * this.tickMs;
   }
 
-  /** Time since a sync returned, in ms. Other operations may succeed in the page cache while the device hangs. */
+  /**
+   * Time since a sync returned, in ms. Other operations may succeed in the page cache while the device hangs.
+   */
   get sinceSyncMs(): number {
     return (this.#tick - this.#lastSyncTick) * this.tickMs;
   }
@@ -103,7 +108,9 @@ export class DiskWatchdog {
     return result;
   }
 
-  /** Calls the listener every `tickMs`, after the properties were updated. Returns an unsubscribe function. */
+  /**
+   * Calls the listener every `tickMs`, after the properties were updated. Returns an unsubscribe function.
+   */
   onTick(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => {

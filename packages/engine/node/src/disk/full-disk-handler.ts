@@ -1,6 +1,7 @@
-// Handles a full disk: the broker asks the controller to fence it, so that other brokers take over its leaderships and acks=all does not
-// wait for it. It returns automatically once there is free space. Contract: the broker stays unfenced if a partition would lose its only possible
-// leader, because its data is still readable. The disk is checked once a second while it is full, and not otherwise.
+// Handles a full disk: the broker asks the controller to fence it, so that other brokers take over its
+// leaderships and acks=all does not wait for it. It returns automatically once there is free space. Contract:
+// the broker stays unfenced if a partition would lose its only possible leader, because its data is still
+// readable. The disk is checked once a second while it is full, and not otherwise.
 
 import type { MetadataImage } from '@tidemark/controller';
 import type { BrokerId, Clock, Timer } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// The disk and the metadata store of a node, with every operation reported to its `DiskWatchdog`. Contract: results and their order do not
-// change.
+// The disk and the metadata store of a node, with every operation reported to its `DiskWatchdog`. Contract:
+// results and their order do not change.
 
 import type { Disk, DiskFile, KeyValueStore } from '@tidemark/core';
 import type { DiskWatchdog } from './disk-watchdog.ts';

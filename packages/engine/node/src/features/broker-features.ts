@@ -1,4 +1,5 @@
-// The features of a broker. To add one, write its module and list it here. Request handlers then find its services in their context.
+// The features of a broker. To add one, write its module and list it here. Request handlers then find its
+// services in their context.
 
 import type { BrokerConfig } from '@tidemark/config';
 import { defaultCoordinatorLimits } from '@tidemark/coordinators';

@@ -1,4 +1,5 @@
-// What a feature gets from its broker, and what it provides. See `broker-features.ts` for the list of features.
+// What a feature gets from its broker, and what it provides. See `broker-features.ts` for the list of
+// features.
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { MetadataNode, ProducerIdManager } from '@tidemark/quorum';
@@ -11,7 +12,10 @@ export interface FeatureContext extends Pick<
 > {
   readonly config: BrokerConfig;
   readonly metadata: MetadataNode;
-  /** The replica manager opens its partitions after all features, so that the features see every change of leadership. */
+  /**
+   * The replica manager opens its partitions after all features, so that the features see every change of
+   * leadership.
+   */
   readonly replicas: ReplicaManager;
   readonly producerIds: ProducerIdManager;
   readonly internalProducer: InternalProducer;
@@ -21,7 +25,9 @@ export interface FeatureContext extends Pick<
   readonly readBarrier: () => ReturnType<MetadataNode['readBarrier']>;
   /** Logs an error that the feature recovers from. */
   readonly onError: (cause: unknown, doing: string) => void;
-  /** Returns a callback that ends the process because of a bug in `subject`, such as "a group coordinator". */
+  /**
+   * Returns a callback that ends the process because of a bug in `subject`, such as "a group coordinator".
+   */
   readonly fatalIn: (subject: string) => (cause: unknown) => void;
 }
 

@@ -1,4 +1,5 @@
-// Jobs, on top of share groups and schedules: job IDs, counts and lists by state, the resending of dead letters, cancellations, and flows.
+// Jobs, on top of share groups and schedules: job IDs, counts and lists by state, the resending of dead
+// letters, cancellations, and flows.
 
 import type { TopicId } from '@tidemark/core';
 import {

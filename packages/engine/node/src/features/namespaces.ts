@@ -1,4 +1,5 @@
-// Namespaces: their limits, and the deletion of their groups and transactional IDs. The authorizer in `api` keeps their users apart.
+// Namespaces: their limits, and the deletion of their groups and transactional IDs. The authorizer in `api`
+// keeps their users apart.
 import { NamespaceContents, NamespaceLimiter } from '@tidemark/coordinators';
 import type { Feature, FeatureContext } from './feature.ts';
 import type { GroupServices } from './groups.ts';

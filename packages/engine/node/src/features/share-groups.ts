@@ -1,4 +1,5 @@
-// Share groups (KIP-932): the delivery of records from partition leaders, their stored states, and dead letters.
+// Share groups (KIP-932): the delivery of records from partition leaders, their stored states, and dead
+// letters.
 
 import { groupConfigOf, type BrokerConfig } from '@tidemark/config';
 import {

@@ -1,4 +1,5 @@
-// Transactions: their coordinator, the writing of markers, and the verification of transactional writes (KIP-890).
+// Transactions: their coordinator, the writing of markers, and the verification of transactional writes
+// (KIP-890).
 
 import type { BrokerConfig } from '@tidemark/config';
 import {

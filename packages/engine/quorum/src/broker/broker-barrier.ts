@@ -1,6 +1,8 @@
-// Waits until all brokers have applied the metadata that is committed now, for changes that must be in force when their request returns.
+// Waits until all brokers have applied the metadata that is committed now, for changes that must be in force
+// when their request returns.
 //
-// Contract: fenced brokers are not waited for. They lead no partition, and apply the change before they can be elected again.
+// Contract: fenced brokers are not waited for. They lead no partition, and apply the change before they can
+// be elected again.
 
 import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
 import {

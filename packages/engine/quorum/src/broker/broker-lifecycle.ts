@@ -1,6 +1,7 @@
-// A broker's lifecycle with the controller (KIP-631): registration, heartbeats, unfencing and controlled shutdown. Contract: at most one
-// heartbeat is in flight. The last contact is the time at which an acknowledged heartbeat was sent, so this node considers itself isolated no
-// later than the controller considers it dead.
+// A broker's lifecycle with the controller (KIP-631): registration, heartbeats, unfencing and controlled
+// shutdown. Contract: at most one heartbeat is in flight. The last contact is the time at which an
+// acknowledged heartbeat was sent, so this node considers itself isolated no later than the controller
+// considers it dead.
 
 import { Backoff, jitterFrom } from '@tidemark/async';
 import type { HeartbeatResponse, MetadataImage } from '@tidemark/controller';
@@ -40,7 +41,10 @@ export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRet
    * whether the broker is connected.
    */
   readonly reachability?: Pick<Reachability, 'cutOffUntilMs' | 'onReturn'> | undefined;
-  /** Called when a request failed and will be retried: on the first failure, when the error changes, and every 10 s. */
+  /**
+   * Called when a request failed and will be retried: on the first failure, when the error changes, and every
+   * 10 s.
+   */
   readonly onRetry: (cause: Failure, doing: 'register' | 'heartbeat') => void;
   /** Another incarnation has registered, or the broker was removed. This process must end. Called once. */
   readonly onFenced: (cause: Failure) => void;
@@ -108,9 +112,10 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Registers this incarnation and retries until it succeeds. Resolves with the broker epoch once this node's image contains it. Call once.
-   * Rejects with TidemarkError when the cluster rejects the registration permanently, i.e. with any error that is not retriable.
-   * DUPLICATE_BROKER_REGISTRATION is permanent only after the session of an earlier incarnation must have expired.
+   * Registers this incarnation and retries until it succeeds. Resolves with the broker epoch once this node's
+   * image contains it. Call once. Rejects with TidemarkError when the cluster rejects the registration
+   * permanently, i.e. with any error that is not retriable. DUPLICATE_BROKER_REGISTRATION is permanent only
+   * after the session of an earlier incarnation must have expired.
    */
   async register(): Promise<BrokerEpoch> {
     this.#registration = await this.#registering.run();
@@ -142,25 +147,33 @@ export class BrokerLifecycle {
     this.#prompt(0);
   }
 
-  /** Resolves once this node's image shows the broker unfenced. Rejects with TidemarkError when the lifecycle has ended. */
+  /**
+   * Resolves once this node's image shows the broker unfenced. Rejects with TidemarkError when the lifecycle
+   * has ended.
+   */
   unfenced(): Promise<void> {
     if (this.#isClosed) return Promise.reject(closedError());
     if (this.#isUnfenced(this.#options.metadata.image)) return Promise.resolve();
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
-  /** Send time of the last acknowledged heartbeat, by the monotonic clock in ms. -Infinity before the registration. */
+  /**
+   * Send time of the last acknowledged heartbeat, by the monotonic clock in ms. -Infinity before the
+   * registration.
+   */
   get lastContactMs(): number {
     return this.#lastContactMs;
   }
 
   /**
-   * Whether other brokers may lead this broker's partitions, so that it must not acknowledge writes. True if one of these holds:
+   * Whether other brokers may lead this broker's partitions, so that it must not acknowledge writes. True if
+   * one of these holds:
    * - The broker is fenced permanently.
-   * - The controller fenced it, or it wants to be fenced, and the local image does not show it yet. With a full disk, a node may neither store
-   *   that metadata nor find the controller.
+   * - The controller fenced it, or it wants to be fenced, and the local image does not show it yet. With a
+   *   full disk, a node may neither store that metadata nor find the controller.
    * - The controller has not responded for a whole session timeout.
-   * - The broker was cut off from all other nodes, or had withdrawn, and the controller has not responded since.
+   * - The broker was cut off from all other nodes, or had withdrawn, and the controller has not responded
+   *   since.
    */
   get isIsolated(): boolean {
     const { clock, sessionTimeoutMs, metadata, reachability, withdrawnUntilMs, wantsFence } = this.#options;
@@ -171,8 +184,9 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Requests a controlled shutdown. Resolves with true when the controller has moved all leaderships and the process may end. Resolves with
-   * false after `timeoutMs` or when no controller responds. Stops the heartbeats. Later calls return the same promise.
+   * Requests a controlled shutdown. Resolves with true when the controller has moved all leaderships and the
+   * process may end. Resolves with false after `timeoutMs` or when no controller responds. Stops the
+   * heartbeats. Later calls return the same promise.
    */
   shutDown(timeoutMs: number): Promise<boolean> {
     if (this.#shutdown !== undefined) return this.#shutdown.done;
@@ -191,7 +205,9 @@ export class BrokerLifecycle {
     return done;
   }
 
-  /** Stops the heartbeats and rejects pending calls. Idempotent. The session then expires on the controller. */
+  /**
+   * Stops the heartbeats and rejects pending calls. Idempotent. The session then expires on the controller.
+   */
   close(): void {
     this.#registering.close();
     this.#end(closedError());
@@ -237,7 +253,10 @@ export class BrokerLifecycle {
     return shown !== undefined && shown.epoch === this.#registration?.epoch && !shown.fenced;
   }
 
-  /** Sends the next heartbeat `afterLastMs` after the previous one was sent, but never before the one in flight has its response. */
+  /**
+   * Sends the next heartbeat `afterLastMs` after the previous one was sent, but never before the one in
+   * flight has its response.
+   */
   #prompt(afterLastMs: number): void {
     if (this.#isClosed || !this.#isStarted) return;
     if (this.#inFlight) this.#hasUpdates = true;

@@ -1,6 +1,6 @@
-// Registers one incarnation of a broker with the controller (KIP-631). Contract: retries until this node's metadata image shows the
-// registration, and gives up only on a permanent rejection. A lost response is harmless because the controller recognizes the incarnation
-// id.
+// Registers one incarnation of a broker with the controller (KIP-631). Contract: retries until this node's
+// metadata image shows the registration, and gives up only on a permanent rejection. A lost response is
+// harmless because the controller recognizes the incarnation id.
 
 import { jitterFrom, retryUntilDone, Sleeper } from '@tidemark/async';
 import type {
@@ -71,8 +71,9 @@ export interface Registration {
 
 export const MAX_RETRY_BACKOFF_MS = 1000;
 /**
- * An earlier incarnation that crashed counts as alive until its session expires, and every new active controller restarts the sessions. If
- * a broker is still registered this many session timeouts after the last controller change, it is another live process with the same id.
+ * An earlier incarnation that crashed counts as alive until its session expires, and every new active
+ * controller restarts the sessions. If a broker is still registered this many session timeouts after the last
+ * controller change, it is another live process with the same id.
  */
 const SESSIONS_TO_WAIT = 2;
 
@@ -106,7 +107,10 @@ export class BrokerRegistration {
     this.#stopWatching = options.metadata.onImage((image) => this.#check(image));
   }
 
-  /** Call once. Rejects with TidemarkError when the registration is rejected permanently, superseded or closed. */
+  /**
+   * Call once. Rejects with TidemarkError when the registration is rejected permanently, superseded or
+   * closed.
+   */
   async run(): Promise<Registration> {
     const { metadata, clock, prng, requestTimeoutMs, retryBackoffMs } = this.#options;
     const policy = { firstMs: retryBackoffMs, maxMs: MAX_RETRY_BACKOFF_MS, random: jitterFrom(prng) };

@@ -1,5 +1,6 @@
-// Allocates producer ids from blocks assigned by the controller. Ids are never reused: a block is committed to the metadata log before its
-// first id is used, and the rest of a block is discarded on restart (as in KIP-730).
+// Allocates producer ids from blocks assigned by the controller. Ids are never reused: a block is committed
+// to the metadata log before its first id is used, and the rest of a block is discarded on restart (as in
+// KIP-730).
 
 import { type Failure, FIRST_INTERNAL_PRODUCER_ID, isFailure, type ProducerId } from '@tidemark/core';
 

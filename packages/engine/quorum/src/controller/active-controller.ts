@@ -1,9 +1,11 @@
-// Runs the controller while this node leads the quorum: decide a command, propose its records, wait for the commit, respond.
+// Runs the controller while this node leads the quorum: decide a command, propose its records, wait for the
+// commit, respond.
 //
-// Commands are decided in arrival order, against the image that includes all proposed but uncommitted records, so a burst of commands
-// shares one write. A response is sent only after its records are committed. A command without records waits until everything it was
-// decided on is committed and this node has confirmed that it still leads. When this node loses leadership, pending commands fail with an
-// unknown outcome, because the next leader decides whether their records are committed.
+// Commands are decided in arrival order, against the image that includes all proposed but uncommitted
+// records, so a burst of commands shares one write. A response is sent only after its records are committed.
+// A command without records waits until everything it was decided on is committed and this node has confirmed
+// that it still leads. When this node loses leadership, pending commands fail with an unknown outcome,
+// because the next leader decides whether their records are committed.
 
 import {
   applyRecords,
@@ -40,7 +42,10 @@ export interface ActiveControllerOptions {
   readonly state: Pick<MetadataState, 'image' | 'position'>;
   readonly clock: Clock;
   readonly prng: Prng;
-  /** Limit of commands that wait for the quorum. Beyond it, client commands fail with THROTTLING_QUOTA_EXCEEDED. */
+  /**
+   * Limit of commands that wait for the quorum. Beyond it, client commands fail with
+   * THROTTLING_QUOTA_EXCEEDED.
+   */
   readonly maxWaitingCommands: number;
   readonly sessionTimeoutMs: number;
   readonly refusedTimeoutMs: number;
@@ -100,8 +105,8 @@ export class ActiveController {
   }
 
   /**
-   * Activates the controller if this node leads, has committed an entry of its term and has applied the whole log. Deactivates it when
-   * leadership or the term is lost.
+   * Activates the controller if this node leads, has committed an entry of its term and has applied the whole
+   * log. Deactivates it when leadership or the term is lost.
    */
   update(): void {
     const { quorum, state, clock, self, onActive } = this.#options;
@@ -141,7 +146,10 @@ export class ActiveController {
     if (this.#term === undefined) this.update();
   }
 
-  /** Stops deciding commands. Resolves when all earlier commands have completed or were abandoned with the leadership. */
+  /**
+   * Stops deciding commands. Resolves when all earlier commands have completed or were abandoned with the
+   * leadership.
+   */
   close(): Promise<void> {
     this.#isClosing = true;
     return new Promise((resolve) => {
@@ -151,8 +159,9 @@ export class ActiveController {
   }
 
   /**
-   * Decides the command now and responds once it is committed and applied on this node. Besides the command's own errors: NOT_CONTROLLER
-   * and THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the outcome is unknown).
+   * Decides the command now and responds once it is committed and applied on this node. Besides the command's
+   * own errors: NOT_CONTROLLER and THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the
+   * outcome is unknown).
    */
   submit<C extends ControllerCommand>(command: C): Promise<ResponseTo<C> | Failure> {
     const refused = this.#rejection(command.type);

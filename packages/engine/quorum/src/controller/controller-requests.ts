@@ -1,6 +1,6 @@
-// Requests of this node to the active controller and the quorum leader, on any node: commands, read barriers, forwarded reads and quorum
-// changes. Contract: each request settles by its deadline. It is retried only if nothing happened or if it is idempotent. `MetadataNode`
-// documents the errors.
+// Requests of this node to the active controller and the quorum leader, on any node: commands, read barriers,
+// forwarded reads and quorum changes. Contract: each request settles by its deadline. It is retried only if
+// nothing happened or if it is idempotent. `MetadataNode` documents the errors.
 
 import { decodeResponse, type ControllerCommand, type ResponseTo } from '@tidemark/controller';
 import type { Clock, Failure, NodeId, Offset, Prng } from '@tidemark/core';
@@ -191,8 +191,9 @@ const REPEATABLE: ReadonlySet<ControllerCommand['type']> = new Set([
 ]);
 
 /**
- * Whether a command can be retried when its outcome is unknown. This holds for commands that name an incarnation or epoch or that determine
- * their own effect. It does not hold for operator commands, because another client may have requested the opposite in between.
+ * Whether a command can be retried when its outcome is unknown. This holds for commands that name an
+ * incarnation or epoch or that determine their own effect. It does not hold for operator commands, because
+ * another client may have requested the opposite in between.
  */
 function isRepeatable(command: ControllerCommand): boolean {
   return REPEATABLE.has(command.type) || ('validateOnly' in command && command.validateOnly);

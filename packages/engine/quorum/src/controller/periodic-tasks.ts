@@ -1,6 +1,7 @@
-// Runs the active controller's background tasks when they are due. Contract: periodic tasks run only between `activate` and `deactivate`, one
-// round at a time, with sequential commands. A round starts when the metadata changes or the next due time is reached, at least
-// `MIN_TASK_INTERVAL_MS` after the previous one, and with backoff after a failure.
+// Runs the active controller's background tasks when they are due. Contract: periodic tasks run only between
+// `activate` and `deactivate`, one round at a time, with sequential commands. A round starts when the
+// metadata changes or the next due time is reached, at least `MIN_TASK_INTERVAL_MS` after the previous one,
+// and with backoff after a failure.
 
 import { Backoff, jitterFrom } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
@@ -22,7 +23,10 @@ import {
   type Timer,
 } from '@tidemark/core';
 
-/** Returns the due commands and the time of the next check. Implemented by `periodicTasks` of the controller package. */
+/**
+ * Returns the due commands and the time of the next check. Implemented by `periodicTasks` of the controller
+ * package.
+ */
 export type DueTasksProvider = (
   image: MetadataImage,
   sessions: SessionsView,
@@ -88,7 +92,10 @@ export class PeriodicTasks {
     return this.#active !== undefined;
   }
 
-  /** Called when this node becomes the active controller. `nowMs` is monotonic time. Restarts the periodic tasks if they were active. */
+  /**
+   * Called when this node becomes the active controller. `nowMs` is monotonic time. Restarts the periodic
+   * tasks if they were active.
+   */
   activate(nowMs: number): void {
     this.deactivate();
     this.#backoff.reset();
@@ -150,7 +157,8 @@ export class PeriodicTasks {
     active.isWorking = false;
     if (active !== this.#active) return;
     const soonestMs = active.requestedMs + MIN_TASK_INTERVAL_MS;
-    // Without a backoff, commands that were rejected or had no effect would be retried immediately in an endless loop.
+    // Without a backoff, commands that were rejected or had no effect would be retried immediately in an
+    // endless loop.
     active.isPausing = !areAllDone || (commands.length > 0 && image() === before);
     if (areAllDone) active.state = state;
     if (active.isPausing) this.#arm(active, clock.monotonicMs() + this.#backoff.next());
@@ -161,8 +169,8 @@ export class PeriodicTasks {
   }
 
   /**
-   * Returns whether all commands succeeded. A failed command does not block the next ones, unless its error is retriable and so affects all
-   * of them.
+   * Returns whether all commands succeeded. A failed command does not block the next ones, unless its error
+   * is retriable and so affects all of them.
    */
   async #submitAll(active: ActiveState, commands: readonly ControllerCommand[]): Promise<boolean> {
     let areAllDone = commands.length <= MAX_COMMANDS;

@@ -1,5 +1,5 @@
-// Executes quorum changes on the quorum leader: adding, removing and updating voters, and transferring leadership. Each call resolves when the change
-// has taken effect, or reports an unknown outcome.
+// Executes quorum changes on the quorum leader: adding, removing and updating voters, and transferring
+// leadership. Each call resolves when the change has taken effect, or reports an unknown outcome.
 
 import { Sleeper } from '@tidemark/async';
 import { failure, type Clock, type Failure, type NodeId, type Offset } from '@tidemark/core';

@@ -1,6 +1,7 @@
-// Sends CreateTopics to the active controller and executes it exactly once. The forwarding node generates the topic ids, so it can check
-// whether the topics exist when the response was lost. They were certainly not created once a controller of a later term is active: the
-// command was valid only for the earlier term, and uncommitted records of that term are gone.
+// Sends CreateTopics to the active controller and executes it exactly once. The forwarding node generates the
+// topic ids, so it can check whether the topics exist when the response was lost. They were certainly not
+// created once a controller of a later term is active: the command was valid only for the earlier term, and
+// uncommitted records of that term are gone.
 
 import {
   generateTopicId,
@@ -37,13 +38,14 @@ export class TopicCreation {
   }
 
   /**
-   * Determines the outcome of the command: the response if all topics were created, 'repeat' if none was and none will be. Undefined if
-   * only some were created, because the errors of the others are lost, or if the outcome cannot be determined in time.
+   * Determines the outcome of the command: the response if all topics were created, 'repeat' if none was and
+   * none will be. Undefined if only some were created, because the errors of the others are lost, or if the
+   * outcome cannot be determined in time.
    */
   async find(timeoutMs: number): Promise<CreateTopicsResponse | 'repeat' | undefined> {
     if (this.command.validateOnly) return 'repeat';
-    // The first barrier waits until a leader of a later term is known. The second one starts after that and so covers everything the
-    // earlier term has committed.
+    // The first barrier waits until a leader of a later term is known. The second one starts after that and
+    // so covers everything the earlier term has committed.
     const found = await this.#node.readBarrier(timeoutMs);
     if (!found.ok || this.#node.term <= this.#term) return undefined;
     const settled = await this.#node.readBarrier(timeoutMs);

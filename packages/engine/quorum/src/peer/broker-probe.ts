@@ -1,6 +1,7 @@
-// The active controller sends small messages to silent brokers. If the process is gone, the connection is refused and the broker
-// can be fenced long before its session expires. Raft messages do not cover all brokers, because the leader sends to a non-voter only after
-// it has contacted this leader. Contract: a probe is one byte without meaning or response, and brokers with recent heartbeats get none.
+// The active controller sends small messages to silent brokers. If the process is gone, the connection is
+// refused and the broker can be fenced long before its session expires. Raft messages do not cover all
+// brokers, because the leader sends to a non-voter only after it has contacted this leader. Contract: a probe
+// is one byte without meaning or response, and brokers with recent heartbeats get none.
 
 import type { BrokerId, Clock, NodeId, Timer } from '@tidemark/core';
 import type { PeerChannel } from './peer-router.ts';

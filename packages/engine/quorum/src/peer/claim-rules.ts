@@ -1,7 +1,7 @@
 // Decides which process gets the messages for a node ID, if processes at several addresses have that ID.
 //
-// Safety does not depend on these rules: votes belong to a directory ID, and replicas to a broker epoch. They keep
-// a second process from cutting off a working node, and a replaced host from taking its ID back.
+// Safety does not depend on these rules: votes belong to a directory ID, and replicas to a broker epoch. They
+// keep a second process from cutting off a working node, and a replaced host from taking its ID back.
 
 import type { Offset, PeerEndpoint } from '@tidemark/core';
 import { isSameEndpoint } from '@tidemark/raft';

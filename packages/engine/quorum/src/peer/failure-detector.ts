@@ -1,5 +1,6 @@
-// Measures how long each watched node has not responded to probes. This detects frozen nodes and nodes that can send but not receive. Contract:
-// only time during which this process runs is counted, so its own pauses do not make other nodes look silent.
+// Measures how long each watched node has not responded to probes. This detects frozen nodes and nodes that
+// can send but not receive. Contract: only time during which this process runs is counted, so its own pauses
+// do not make other nodes look silent.
 
 import type { BrokerEpoch, Clock, NodeId, Timer } from '@tidemark/core';
 import type { PeerChannel } from './peer-router.ts';
@@ -17,11 +18,16 @@ export interface FailureDetectorOptions {
 }
 
 interface Peer {
-  /** Epoch of the broker on this node. A restarted broker does not inherit the silence of its previous process. */
+  /**
+   * Epoch of the broker on this node. A restarted broker does not inherit the silence of its previous
+   * process.
+   */
   readonly epoch: BrokerEpoch | undefined;
   respondedMs: number;
   silentMs: number;
-  /** True after a whole timeout without a response, until the node has responded steadily for the same time. */
+  /**
+   * True after a whole timeout without a response, until the node has responded steadily for the same time.
+   */
   isLost: boolean;
   steadyMs: number;
 }
@@ -32,8 +38,8 @@ const LATE_INTERVALS = 2;
 /** After this many timeouts without a response, a node is probed only once per timeout. */
 const SLOW_AFTER_TIMEOUTS = 2;
 /**
- * Minimum number of nodes that must have stopped responding at about the same time before this node considers itself cut off. A single
- * silent node may be down itself.
+ * Minimum number of nodes that must have stopped responding at about the same time before this node considers
+ * itself cut off. A single silent node may be down itself.
  */
 const MIN_PEERS_TO_JUDGE_ITSELF = 2;
 
@@ -115,14 +121,17 @@ export class FailureDetector {
     return [...this.#peers.keys()].filter((node) => (this.silentMs(node) ?? 0) >= timeoutMs);
   }
 
-  /** False right after a pause of this process, when messages that arrived in the meantime are still unread. */
+  /**
+   * False right after a pause of this process, when messages that arrived in the meantime are still unread.
+   */
   isOnTime(nowMs: number): boolean {
     return !this.#wasLate && nowMs - this.#roundMs <= this.#intervalMs * LATE_INTERVALS;
   }
 
   /**
-   * End of the last period in which no other node responded for the whole timeout, in ms: `nowMs` if it is ongoing, -Infinity if there was
-   * none. Pauses of this process count, because other nodes could not reach it and may have replaced it.
+   * End of the last period in which no other node responded for the whole timeout, in ms: `nowMs` if it is
+   * ongoing, -Infinity if there was none. Pauses of this process count, because other nodes could not reach
+   * it and may have replaced it.
    */
   cutOffUntilMs(nowMs: number): number {
     return this.#isCutOff(nowMs) ? nowMs : this.#cutOffUntilMs;

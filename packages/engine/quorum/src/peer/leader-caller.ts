@@ -1,5 +1,5 @@
-// Sends requests to the quorum leader, whether it is this node, another one or temporarily unknown. Contract: every call settles by its
-// deadline. It is retried only if nothing happened or if it is idempotent.
+// Sends requests to the quorum leader, whether it is this node, another one or temporarily unknown. Contract:
+// every call settles by its deadline. It is retried only if nothing happened or if it is idempotent.
 
 import { Sleeper } from '@tidemark/async';
 import { MalformedRecord } from '@tidemark/codec';
@@ -45,9 +45,9 @@ export interface LeaderCall<R> {
   /** Decodes the leader's response. Throws MalformedRecord if it is invalid. */
   readonly read: (body: Uint8Array) => R | Failure;
   /**
-   * What to do when the outcome of an attempt is unknown. 'repeat': retry, for idempotent requests. A function determines the outcome: it
-   * returns the response if the request was executed, 'repeat' if it was not and will not be, and undefined if that is unknown. Absent: the
-   * caller gets REQUEST_TIMED_OUT.
+   * What to do when the outcome of an attempt is unknown. 'repeat': retry, for idempotent requests. A
+   * function determines the outcome: it returns the response if the request was executed, 'repeat' if it was
+   * not and will not be, and undefined if that is unknown. Absent: the caller gets REQUEST_TIMED_OUT.
    */
   readonly inDoubt?: 'repeat' | ((timeoutMs: number) => Promise<R | 'repeat' | undefined>);
 }

@@ -1,5 +1,6 @@
-// Requests between nodes to the quorum leader: their kinds, encodings and handlers. An error of the quorum fails the request itself, so
-// that the caller knows how to proceed. An error of a command is returned as its response.
+// Requests between nodes to the quorum leader: their kinds, encodings and handlers. An error of the quorum
+// fails the request itself, so that the caller knows how to proceed. An error of a command is returned as its
+// response.
 
 import { FieldReader, FieldWriter, integer, MalformedRecord, text } from '@tidemark/codec';
 import {
@@ -88,8 +89,8 @@ const nodeCodec = integer<number>(2 ** 31 - 1, -1);
 const termCodec = integer<Term>(2 ** 31 - 1);
 
 /**
- * Encodes a command that only the leader of `term` may execute. A delayed command must not be executed by a later leader, after newer
- * decisions.
+ * Encodes a command that only the leader of `term` may execute. A delayed command must not be executed by a
+ * later leader, after newer decisions.
  */
 export function encodeCommandRequest(term: Term, command: ControllerCommand): Uint8Array {
   const writer = new FieldWriter();
@@ -133,8 +134,9 @@ function decodeTransfer(body: Uint8Array): NodeId | undefined {
 }
 
 /**
- * Responds to a client request that another node has forwarded. Request and response are opaque here: they use the encoding of the client's
- * protocol. Throws TidemarkError, with NOT_CONTROLLER if another node must respond.
+ * Responds to a client request that another node has forwarded. Request and response are opaque here: they
+ * use the encoding of the client's protocol. Throws TidemarkError, with NOT_CONTROLLER if another node must
+ * respond.
  */
 export type ForwardedHandler = (method: string, request: Uint8Array) => Promise<Uint8Array>;
 

@@ -1,5 +1,5 @@
-// Binary encoding of PeerRequests messages. The first byte is reserved for the channel, so that a frame is sent without copying it.
-// Contract: an invalid frame decodes to undefined. Bodies are views, not copies.
+// Binary encoding of PeerRequests messages. The first byte is reserved for the channel, so that a frame is
+// sent without copying it. Contract: an invalid frame decodes to undefined. Bodies are views, not copies.
 //
 //     request   channel 1, kind 1, incarnation 8, sequence 8, sent at 8, time left 4, unfenced at 8, body
 //     response  channel 1, error code 2 (0: none), incarnation 8, sequence 8, body (after an error its message in UTF-8)
@@ -25,7 +25,9 @@ export interface RequestFrame {
   readonly incarnation: number;
   /** Number of the request from this caller to this server, starting at 1. */
   readonly sequence: number;
-  /** Send time by the caller's monotonic clock, in ms. Only comparable with other times of the same caller. */
+  /**
+   * Send time by the caller's monotonic clock, in ms. Only comparable with other times of the same caller.
+   */
   readonly sentAtMs: number;
   /** How long the caller waits after `sentAtMs`, in ms. */
   readonly timeoutMs: number;

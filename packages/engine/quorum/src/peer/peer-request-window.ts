@@ -1,5 +1,6 @@
-// Tracks the requests of one caller incarnation on the server: which have arrived, and how long they were in transit. Contract: `admit`
-// returns true at most once per sequence number, despite duplicates and reordering. Memory is bounded by 2 * `REORDER_WINDOW` numbers.
+// Tracks the requests of one caller incarnation on the server: which have arrived, and how long they were in
+// transit. Contract: `admit` returns true at most once per sequence number, despite duplicates and
+// reordering. Memory is bounded by 2 * `REORDER_WINDOW` numbers.
 
 /** A request that arrives after this many later ones of its caller is treated as a duplicate. */
 export const REORDER_WINDOW = 4096;
@@ -11,7 +12,9 @@ export class PeerRequestWindow {
   #floor = 0;
   #highest = 0;
   readonly #above = new Set<number>();
-  /** The smallest difference between arrival time here and send time at the caller, and when it was measured. */
+  /**
+   * The smallest difference between arrival time here and send time at the caller, and when it was measured.
+   */
   #fastest: { readonly differenceMs: number; readonly atMs: number } | undefined;
 
   /** Whether this request arrives for the first time. */
@@ -27,8 +30,9 @@ export class PeerRequestWindow {
   }
 
   /**
-   * Lower bound of how much longer this request was in transit than the fastest one, in ms. The clock offset is unknown, but the smallest
-   * observed difference limits it. That limit is relaxed over time: otherwise clock drift would eventually make every request look late.
+   * Lower bound of how much longer this request was in transit than the fastest one, in ms. The clock offset
+   * is unknown, but the smallest observed difference limits it. That limit is relaxed over time: otherwise
+   * clock drift would eventually make every request look late.
    */
   lateMs(sentAtMs: number, nowMs: number): number {
     const differenceMs = nowMs - sentAtMs;

@@ -1,6 +1,7 @@
-// Request-response between nodes over two channels of one-way messages, which may be lost, duplicated and reordered. Contract: every call
-// settles by its deadline. A request is executed at most once, by one process of the server. The work in flight is bounded on both sides.
-// There are no retries here: the caller knows which requests are safe to repeat.
+// Request-response between nodes over two channels of one-way messages, which may be lost, duplicated and
+// reordered. Contract: every call settles by its deadline. A request is executed at most once, by one process
+// of the server. The work in flight is bounded on both sides. There are no retries here: the caller knows
+// which requests are safe to repeat.
 
 import {
   type Clock,
@@ -60,7 +61,10 @@ export interface IncomingPeerCall {
   readonly deadlineMs: number;
 }
 
-/** Rejects with TidemarkError to return an error to the caller. `body` is a view of the message and does not change. */
+/**
+ * Rejects with TidemarkError to return an error to the caller. `body` is a view of the message and does not
+ * change.
+ */
 export type PeerRequestHandler = (
   from: NodeId,
   body: Uint8Array,
@@ -121,12 +125,13 @@ export class PeerRequests {
   }
 
   /**
-   * Sends a request to `to`. `timeoutMs` is an integer up to 2^31 - 1. Besides the handler's errors: NETWORK_EXCEPTION and
-   * THROTTLING_QUOTA_EXCEEDED (nothing happened), UNSUPPORTED_VERSION (the node has no handler for this kind), REQUEST_TIMED_OUT (no response
-   * before the deadline or `close`; the outcome is unknown).
+   * Sends a request to `to`. `timeoutMs` is an integer up to 2^31 - 1. Besides the handler's errors:
+   * NETWORK_EXCEPTION and THROTTLING_QUOTA_EXCEEDED (nothing happened), UNSUPPORTED_VERSION (the node has no
+   * handler for this kind), REQUEST_TIMED_OUT (no response before the deadline or `close`; the outcome is
+   * unknown).
    *
-   * `unfencedAtOffset` is a metadata offset at which `to` is an unfenced broker. The call then also ends, with
-   * REQUEST_TIMED_OUT, when that broker is fenced.
+   * `unfencedAtOffset` is a metadata offset at which `to` is an unfenced broker. The call then also ends,
+   * with REQUEST_TIMED_OUT, when that broker is fenced.
    */
   call(
     to: NodeId,
@@ -199,7 +204,10 @@ export class PeerRequests {
     this.#fencedAtOffset = metadataOffset;
   }
 
-  /** Fails all waiting calls and stops sending and responding. Does not wait for requests being served. Idempotent. */
+  /**
+   * Fails all waiting calls and stops sending and responding. Does not wait for requests being served.
+   * Idempotent.
+   */
   close(): void {
     this.#closed = true;
     const cause = failure('REQUEST_TIMED_OUT', 'This node is shutting down; the outcome is unknown.');
@@ -252,8 +260,8 @@ export class PeerRequests {
   #request({ from, payload }: NetworkMessage): void {
     if (this.#closed) return;
     const frame = decodeRequestFrame(payload);
-    // Register the sequence number before any rejection. A caller that was rejected relies on nothing having happened, so a duplicate must
-    // not be executed either.
+    // Register the sequence number before any rejection. A caller that was rejected relies on nothing having
+    // happened, so a duplicate must not be executed either.
     const window = frame && this.#caller(from, frame.incarnation);
     if (frame === undefined || window?.admit(frame.sequence) !== true) {
       this.#ignored += 1;

@@ -1,5 +1,6 @@
-// Splits one Network into channels by the first byte of each payload, so that Raft messages, requests and responses share connections.
-// Contract: empty payloads and payloads for channels without a receiver are dropped and counted. Everything else behaves like the Network.
+// Splits one Network into channels by the first byte of each payload, so that Raft messages, requests and
+// responses share connections. Contract: empty payloads and payloads for channels without a receiver are
+// dropped and counted. Everything else behaves like the Network.
 
 import { invariant, type Network, type NetworkMessage, type NodeId, unpoolBytes } from '@tidemark/core';
 
@@ -28,8 +29,8 @@ export interface PeerChannel {
   /** Like `Network.send`. Copies the payload once to prepend the channel byte. */
   send(to: NodeId, payload: Uint8Array): boolean;
   /**
-   * Like `Network.send`, without the copy. The caller leaves the first byte of `message` free for the channel number. The payload follows.
-   * A request or response must not be changed afterwards.
+   * Like `Network.send`, without the copy. The caller leaves the first byte of `message` free for the channel
+   * number. The payload follows. A request or response must not be changed afterwards.
    */
   sendPrefixed(to: NodeId, message: Uint8Array): boolean;
   /** Like `Network.sendBulk`. The caller leaves the first byte free, as for `sendPrefixed`. */

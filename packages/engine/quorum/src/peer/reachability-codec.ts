@@ -8,7 +8,10 @@ export type ReachabilityMessage =
   | { readonly type: 'probe' }
   /** Sent immediately in response to a probe. */
   | { readonly type: 'response' }
-  /** Sent by brokers to the active controller: the brokers that do not respond to probes. Replaces the previous report. */
+  /**
+   * Sent by brokers to the active controller: the brokers that do not respond to probes. Replaces the
+   * previous report.
+   */
   | { readonly type: 'report'; readonly silent: readonly UnresponsiveBroker[] };
 
 const VERSION = 1;

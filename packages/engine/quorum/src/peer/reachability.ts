@@ -1,5 +1,6 @@
-// Nodes probe each other, brokers report unresponsive peers to the active controller, and the active controller fences brokers that most
-// witnesses cannot reach, long before their session expires. `UnreachableBrokers` implements the rule.
+// Nodes probe each other, brokers report unresponsive peers to the active controller, and the active
+// controller fences brokers that most witnesses cannot reach, long before their session expires.
+// `UnreachableBrokers` implements the rule.
 
 import {
   isWitness,
@@ -80,8 +81,8 @@ export class Reachability {
   }
 
   /**
-   * Called when the metadata or the quorum leader changed. Starts watching if nothing was watched before. Otherwise the next round updates
-   * the watched nodes.
+   * Called when the metadata or the quorum leader changed. Starts watching if nothing was watched before.
+   * Otherwise the next round updates the watched nodes.
    */
   changed(): void {
     if (this.#failureDetector.isIdle) this.#watch();
@@ -113,8 +114,8 @@ export class Reachability {
   }
 
   /**
-   * Time until which this node was cut off from all others, by the monotonic clock in ms; see `FailureDetector`. Other brokers may have taken
-   * over its leaderships.
+   * Time until which this node was cut off from all others, by the monotonic clock in ms; see
+   * `FailureDetector`. Other brokers may have taken over its leaderships.
    */
   get cutOffUntilMs(): number {
     const { clock, isActive, timeoutMs } = this.#options;
@@ -122,7 +123,10 @@ export class Reachability {
     return this.#failureDetector.cutOffUntilMs(clock.monotonicMs());
   }
 
-  /** Calls the listener when this node gets responses again after it was cut off from all others. Returns an unsubscribe function. */
+  /**
+   * Calls the listener when this node gets responses again after it was cut off from all others. Returns an
+   * unsubscribe function.
+   */
   onReturn(listener: () => void): () => void {
     this.#returnListeners.add(listener);
     return () => {
@@ -140,7 +144,10 @@ export class Reachability {
     return this.#failureDetector.silentMs(node);
   }
 
-  /** Reports to a new quorum leader immediately, because the unresponsive nodes may include the previous leader. */
+  /**
+   * Reports to a new quorum leader immediately, because the unresponsive nodes may include the previous
+   * leader.
+   */
   leaderChanged(): void {
     this.changed();
     this.#report();
@@ -217,8 +224,9 @@ export class Reachability {
   }
 
   /**
-   * The active controller watches all registered brokers, including fenced ones so that they can return. Other brokers watch the brokers
-   * for which they are witnesses. Voters also watch each other, and all nodes watch the quorum leader.
+   * The active controller watches all registered brokers, including fenced ones so that they can return.
+   * Other brokers watch the brokers for which they are witnesses. Voters also watch each other, and all nodes
+   * watch the quorum leader.
    */
   #watch(): void {
     if (this.#isClosed) return;

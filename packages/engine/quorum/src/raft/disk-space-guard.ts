@@ -1,9 +1,9 @@
-// Handles metadata writes on a full disk: a write that fails for lack of space is repeated unchanged until it succeeds. For the quorum, a
-// full disk looks like a slow one: this replica does not vote or acknowledge based on data that is not persisted, and it continues without
-// a restart.
+// Handles metadata writes on a full disk: a write that fails for lack of space is repeated unchanged until it
+// succeeds. For the quorum, a full disk looks like a slow one: this replica does not vote or acknowledge
+// based on data that is not persisted, and it continues without a restart.
 //
-// Contract: only writes that failed for lack of space are repeated, and such a failed write must have had no effect. All other errors go to
-// the caller.
+// Contract: only writes that failed for lack of space are repeated, and such a failed write must have had no
+// effect. All other errors go to the caller.
 
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { DISK_FULL_MESSAGE, isCausedByFullDisk } from '@tidemark/log';
@@ -34,8 +34,8 @@ export class DiskSpaceGuard {
   }
 
   /**
-   * Runs `write` until it does not fail for lack of space, and resolves with its result. After `close`, rejects with KAFKA_STORAGE_ERROR
-   * instead of waiting.
+   * Runs `write` until it does not fail for lack of space, and resolves with its result. After `close`,
+   * rejects with KAFKA_STORAGE_ERROR instead of waiting.
    */
   async persist<T>(write: () => Promise<T>): Promise<T> {
     for (;;) {

@@ -1,6 +1,7 @@
-// Encodes Raft log entries as record batches: one batch per entry, identical on every replica. The controller's proposals are batches
-// already. Entries added by Raft are control batches with Kafka's types (LEADER_CHANGE 2, KRAFT_VOTERS 6), the payload as the value and
-// timestamp 0, so that Kafka's tools can list the log.
+// Encodes Raft log entries as record batches: one batch per entry, identical on every replica. The
+// controller's proposals are batches already. Entries added by Raft are control batches with Kafka's types
+// (LEADER_CHANGE 2, KRAFT_VOTERS 6), the payload as the value and timestamp 0, so that Kafka's tools can list
+// the log.
 
 import {
   failure,
@@ -58,7 +59,10 @@ function controlBatch(kind: Exclude<EntryKind, 'data'>, value: Uint8Array): Uint
   return builder.build({ isControl: true });
 }
 
-/** Decodes entries from complete consecutive batches read from the log. Fails with CORRUPT_MESSAGE for anything else. */
+/**
+ * Decodes entries from complete consecutive batches read from the log. Fails with CORRUPT_MESSAGE for
+ * anything else.
+ */
 export function decodeEntries(
   bytes: Uint8Array,
 ): { readonly ok: true; readonly entries: readonly Entry[] } | Failure {

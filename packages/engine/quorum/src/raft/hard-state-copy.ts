@@ -1,6 +1,7 @@
-// A second copy of the term and vote, in a file beside the store. LevelDB takes a missing or damaged write-ahead log for one that a crash has
-// cut short, and returns older values. A voter could then vote twice in a term. Contract: the copy is written after the store and is not
-// synced, so it may be outdated or missing, but is never ahead.
+// A second copy of the term and vote, in a file beside the store. LevelDB takes a missing or damaged
+// write-ahead log for one that a crash has cut short, and returns older values. A voter could then vote twice
+// in a term. Contract: the copy is written after the store and is not synced, so it may be outdated or
+// missing, but is never ahead.
 
 import { DiskError, readInt32, writeInt32, type Disk } from '@tidemark/core';
 import { readWholeFile } from '@tidemark/log';

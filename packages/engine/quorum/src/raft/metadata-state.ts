@@ -1,8 +1,9 @@
-// The applied metadata of a replica: the current image in memory, and the stored image, which lags behind by a limited time and is used for
-// restarts and snapshots.
+// The applied metadata of a replica: the current image in memory, and the stored image, which lags behind by
+// a limited time and is used for restarts and snapshots.
 //
-// Contract: `apply` is synchronous and in offset order. Writes to the store are sequential, and each one contains the difference between
-// two images. After a failed write nothing more is written, and the owner is notified.
+// Contract: `apply` is synchronous and in offset order. Writes to the store are sequential, and each one
+// contains the difference between two images. After a failed write nothing more is written, and the owner is
+// notified.
 
 import { MalformedRecord } from '@tidemark/codec';
 import {
@@ -48,7 +49,10 @@ export class MetadataState {
   readonly #listeners = new Set<ImageListener>();
   #applied: Applied;
   #saved: Applied;
-  /** Serializes the operations on the store. Rejected after the first failure, which prevents all later operations. */
+  /**
+   * Serializes the operations on the store. Rejected after the first failure, which prevents all later
+   * operations.
+   */
   #queueTail: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
   #isClosed = false;
@@ -129,7 +133,10 @@ export class MetadataState {
     if (image !== previous) for (const listener of this.#listeners) listener(image, previous);
   }
 
-  /** Replaces the image with a snapshot. Resolves when it is stored and applied. Rejects when it cannot be read or stored. */
+  /**
+   * Replaces the image with a snapshot. Resolves when it is stored and applied. Rejects when it cannot be
+   * read or stored.
+   */
   install(snapshot: InstallSnapshot): Promise<void> {
     // The installation is serialized with the other writes to the store. Otherwise a diff against the old
     // image could be written on top of the snapshot.
@@ -168,7 +175,10 @@ export class MetadataState {
     });
   }
 
-  /** Opens the newest image in the store as a snapshot and returns its position. The caller closes the iterator. */
+  /**
+   * Opens the newest image in the store as a snapshot and returns its position. The caller closes the
+   * iterator.
+   */
   openSnapshot(): Promise<{ readonly position: LogPosition; readonly entries: KeyValueIterator }> {
     // Serialized with writes: no other write may happen between writing the image and opening the iterator.
     return this.#serialize(async () => {
@@ -177,7 +187,10 @@ export class MetadataState {
     });
   }
 
-  /** Resolves when no store operation is in progress. `isSaved`: store the applied image first, and reject if that fails. */
+  /**
+   * Resolves when no store operation is in progress. `isSaved`: store the applied image first, and reject if
+   * that fails.
+   */
   async close(isSaved: boolean): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

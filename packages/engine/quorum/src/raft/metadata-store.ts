@@ -1,6 +1,7 @@
-// Data that a metadata replica stores next to its log, in a key-value store: the hard state, the image, and the image's position and
-// voters. Image, position and voters change in one atomic batch. After a crash the store therefore contains the image at exactly one
-// offset, and replaying the log from there restores the current image.
+// Data that a metadata replica stores next to its log, in a key-value store: the hard state, the image, and
+// the image's position and voters. Image, position and voters change in one atomic batch. After a crash the
+// store therefore contains the image at exactly one offset, and replaying the log from there restores the
+// current image.
 
 import {
   byteString,
@@ -115,7 +116,10 @@ export class MetadataStore {
     return this.#write([{ key: RECOVERY_STATE_KEY, value: encoded(recoveryStateCodec, state) }], true);
   }
 
-  /** Replaces the image, the hard state and the recovery state in one durable write. The next start restarts the log at the image. */
+  /**
+   * Replaces the image, the hard state and the recovery state in one durable write. The next start restarts
+   * the log at the image.
+   */
   saveRecovered(
     entries: readonly KeyValueEntry[],
     state: StoredImageInfo,
@@ -134,7 +138,10 @@ export class MetadataStore {
     await this.#copy?.write(value);
   }
 
-  /** Stores the voters of the initial formation and an initial hard state, which make this replica a member of the quorum. Durable. */
+  /**
+   * Stores the voters of the initial formation and an initial hard state, which make this replica a member of
+   * the quorum. Durable.
+   */
   saveBootstrap(voters: VoterSet): Promise<void> {
     const state = { position: EMPTY_LOG_POSITION, voters };
     const writes = [

@@ -29,8 +29,9 @@ export interface MetadataStorage {
 }
 
 /**
- * Stays pending while an initial formation waits for other nodes. Rejects with TidemarkError when the data on disk is unreadable, inconsistent
- * or belongs to another quorum. `onDiskFull` is called when the disk is too full for metadata.
+ * Stays pending while an initial formation waits for other nodes. Rejects with TidemarkError when the data on
+ * disk is unreadable, inconsistent or belongs to another quorum. `onDiskFull` is called when the disk is too
+ * full for metadata.
  */
 export async function openMetadataStorage(
   options: MetadataNodeOptions,
@@ -103,7 +104,10 @@ async function loadRecoveries(store: MetadataStore, { log }: MetadataNodeOptions
   return NEVER_RECOVERED.recoveries;
 }
 
-/** Throws INCONSISTENT_CLUSTER_ID if the metadata belongs to another cluster, and UNSUPPORTED_VERSION if this node cannot use its level. */
+/**
+ * Throws INCONSISTENT_CLUSTER_ID if the metadata belongs to another cluster, and UNSUPPORTED_VERSION if this
+ * node cannot use its level.
+ */
 export function checkImage(options: MetadataNodeOptions, image: MetadataImage): void {
   checkClusterId(options, image);
   const { highestLevel } = options.controller;

@@ -1,5 +1,5 @@
-// Loads a replica from disk: its hard state, its image, and the log after the image. Image and log are written separately, so this also
-// reconciles them after a crash in between.
+// Loads a replica from disk: its hard state, its image, and the log after the image. Image and log are
+// written separately, so this also reconciles them after a crash in between.
 
 import { failure, TidemarkError, type Offset, type Term } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
@@ -19,7 +19,10 @@ export interface OpenedReplica {
 
 const READ_BYTES = 4 * 1024 * 1024;
 
-/** Rejects with TidemarkError when the data cannot be read, or when the log starts above the image, so that entries in between are lost. */
+/**
+ * Rejects with TidemarkError when the data cannot be read, or when the log starts above the image, so that
+ * entries in between are lost.
+ */
 export async function openReplica(store: MetadataStore, log: PartitionLog): Promise<OpenedReplica> {
   const hardState = await store.loadHardState();
   const imageState = await store.loadImageState();
@@ -42,15 +45,18 @@ export async function openReplica(store: MetadataStore, log: PartitionLog): Prom
     );
   }
   if (!continues(log, base)) {
-    // After a process crash, data that was read may not be synced yet. Sync the image first, so that the log never starts above the durable
-    // image.
+    // After a process crash, data that was read may not be synced yet. Sync the image first, so that the log
+    // never starts above the durable image.
     await store.saveImage([], imageState, true);
     await log.truncateFullyAndStartAt(base.endOffset);
   }
   return { hardState, voters: imageState.voters, base, image, log: await readLog(log, base) };
 }
 
-/** Whether the log contains the image's last entry. If not, a snapshot was stored but the log was not reset yet. */
+/**
+ * Whether the log contains the image's last entry. If not, a snapshot was stored but the log was not reset
+ * yet.
+ */
 function continues(log: PartitionLog, { endOffset, term }: LogPosition): boolean {
   if (log.nextOffset < endOffset) return false;
   if (endOffset === 0 || log.logStartOffset >= endOffset) return true;

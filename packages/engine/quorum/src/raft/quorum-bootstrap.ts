@@ -1,10 +1,11 @@
-// Initial formation of a quorum. A voter is identified by its node id and directory id. Directory ids cannot be configured because they do
-// not exist before the first start. Therefore the configured voters exchange theirs. Once a node has heard from all of them that they are
-// new, they become the first voters.
+// Initial formation of a quorum. A voter is identified by its node id and directory id. Directory ids cannot
+// be configured because they do not exist before the first start. Therefore the configured voters exchange
+// theirs. Once a node has heard from all of them that they are new, they become the first voters.
 //
-// A node that lost its disk also looks new. It must not form a second cluster over the data of the first one. Therefore all configured
-// voters must be present, and a single node that is not new ends the formation. This node is then a voter if the other node lists its
-// directory id among the voters, and otherwise an observer. If it replaces a lost disk, it then claims the vote (voter-updater.ts).
+// A node that lost its disk also looks new. It must not form a second cluster over the data of the first one.
+// Therefore all configured voters must be present, and a single node that is not new ends the formation. This
+// node is then a voter if the other node lists its directory id among the voters, and otherwise an observer.
+// If it replaces a lost disk, it then claims the vote (voter-updater.ts).
 
 import { FieldReader, FieldWriter, flag, MalformedRecord, optional, struct, text } from '@tidemark/codec';
 import type { Clock, NodeId, Timer, PeerEndpoint } from '@tidemark/core';
@@ -87,8 +88,8 @@ export class QuorumBootstrap {
   }
 
   /**
-   * Resolves with the first voters, which may exclude this node. Stays pending while nodes are missing. The caller must store the voters
-   * before calling `formed`.
+   * Resolves with the first voters, which may exclude this node. Stays pending while nodes are missing. The
+   * caller must store the voters before calling `formed`.
    */
   form(): Promise<VoterSet> {
     return new Promise((resolve) => {

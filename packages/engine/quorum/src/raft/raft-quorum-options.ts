@@ -38,7 +38,10 @@ export interface QuorumListener {
   /** Replaces everything applied with a snapshot. Must resolve when the snapshot is stored. */
   install(snapshot: NonNullable<Ready['install']>): Promise<void>;
   readSnapshot(read: SnapshotRead): Promise<SnapshotChunk | undefined>;
-  /** Called when the role, term or leader changed, or when the leader began to serve. Earlier proposals of this node may be lost. */
+  /**
+   * Called when the role, term or leader changed, or when the leader began to serve. Earlier proposals of
+   * this node may be lost.
+   */
   roleChanged(): void;
   /** Called when another voter set took effect, before any message is sent to its voters. */
   votersChanged(): void;

@@ -1,9 +1,11 @@
-// Drives one replica of the quorum: passes messages and time to the Raft state machine and processes each `Ready` in the required order
-// (raft/src/ready.ts). Entries are appended immediately, so that several `Ready`s share one sync. Work that depends on the disk is queued
-// separately, so a slow disk does not block messages.
+// Drives one replica of the quorum: passes messages and time to the Raft state machine and processes each
+// `Ready` in the required order (raft/src/ready.ts). Entries are appended immediately, so that several
+// `Ready`s share one sync. Work that depends on the disk is queued separately, so a slow disk does not block
+// messages.
 //
-// A write that fails for lack of space is repeated in order (disk-space-guard.ts), while a leader transfers its leadership. Any other failed
-// write stops the replica: it does not retry, sends nothing more and calls `onFatal`.
+// A write that fails for lack of space is repeated in order (disk-space-guard.ts), while a leader transfers
+// its leadership. Any other failed write stops the replica: it does not retry, sends nothing more and calls
+// `onFatal`.
 
 import {
   failure,
@@ -42,7 +44,9 @@ interface WaitingRead {
   readonly settle: (response: { readonly ok: true; readonly offset: Offset } | Failure) => void;
 }
 
-/** With this many `Ready`s waiting for the disk, further ones that only have responses to send are dropped. */
+/**
+ * With this many `Ready`s waiting for the disk, further ones that only have responses to send are dropped.
+ */
 const MAX_QUEUED_READIES = 1_000;
 
 export class RaftQuorum {
@@ -186,8 +190,8 @@ export class RaftQuorum {
   }
 
   /**
-   * Resolves with a commit offset that was current at some time between the call and the response. Errors: NOT_CONTROLLER,
-   * THROTTLING_QUOTA_EXCEEDED.
+   * Resolves with a commit offset that was current at some time between the call and the response. Errors:
+   * NOT_CONTROLLER, THROTTLING_QUOTA_EXCEEDED.
    */
   readIndex(): Promise<{ readonly ok: true; readonly offset: Offset } | Failure> {
     if (this.#isClosed || this.#isSilenced) return Promise.resolve(stopped());
@@ -199,7 +203,10 @@ export class RaftQuorum {
     });
   }
 
-  /** Called when everything below `savedOffset` is in a durable snapshot. Removes older log according to the log's retention settings. */
+  /**
+   * Called when everything below `savedOffset` is in a durable snapshot. Removes older log according to the
+   * log's retention settings.
+   */
   async removeOldLog(savedOffset: Offset): Promise<void> {
     const { log, clock } = this.#options;
     await log.runRetention(clock.wallMs(), savedOffset);
@@ -208,7 +215,8 @@ export class RaftQuorum {
   }
 
   /**
-   * Called when the disk is full, repeatedly. A leader cannot apply entries that it cannot persist, so it asks another voter to take over.
+   * Called when the disk is full, repeatedly. A leader cannot apply entries that it cannot persist, so it
+   * asks another voter to take over.
    */
   onDiskFull(): void {
     if (this.#isClosed) return;
@@ -250,8 +258,8 @@ export class RaftQuorum {
   }
 
   /**
-   * Stops the replica after a fatal error: it sends nothing more, pending requests fail, and `onFatal` is called. Only the first call has
-   * an effect.
+   * Stops the replica after a fatal error: it sends nothing more, pending requests fail, and `onFatal` is
+   * called. Only the first call has an effect.
    */
   fail(cause: unknown): void {
     if (this.#hasFailed) return;
@@ -360,14 +368,16 @@ export class RaftQuorum {
     this.#reportRole();
     this.#settleReads(ready);
     const { committed } = ready;
-    // Committed entries are already on this disk. Apply them immediately, unless earlier ones are still queued.
+    // Committed entries are already on this disk. Apply them immediately, unless earlier ones are still
+    // queued.
     const isNext = this.#waitingWrites === 0 && this.#unapplied === 0;
     if (committed.length > 0) {
       if (isNext) this.#options.listener.committed(committed);
       else this.#unapplied += 1;
     }
     const written = this.#write(ready);
-    // A disk may be full or hang for days. Responses that would wait for it are dropped, because the leader will retry.
+    // A disk may be full or hang for days. Responses that would wait for it are dropped, because the leader
+    // will retry.
     const isBlocked = this.#options.diskSpace.isFull || this.#queuedReadies >= MAX_QUEUED_READIES;
     const isDropped = isBlocked && written === undefined && (isNext || committed.length === 0);
     if (!isDropped) {
@@ -426,8 +436,8 @@ export class RaftQuorum {
     const { log, listener, diskSpace } = this.#options;
     if (this.#isClosed) return;
     if (install !== undefined) {
-      // Store the image first. The next start can reset a log that is behind its image, but cannot repair an image that is behind the start
-      // of its log.
+      // Store the image first. The next start can reset a log that is behind its image, but cannot repair an
+      // image that is behind the start of its log.
       await listener.install(install);
       await diskSpace.persist(() => log.truncateFullyAndStartAt(install.snapshot.endOffset));
     }
@@ -494,7 +504,10 @@ export class RaftQuorum {
     read?.settle(response);
   }
 
-  /** Reads old entries for a replica that has fallen behind, in parallel with other work. Failed reads are retried later. */
+  /**
+   * Reads old entries for a replica that has fallen behind, in parallel with other work. Failed reads are
+   * retried later.
+   */
   #readEntries({ to, from, upTo, maxBytes }: EntryRead): void {
     this.#runInBackground(async () => {
       const found = await readEntries(this.#options.log, from, upTo, maxBytes);
@@ -564,8 +577,8 @@ export async function readEntries(
 }
 
 /**
- * Resolves when the entry is written. Never throws synchronously: earlier entries are already being written, and the caller must learn
- * their outcome.
+ * Resolves when the entry is written. Never throws synchronously: earlier entries are already being written,
+ * and the caller must learn their outcome.
  */
 function appendEntry(log: Pick<MetadataLog, 'append' | 'nextOffset'>, entry: Entry): Promise<void> {
   // Reject an entry that does not continue the log. That happens when a full disk has reverted pending
@@ -576,8 +589,8 @@ function appendEntry(log: Pick<MetadataLog, 'append' | 'nextOffset'>, entry: Ent
   }
   const { bytes, batches } = entryBatch(entry);
   const leaderEpoch = entry.term as number as LeaderEpoch;
-  // `RaftLimits` bounds the pending entries. The append is urgent because a rejection, caused by pending writes of other partitions, would
-  // stop the replica.
+  // `RaftLimits` bounds the pending entries. The append is urgent because a rejection, caused by pending
+  // writes of other partitions, would stop the replica.
   const options = { leaderEpoch, origin: 'follower', handOver: true, isUrgent: true } as const;
   const appended = log.append(bytes, batches, options);
   return appended.ok ? appended.written : Promise.reject(TidemarkError.from(appended));

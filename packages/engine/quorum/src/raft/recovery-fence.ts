@@ -1,8 +1,10 @@
-// Keeps the Raft messages of a recovered quorum apart from those of the quorum that it replaced, whose voters may return at any time.
+// Keeps the Raft messages of a recovered quorum apart from those of the quorum that it replaced, whose voters
+// may return at any time.
 //
-// A recovered quorum uses its own channel, and each message names its latest recovery. Messages of another quorum never reach Raft. The
-// receiver responds with its history instead. A node that learns of a later recovery joins the new quorum if that has all of its metadata.
-// Otherwise it stops for good, because following it could delete topics and records that only this node has.
+// A recovered quorum uses its own channel, and each message names its latest recovery. Messages of another
+// quorum never reach Raft. The receiver responds with its history instead. A node that learns of a later
+// recovery joins the new quorum if that has all of its metadata. Otherwise it stops for good, because
+// following it could delete topics and records that only this node has.
 
 import { FieldReader, FieldWriter, MalformedRecord, uuid } from '@tidemark/codec';
 import {

@@ -1,5 +1,6 @@
-// The history of a quorum's recoveries. `tidemark quorum recover` replaces a quorum by a new one that continues from one copy of the
-// metadata log. Raft's guarantees do not span this step, so every node records which quorum it belongs to.
+// The history of a quorum's recoveries. `tidemark quorum recover` replaces a quorum by a new one that
+// continues from one copy of the metadata log. Raft's guarantees do not span this step, so every node records
+// which quorum it belongs to.
 
 import { integer, listOf, struct, uuid } from '@tidemark/codec';
 import type { Offset, Term } from '@tidemark/core';
@@ -25,7 +26,10 @@ export interface QuorumRecovery {
  */
 export type RecoveryHistory = readonly QuorumRecovery[];
 
-/** `excluded`: the node has metadata that the latest recovery lacks. `rejoining`: an operator has decided to discard that metadata. */
+/**
+ * `excluded`: the node has metadata that the latest recovery lacks. `rejoining`: an operator has decided to
+ * discard that metadata.
+ */
 export type RecoveryMembership = 'member' | 'excluded' | 'rejoining';
 
 export interface QuorumRecoveryState {

@@ -1,5 +1,6 @@
-// Plans and stores the recovery of a quorum that has lost its majority: one controller becomes the only voter, with the most complete copy
-// of the metadata. Every node has a copy, so the best one may be that of a broker. All of this runs while the controller is stopped.
+// Plans and stores the recovery of a quorum that has lost its majority: one controller becomes the only
+// voter, with the most complete copy of the metadata. Every node has a copy, so the best one may be that of a
+// broker. All of this runs while the controller is stopped.
 
 import { applyRecords, imageEntries, recoveredImage, type MetadataImage } from '@tidemark/controller';
 import {
@@ -34,7 +35,10 @@ import {
   type QuorumRecoveryState,
 } from './recovery-history.ts';
 
-/** The metadata of one node. It includes entries that are not known to be committed, because the lost voters may have committed them. */
+/**
+ * The metadata of one node. It includes entries that are not known to be committed, because the lost voters
+ * may have committed them.
+ */
 export interface MetadataCopy extends QuorumRecoveryState {
   readonly replica: ReplicaKey;
   readonly image: MetadataImage;
@@ -91,8 +95,8 @@ export async function readMetadataCopy(
 }
 
 /**
- * `own` is the copy of the controller that becomes the only voter. `id` is a random UUID, and `wallMs` the current time. Fails with
- * INVALID_REQUEST if a recovery is not needed or not possible with these copies.
+ * `own` is the copy of the controller that becomes the only voter. `id` is a random UUID, and `wallMs` the
+ * current time. Fails with INVALID_REQUEST if a recovery is not needed or not possible with these copies.
  */
 export function planRecovery(
   own: MetadataCopy,

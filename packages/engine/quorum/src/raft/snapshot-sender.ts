@@ -1,5 +1,5 @@
-// Reads snapshot pieces for replicas that need them. Each receiver has one snapshot with a consistent store iterator. The last piece is
-// kept in case it is lost and requested again.
+// Reads snapshot pieces for replicas that need them. Each receiver has one snapshot with a consistent store
+// iterator. The last piece is kept in case it is lost and requested again.
 
 import { Mutex } from '@tidemark/async';
 import type { Clock, KeyValueIterator, Offset, Timer } from '@tidemark/core';
@@ -38,7 +38,8 @@ export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #sending = new Map<string, Sending>();
   /**
-   * Serializes reads: an iterator supports one operation at a time, and a receiver may request again before its previous read has finished.
+   * Serializes reads: an iterator supports one operation at a time, and a receiver may request again before
+   * its previous read has finished.
    */
   readonly #mutex = new Mutex();
   /** Set while a snapshot is open. An open iterator prevents the store from freeing overwritten data. */
@@ -48,7 +49,10 @@ export class SnapshotSender {
     this.#options = options;
   }
 
-  /** Resolves with undefined if the snapshot or piece is no longer available. The receiver must then start over. */
+  /**
+   * Resolves with undefined if the snapshot or piece is no longer available. The receiver must then start
+   * over.
+   */
   read(read: SnapshotRead): Promise<SnapshotChunk | undefined> {
     return this.#mutex.run(() => this.#read(read, this.#options.clock.monotonicMs()));
   }

@@ -1,7 +1,9 @@
-// Keeps the voter with this controller's node id up to date: after a start with an empty disk it claims the vote for the new directory, and
-// after a move it reports the new address. The leader decides whether and when that is safe (raft/src/voter-change.ts).
+// Keeps the voter with this controller's node id up to date: after a start with an empty disk it claims the
+// vote for the new directory, and after a move it reports the new address. The leader decides whether and
+// when that is safe (raft/src/voter-change.ts).
 //
-// Contract: one request at a time. The updater has no state of its own: what remains to be done follows from the voters in the log.
+// Contract: one request at a time. The updater has no state of its own: what remains to be done follows from
+// the voters in the log.
 
 import { Sleeper } from '@tidemark/async';
 import { failure, type Clock, type Failure } from '@tidemark/core';

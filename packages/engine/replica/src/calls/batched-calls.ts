@@ -1,4 +1,5 @@
-// Calls whose only result is success or an error. Those to the same broker that are made in the same turn of the event loop share one message.
+// Calls whose only result is success or an error. Those to the same broker that are made in the same turn of
+// the event loop share one message.
 
 import { integer, listOf, text, type FieldCodec } from '@tidemark/codec';
 import { errorName, errorTable, failure, isFailure, type BrokerId, type Failure } from '@tidemark/core';

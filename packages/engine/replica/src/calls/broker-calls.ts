@@ -1,7 +1,7 @@
 // Calls to the broker that leads a partition or coordinates a key. Calls to this broker skip the network.
 //
-// Contract: every call settles with the response of its broker, or with an error of `PeerRequests`. After REQUEST_TIMED_OUT the outcome is
-// unknown. Calls are not repeated: use `retry`.
+// Contract: every call settles with the response of its broker, or with an error of `PeerRequests`. After
+// REQUEST_TIMED_OUT the outcome is unknown. Calls are not repeated: use `retry`.
 
 import { FieldReader, FieldWriter, MalformedRecord, type FieldCodec } from '@tidemark/codec';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
@@ -33,7 +33,9 @@ export interface CallContext {
 export interface CallKind<Request, Response> {
   /** A number from `requestKinds`. */
   readonly kind: number;
-  /** How long to wait for another broker, in ms. A large request can get more time (`growing-timeouts.ts`). */
+  /**
+   * How long to wait for another broker, in ms. A large request can get more time (`growing-timeouts.ts`).
+   */
   readonly timeoutMs: number;
   readonly request: FieldCodec<Request>;
   readonly response: (request: Request) => FieldCodec<Response>;
@@ -74,7 +76,10 @@ export class BrokerCalls<Request, Response> {
     return isFailure(leader) ? Promise.resolve(leader) : this.call(leader, request);
   }
 
-  /** Calls the leader of the partition of the internal `topic` that contains `key`. COORDINATOR_NOT_AVAILABLE if there is none. */
+  /**
+   * Calls the leader of the partition of the internal `topic` that contains `key`. COORDINATOR_NOT_AVAILABLE
+   * if there is none.
+   */
   callCoordinator(topic: TopicName, key: string, request: Request): Promise<Response | Failure> {
     const found = this.#image().topicByName(topic);
     const leader = leaderOf(found, coordinatorPartitionFor(key, found?.partitions.length ?? 1));

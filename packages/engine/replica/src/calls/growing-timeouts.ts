@@ -1,6 +1,7 @@
-// A request that needs longer than its timeout to cross a slow link would be sent again and again, and never be
-// served. So the timeout of large requests doubles whenever one expires, up to what the slowest link needs.
-// The first attempt keeps its timeout, because a request that was lost on a fast link should be repeated soon.
+// A request that needs longer than its timeout to cross a slow link would be sent again and again, and never
+// be served. So the timeout of large requests doubles whenever one expires, up to what the slowest link
+// needs. The first attempt keeps its timeout, because a request that was lost on a fast link should be
+// repeated soon.
 
 import { SLOW_LINK_BYTES_PER_MS, type Clock, type NodeId } from '@tidemark/core';
 import type { PeerRequests } from '@tidemark/quorum';

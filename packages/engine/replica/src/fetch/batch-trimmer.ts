@@ -1,6 +1,7 @@
-// Removes the records that a reader does not get from fetched batches. The result looks like a compacted log, so every client can read it.
-// Contract: a batch whose records all match keeps its bytes. All readers share one budget per turn of the event loop. Large batches are
-// decompressed and rebuilt on the `BatchWorker`, one at a time.
+// Removes the records that a reader does not get from fetched batches. The result looks like a compacted log,
+// so every client can read it. Contract: a batch whose records all match keeps its bytes. All readers share
+// one budget per turn of the event loop. Large batches are decompressed and rebuilt on the `BatchWorker`, one
+// at a time.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { invariant, isFailure, totalByteLength, type Clock, type Failure } from '@tidemark/core';

@@ -1,5 +1,6 @@
-// The partitions of one streaming fetch that wait for the object store. The remote tier allows a reader only a few downloads that it has not
-// read yet. Contract: the other partitions get their turn in the order in which they asked.
+// The partitions of one streaming fetch that wait for the object store. The remote tier allows a reader only
+// a few downloads that it has not read yet. Contract: the other partitions get their turn in the order in
+// which they asked.
 
 import type { FetchOutcome } from '../requests.ts';
 

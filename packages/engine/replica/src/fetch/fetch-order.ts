@@ -6,7 +6,10 @@
 import type { Offset } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 
-/** Maximum number of remembered positions of all readers. Each takes about 300 bytes. Beyond it, the oldest response is forgotten. */
+/**
+ * Maximum number of remembered positions of all readers. Each takes about 300 bytes. Beyond it, the oldest
+ * response is forgotten.
+ */
 const MAX_POSITIONS = 50_000;
 /**
  * Maximum number of responses that are indexed under one partition and offset. The latest ones are kept. This
@@ -29,7 +32,10 @@ export interface PartitionFetchProgress extends FetchPosition {
 /** A response in which partitions had to wait. */
 interface Response {
   readonly sequence: number;
-  /** The first partition with records, and the offset at which it was read. Undefined if all waited for the object store. */
+  /**
+   * The first partition with records, and the offset at which it was read. Undefined if all waited for the
+   * object store.
+   */
   readonly first: { readonly name: string; readonly offset: Offset } | undefined;
   /** Where the reader continues in each partition that was served or had to wait. */
   readonly next: ReadonlyMap<string, Offset>;
@@ -41,8 +47,9 @@ const nameOf = ({ partition }: FetchPosition): string => `${partition.topicId}-$
 const positionKey = (name: string, offset: Offset): string => `${name}@${offset}`;
 
 /**
- * Requests do not identify their reader, so it is recognized by its positions. Readers can share some of them, so the order always comes from a
- * single response: the one that has most positions in common with the request.
+ * Requests do not identify their reader, so it is recognized by its positions. Readers can share some of
+ * them, so the order always comes from a single response: the one that has most positions in common with the
+ * request.
  */
 export class FetchOrder {
   /** The remembered responses, oldest first. */
@@ -72,7 +79,10 @@ export class FetchOrder {
       .map(({ position }) => position);
   }
 
-  /** Records a response. `progressList` are the partitions that have records in it or had to wait, in the order of reading. */
+  /**
+   * Records a response. `progressList` are the partitions that have records in it or had to wait, in the
+   * order of reading.
+   */
   responded(progressList: readonly PartitionFetchProgress[]): void {
     if (!progressList.some(({ isWaiting }) => isWaiting)) return;
     const kept = progressList.slice(0, MAX_POSITIONS);

@@ -1,5 +1,6 @@
-// Holds fetches that cannot be completed yet. A waiting fetch watches its partitions and counts the bytes that become readable, without
-// polling. The number of waiting fetches is bounded; a fetch beyond the limit does not wait.
+// Holds fetches that cannot be completed yet. A waiting fetch watches its partitions and counts the bytes
+// that become readable, without polling. The number of waiting fetches is bounded; a fetch beyond the limit
+// does not wait.
 
 import type { Clock, Failure, IsolationLevel } from '@tidemark/core';
 
@@ -7,11 +8,16 @@ import type { Clock, Failure, IsolationLevel } from '@tidemark/core';
 export interface PartitionWatcher {
   /** The high watermark advanced and `bytes` more bytes of batches are readable. */
   onHighWatermark(bytes: number): void;
-  /** The last stable offset advanced, and about `bytes` more bytes are readable for readers of committed data. */
+  /**
+   * The last stable offset advanced, and about `bytes` more bytes are readable for readers of committed data.
+   */
   onLastStableOffset?(bytes: number): void;
   /** Leadership, epoch, log start offset or existence changed. Earlier reads may be invalid. */
   onInvalidated(): void;
-  /** This broker leads the partition but cannot commit for now: too few replicas are in sync, or the broker has lost the controller. */
+  /**
+   * This broker leads the partition but cannot commit for now: too few replicas are in sync, or the broker
+   * has lost the controller.
+   */
   onUnderMinIsr?(why: Failure): void;
 }
 
@@ -47,9 +53,9 @@ export class FetchPurgatory {
   }
 
   /**
-   * Waits until `bytes` more bytes are readable across all partitions, one of them is disturbed, or `maxWaitMs` has passed. The watchers
-   * are registered synchronously, so events after the call are not missed. With `read_committed`, only bytes below the last stable offset
-   * count.
+   * Waits until `bytes` more bytes are readable across all partitions, one of them is disturbed, or
+   * `maxWaitMs` has passed. The watchers are registered synchronously, so events after the call are not
+   * missed. With `read_committed`, only bytes below the last stable offset count.
    */
   wait(
     partitions: readonly WatchablePartition[],

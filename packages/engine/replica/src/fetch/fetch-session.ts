@@ -1,8 +1,10 @@
-// State of one streaming fetch: its partitions, their positions and the reader's remaining credit in bytes. `next` returns the next push.
-// Partitions are served round-robin. Memory is bounded by the size of one push, and nothing is read without credit.
+// State of one streaming fetch: its partitions, their positions and the reader's remaining credit in bytes.
+// `next` returns the next push. Partitions are served round-robin. Memory is bounded by the size of one push,
+// and nothing is read without credit.
 //
-// Seek: the reader adds a partition again with a new offset and position id, possibly while a read at the old position is in progress. The
-// entry is replaced, so the result of that read is discarded. Every push carries the position id that it belongs to.
+// Seek: the reader adds a partition again with a new offset and position id, possibly while a read at the old
+// position is in progress. The entry is replaced, so the result of that read is discarded. Every push carries
+// the position id that it belongs to.
 
 import { type ByteBudget, Sleeper } from '@tidemark/async';
 import {
@@ -166,7 +168,8 @@ export class FetchSession {
 
   /** Starts to push a partition, or moves it to another offset. Errors are returned as a push. */
   add(request: SessionPartition): void {
-    // The request was in flight when the stream ended. An entry added now would never be removed from its partition.
+    // The request was in flight when the stream ended. An entry added now would never be removed from its
+    // partition.
     if (this.#closed) return;
     const { address } = request;
     const partition = this.#find(address);
@@ -217,8 +220,8 @@ export class FetchSession {
   }
 
   /**
-   * The next push: at least one outcome with data, an error or a redirect. Its bytes stay reserved in the response budget until the caller releases
-   * them. `lease`: see `FetchRequest`. `undefined` after `close`.
+   * The next push: at least one outcome with data, an error or a redirect. Its bytes stay reserved in the
+   * response budget until the caller releases them. `lease`: see `FetchRequest`. `undefined` after `close`.
    */
   async next(lease?: BufferLease): Promise<readonly SessionPush[] | undefined> {
     for (;;) {
@@ -280,10 +283,12 @@ export class FetchSession {
     let left = taken;
     let bytes = 0;
     const beyondEnd = new OffsetOutOfRangeCheck(this.#readBarrier);
-    // Visits each entry once per push. Entries that got their share move to the end. The push ends with the first one that did not.
+    // Visits each entry once per push. Entries that got their share move to the end. The push ends with the
+    // first one that did not.
     for (const entry of [...this.#ready]) {
       if (left <= 0) {
-        // The remaining entries have waited as long as the pushed ones, so the next push includes them without delay.
+        // The remaining entries have waited as long as the pushed ones, so the next push includes them
+        // without delay.
         this.#readyBytes = Infinity;
         break;
       }

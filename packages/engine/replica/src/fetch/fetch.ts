@@ -1,5 +1,6 @@
-// The read path: read the available data. If that is all there is and less than `minBytes`, wait for the high watermarks to advance and read
-// once more. The memory for a response is reserved in the response budget before reading.
+// The read path: read the available data. If that is all there is and less than `minBytes`, wait for the high
+// watermarks to advance and read once more. The memory for a response is reserved in the response budget
+// before reading.
 
 import type { ByteBudget } from '@tidemark/async';
 import { type Clock, failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
@@ -29,7 +30,10 @@ import type { RackAwareReader } from './rack-aware-reader.ts';
 /** Throttle time for clients when too many fetches are waiting, in ms. */
 const FULL_THROTTLE_MS = 500;
 
-/** A fetch without other data waits at least this long for a download, in ms (Kafka's `remote.fetch.max.wait.ms`). */
+/**
+ * A fetch without other data waits at least this long for a download, in ms (Kafka's
+ * `remote.fetch.max.wait.ms`).
+ */
 const DOWNLOAD_WAIT_MS = 500;
 
 export interface PendingFetch {
@@ -87,8 +91,8 @@ export class FetchPath {
   }
 
   /**
-   * The response bytes stay reserved in the response budget. The caller releases `fetchSizeBytes(answer)` once they are sent or the client has
-   * disconnected.
+   * The response bytes stay reserved in the response budget. The caller releases `fetchSizeBytes(answer)`
+   * once they are sent or the client has disconnected.
    */
   fetch(request: FetchRequest): PendingFetch {
     let cancelled = false;
@@ -256,7 +260,8 @@ export class FetchPath {
       left = Math.max(0, left - Math.max(sizeBytes, outcome.scannedBytes ?? 0));
     }
     this.#order.responded(progressList);
-    // The first batch may be larger than the reserved size. The budget is then overdrawn, and the next fetch waits.
+    // The first batch may be larger than the reserved size. The budget is then overdrawn, and the next fetch
+    // waits.
     this.#responses.release(taken - fetchSizeBytes(outcomes));
     return outcomes;
   }

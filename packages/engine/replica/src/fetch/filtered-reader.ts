@@ -1,6 +1,7 @@
-// Reads a partition for a consumer that may have bindings or a filter. Used by both long polls and streaming fetches.
-// Contract: a filtered outcome has only matching records. It ends where the read ended, if necessary with an empty batch, so that the consumer's
-// position advances. Aborted records and transaction markers are removed, too.
+// Reads a partition for a consumer that may have bindings or a filter. Used by both long polls and streaming
+// fetches. Contract: a filtered outcome has only matching records. It ends where the read ended, if necessary
+// with an empty batch, so that the consumer's position advances. Aborted records and transaction markers are
+// removed, too.
 
 import { totalByteLength, type Offset } from '@tidemark/core';
 import { batchBaseOffset, batchLastOffset, toEmptyBatch } from '@tidemark/record';

@@ -1,6 +1,7 @@
-// A consumer that gets OFFSET_OUT_OF_RANGE resets its position, and then reads records again or skips some. If the offset is beyond the end of the
-// log, another broker may have become the leader and have it, while this one does not know that yet, for example after a pause. So this broker
-// sends that response only with current metadata.
+// A consumer that gets OFFSET_OUT_OF_RANGE resets its position, and then reads records again or skips some.
+// If the offset is beyond the end of the log, another broker may have become the leader and have it, while
+// this one does not know that yet, for example after a pause. So this broker sends that response only with
+// current metadata.
 
 import { failure, partitionName, type Failure, type LeaderEpoch } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
@@ -31,7 +32,10 @@ export class OffsetOutOfRangeCheck {
     this.#readBarrier = readBarrier;
   }
 
-  /** Returns the outcome if this broker is still the leader, and otherwise an error after which the client looks for the leader. */
+  /**
+   * Returns the outcome if this broker is still the leader, and otherwise an error after which the client
+   * looks for the leader.
+   */
   async confirm(partition: Partition, outcome: FetchOutcome): Promise<FetchOutcome> {
     const current = await (this.#current ??= this.#readBarrier(CURRENT_WITHIN_MS));
     if (current.ok && partition.checkLeader(outcome.leaderEpoch as LeaderEpoch) === undefined) return outcome;

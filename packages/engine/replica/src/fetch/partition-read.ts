@@ -1,4 +1,5 @@
-// Reads one partition below its high watermark, or below its last stable offset for readers of committed data. Used by both long polls and streaming fetches.
+// Reads one partition below its high watermark, or below its last stable offset for readers of committed
+// data. Used by both long polls and streaming fetches.
 
 import {
   type BrokerId,
@@ -91,17 +92,26 @@ export function emptyOutcome(
   };
 }
 
-/** Whether the reader cannot continue on this broker, because of an error or a redirect. It must learn of that without delay. */
+/**
+ * Whether the reader cannot continue on this broker, because of an error or a redirect. It must learn of that
+ * without delay.
+ */
 export function endsReading(outcome: FetchOutcome): boolean {
   return outcome.failure !== undefined || outcome.preferredReadReplica !== undefined;
 }
 
-/** Offsets below this one can be read: the high watermark, or the last stable offset for readers of committed data. */
+/**
+ * Offsets below this one can be read: the high watermark, or the last stable offset for readers of committed
+ * data.
+ */
 export function readableEnd({ highWatermark, log }: Partition, isolationLevel: IsolationLevel): Offset {
   return isolationLevel === 'read_committed' ? log.lastStableOffset(highWatermark) : highWatermark;
 }
 
-/** Returns a promise only if the data is not in memory. Most partitions of a fetch have nothing new, and are then read in one go. */
+/**
+ * Returns a promise only if the data is not in memory. Most partitions of a fetch have nothing new, and are
+ * then read in one go.
+ */
 export function readPartition(partition: Partition, range: ReadRange): FetchOutcome | Promise<FetchOutcome> {
   const named = { topic: partition.topic, topicId: partition.topicId, partition: partition.index };
   const error = checkServingReplica(partition, range);
@@ -162,7 +172,10 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     : outcomeOf(response);
 }
 
-/** The size of the batches that contain these offsets, each counted once. Those that cannot be read count as 0. */
+/**
+ * The size of the batches that contain these offsets, each counted once. Those that cannot be read count
+ * as 0.
+ */
 export async function sizeOfBatchesAt(partition: Partition, offsets: readonly number[]): Promise<number> {
   let [sizeBytes, endOffset] = [0, 0];
   for (const offset of offsets.toSorted((one, other) => one - other)) {
@@ -194,8 +207,9 @@ export function hasMoreToRead(outcome: FetchOutcome, isolationLevel: IsolationLe
 }
 
 /**
- * Whether a partition must come before the others in the next response, because it got less than it would have got as the first one: its next
- * batch did not fit, or only a rest of the response was left for it. `partitionMaxBytes` is the reader's limit for the partition.
+ * Whether a partition must come before the others in the next response, because it got less than it would
+ * have got as the first one: its next batch did not fit, or only a rest of the response was left for it.
+ * `partitionMaxBytes` is the reader's limit for the partition.
  */
 export function keepsFetchPriority(
   range: ReadRange,
@@ -213,8 +227,9 @@ function storageFailure(cause: unknown): Failure {
 }
 
 /**
- * Continues after a read that returned only batches without records, which compaction leaves behind. kafkajs 2.2.4 would repeat such a fetch for
- * ever. At the end of the log, clients get these batches, because they show the next offset.
+ * Continues after a read that returned only batches without records, which compaction leaves behind. kafkajs
+ * 2.2.4 would repeat such a fetch for ever. At the end of the log, clients get these batches, because they
+ * show the next offset.
  */
 export async function readPastEmptyBatches(
   partition: Partition,

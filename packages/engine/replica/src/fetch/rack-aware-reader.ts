@@ -1,7 +1,9 @@
-// Reads a partition for a consumer, or redirects the consumer to the replica that should serve it (KIP-392). Used by long polls and streams.
+// Reads a partition for a consumer, or redirects the consumer to the replica that should serve it (KIP-392).
+// Used by long polls and streams.
 //
-// Contract: only the leader selects a follower. A follower that cannot serve a consumer names the leader instead of returning an error, because
-// clients differ in how they handle errors of followers: some keep the follower, and some reset their position.
+// Contract: only the leader selects a follower. A follower that cannot serve a consumer names the leader
+// instead of returning an error, because clients differ in how they handle errors of followers: some keep the
+// follower, and some reset their position.
 
 import { isFailure, type BrokerId, type Failure, type Offset } from '@tidemark/core';
 import { findTopicIn } from '../hosted-partitions.ts';

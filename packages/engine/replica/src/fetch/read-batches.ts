@@ -1,4 +1,5 @@
-// The batches of a read from the log: which of them have records for share groups, and the bytes of those that were delivered.
+// The batches of a read from the log: which of them have records for share groups, and the bytes of those
+// that were delivered.
 
 import type { Offset } from '@tidemark/core';
 import {
@@ -64,7 +65,10 @@ export function deliverableBatches(
   return batches;
 }
 
-/** The bytes of the batches that contain acquired records, and the number of their offsets. Neighboring batches stay in one piece. */
+/**
+ * The bytes of the batches that contain acquired records, and the number of their offsets. Neighboring
+ * batches stay in one piece.
+ */
 export function acquiredBatchBytes(
   batches: readonly ReadBatch[],
   acquired: readonly AcquiredRange[],

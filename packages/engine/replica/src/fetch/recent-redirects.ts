@@ -1,5 +1,6 @@
-// Remembers at which offset a leader has redirected a consumer. If the consumer returns with the same offset, it could not read from the follower,
-// for a reason that the leader may not know: a damaged batch, outdated metadata, or an address that the consumer cannot reach.
+// Remembers at which offset a leader has redirected a consumer. If the consumer returns with the same offset,
+// it could not read from the follower, for a reason that the leader may not know: a damaged batch, outdated
+// metadata, or an address that the consumer cannot reach.
 
 import { RecentMap, type Clock, type Offset } from '@tidemark/core';
 import type { Partition } from '../partition.ts';

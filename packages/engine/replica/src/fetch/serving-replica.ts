@@ -1,6 +1,8 @@
-// Decides whether the local replica may serve a read. Only consumers that name their rack can read from a replica that is not the leader (KIP-392).
+// Decides whether the local replica may serve a read. Only consumers that name their rack can read from a
+// replica that is not the leader (KIP-392).
 //
-// Contract: below its high watermark, a replica that passes has the same records as the log that the consumer has read so far.
+// Contract: below its high watermark, a replica that passes has the same records as the log that the consumer
+// has read so far.
 
 import {
   failure,

@@ -1,6 +1,7 @@
-// Counts how many bytes become readable for readers of committed data when the last stable offset advances. The positions of batches are not
-// known here, so bytes between the last stable offset and the high watermark are counted as a whole. Contract: never too low, because a
-// waiting fetch would miss data. It can be too high while transactions overlap; a fetch is then completed early.
+// Counts how many bytes become readable for readers of committed data when the last stable offset advances.
+// The positions of batches are not known here, so bytes between the last stable offset and the high watermark
+// are counted as a whole. Contract: never too low, because a waiting fetch would miss data. It can be too
+// high while transactions overlap; a fetch is then completed early.
 
 export class StableBytesCounter {
   #offset = -1;

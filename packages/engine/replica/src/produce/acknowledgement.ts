@@ -1,4 +1,5 @@
-// What happens after an append: waits until `acks` is satisfied, and turns the result into the outcome for the producer.
+// What happens after an append: waits until `acks` is satisfied, and turns the result into the outcome for
+// the producer.
 
 import { type Clock, failure, type Failure, type Offset, partitionName, TidemarkError } from '@tidemark/core';
 import { offsetAfter, type Partition, type SuccessfulAppend } from '../partition.ts';
@@ -7,7 +8,10 @@ import type { AcksLevel, ProduceOutcome } from '../requests.ts';
 export interface AppendEvents {
   /** The write has ended. If it has failed, the log has reverted the append. */
   onWriteEnded?(isWritten: boolean): void;
-  /** Called once, possibly at once: with undefined when `acks` is satisfied, or with the error. It runs within events of the partition, and must not append. */
+  /**
+   * Called once, possibly at once: with undefined when `acks` is satisfied, or with the error. It runs within
+   * events of the partition, and must not append.
+   */
   onSettled(failed: Failure | undefined): void;
 }
 

@@ -1,5 +1,5 @@
-// Measures the stages of one append, for the metrics and the trace of its request. Failed appends are not measured, because their durations
-// would be misleading.
+// Measures the stages of one append, for the metrics and the trace of its request. Failed appends are not
+// measured, because their durations would be misleading.
 
 import type { Clock } from '@tidemark/core';
 import type { Partition } from '../partition.ts';

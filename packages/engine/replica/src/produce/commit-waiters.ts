@@ -1,6 +1,6 @@
-// Tracks requests that wait for a partition's high watermark, and how many bytes become readable when it advances. Contract: a waiter
-// settles exactly once, and a reverted append is not counted. Memory stays bounded even if nothing is committed for days, which happens
-// with acks=1 and too few in-sync replicas.
+// Tracks requests that wait for a partition's high watermark, and how many bytes become readable when it
+// advances. Contract: a waiter settles exactly once, and a reverted append is not counted. Memory stays
+// bounded even if nothing is committed for days, which happens with acks=1 and too few in-sync replicas.
 
 import type { Failure, Offset } from '@tidemark/core';
 
@@ -44,7 +44,8 @@ export class CommitWaiters {
         span.isWritten = true;
       },
       () => {
-        // A full disk reverts the append and its offsets are reused. Its span must not stay in front of the new ones.
+        // A full disk reverts the append and its offsets are reused. Its span must not stay in front of the
+        // new ones.
         const at = this.#uncommitted.indexOf(span);
         if (at >= 0) this.#uncommitted.splice(at, 1);
       },
@@ -84,8 +85,8 @@ export class CommitWaiters {
   }
 
   /**
-   * Merges neighboring spans to at most about half of `MAX_SPANS`, each with a similar number of appends. Unwritten spans are not merged;
-   * the log limits their number.
+   * Merges neighboring spans to at most about half of `MAX_SPANS`, each with a similar number of appends.
+   * Unwritten spans are not merged; the log limits their number.
    */
   #merge(): void {
     const appends = this.#uncommitted.reduce((sum, span) => sum + span.appends, 0);

@@ -1,11 +1,13 @@
-// Decides with which sequence a producer may start in a partition that does not know it. Producers send several batches without waiting. If
-// the first one is lost or rejected and the second is appended, the first can never be appended.
+// Decides with which sequence a producer may start in a partition that does not know it. Producers send
+// several batches without waiting. If the first one is lost or rejected and the second is appended, the first
+// can never be appended.
 //
-// The rule: an unknown producer starts with sequence 0, unless the partition may have forgotten it. It needs no knowledge of earlier requests,
-// so it holds after a restart and on another leader. Kafka 4.5 has it only for partitions without records (KAFKA-15591).
+// The rule: an unknown producer starts with sequence 0, unless the partition may have forgotten it. It needs
+// no knowledge of earlier requests, so it holds after a restart and on another leader. Kafka 4.5 has it only
+// for partitions without records (KAFKA-15591).
 //
-// A forgotten producer must be able to continue with any sequence, because librdkafka and kafkajs do not recover from an error. Its batches
-// are kept in order as far as this broker has seen them.
+// A forgotten producer must be able to continue with any sequence, because librdkafka and kafkajs do not
+// recover from an error. Its batches are kept in order as far as this broker has seen them.
 
 import type { MetadataImage } from '@tidemark/controller';
 import {
@@ -64,12 +66,18 @@ export class FirstSequenceValidator {
     this.#image = image;
   }
 
-  /** Producers with a lower ID may have written to a deleted topic of this name, and continue their sequences. 0 if none is known. */
+  /**
+   * Producers with a lower ID may have written to a deleted topic of this name, and continue their sequences.
+   * 0 if none is known.
+   */
   formerProducersEnd(topic: TopicName): ProducerId {
     return (this.#image().deletedTopic(topic)?.nextProducerId ?? 0) as ProducerId;
   }
 
-  /** Call this in the turn of the append. Returns OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier batch of a producer is missing. */
+  /**
+   * Call this in the turn of the append. Returns OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier batch of a
+   * producer is missing.
+   */
   check(
     address: PartitionAddress,
     partition: Partition,

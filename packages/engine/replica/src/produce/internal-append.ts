@@ -1,4 +1,5 @@
-// The leader's part of a write of the `InternalProducer`. The access mode and the bindings apply as they do to a Produce request.
+// The leader's part of a write of the `InternalProducer`. The access mode and the bindings apply as they do
+// to a Produce request.
 
 import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 import { readBatchHeader, type Codecs } from '@tidemark/record';

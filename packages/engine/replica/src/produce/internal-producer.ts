@@ -1,7 +1,9 @@
-// The one way in which a broker writes records for a user outside of a Produce request: dead letters, scheduled and recurring records.
+// The one way in which a broker writes records for a user outside of a Produce request: dead letters,
+// scheduled and recurring records.
 //
-// Contract: a write passes the validation of Produce, and the ACLs and the produce quota that its owner has at that moment. All three are checked
-// on this broker, which then sends the batch to the leader. Headers of schedules have no effect. Nothing is retried here.
+// Contract: a write passes the validation of Produce, and the ACLs and the produce quota that its owner has
+// at that moment. All three are checked on this broker, which then sends the batch to the leader. Headers of
+// schedules have no effect. Nothing is retried here.
 
 import { byteString, integer, struct, uuid, type Owner } from '@tidemark/codec';
 import {
@@ -43,7 +45,10 @@ export interface OwnerPolicy {
 
 export interface InternalWrite extends WriteIntent {
   readonly partition: PartitionIndex;
-  /** Returns one batch. Called only if the write is permitted and not throttled, and the partition has a leader. */
+  /**
+   * Returns one batch. Called only if the write is permitted and not throttled, and the partition has a
+   * leader.
+   */
   readonly batch: () => Promise<Uint8Array | Failure>;
   /** Bytes that the broker has added to the content. They do not count against `max.message.bytes`. */
   readonly addedBytes?: number;

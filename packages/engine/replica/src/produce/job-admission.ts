@@ -1,4 +1,5 @@
-// The job IDs of one pending append: its claim, and which of its records are dropped because their ID is taken.
+// The job IDs of one pending append: its claim, and which of its records are dropped because their ID is
+// taken.
 
 import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
@@ -25,7 +26,9 @@ export interface JobIdClaimRequest {
 export interface JobIdClaim {
   /** The indexes of the records whose ID is taken. */
   readonly duplicates: readonly number[];
-  /** Call this in the turn of the append. Returns `JOB_ID_CLAIM_LOST`, or the error of `JobIdMemory.check`. */
+  /**
+   * Call this in the turn of the append. Returns `JOB_ID_CLAIM_LOST`, or the error of `JobIdMemory.check`.
+   */
   readonly check: () => Failure | undefined;
   /**
    * Set if records replace earlier jobs. Call it after the append, with the last appended offset. It cancels
@@ -44,8 +47,9 @@ export const JOB_ID_CLAIM_LOST = failure('REQUEST_TIMED_OUT', 'another producer 
 /** Claims the IDs of one request. */
 export interface JobIdClaimant {
   /**
-   * Waits while other jobs with these IDs are undecided. Call it again if the claim was lost. Errors: those of the leadership, REQUEST_TIMED_OUT
-   * after the deadline, and TRANSACTION_ABORTABLE if a transaction has to give way to another one.
+   * Waits while other jobs with these IDs are undecided. Call it again if the claim was lost. Errors: those
+   * of the leadership, REQUEST_TIMED_OUT after the deadline, and TRANSACTION_ABORTABLE if a transaction has
+   * to give way to another one.
    */
   acquire(): Promise<JobIdClaim | Failure>;
   /** Call it when the request was appended or rejected. */
@@ -86,13 +90,17 @@ export class JobAdmission {
     this.#resolveEnded(undefined);
   }
 
-  /** Resolves with the indexes of the records that were dropped from a repeated batch. Call it when the append is acknowledged. */
+  /**
+   * Resolves with the indexes of the records that were dropped from a repeated batch. Call it when the append
+   * is acknowledged.
+   */
   async droppedEarlier(
     partition: Partition,
     { baseOffset, lastOffset }: SuccessfulAppend,
     codecs: Codecs,
   ): Promise<readonly number[] | Failure> {
-    // The response to the first attempt was lost. The log shows which records that attempt has stored, unless retention has removed them.
+    // The response to the first attempt was lost. The log shows which records that attempt has stored, unless
+    // retention has removed them.
     const { ids } = this;
     if (ids.size === 0 || baseOffset < partition.log.logStartOffset) return [];
     const absent = new Set(ids.keys());

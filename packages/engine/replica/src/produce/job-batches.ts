@@ -1,4 +1,5 @@
-// Reads the job IDs of batches, and changes batches before they are appended. Contract: offsets and sequences do not change.
+// Reads the job IDs of batches, and changes batches before they are appended. Contract: offsets and sequences
+// do not change.
 
 import { ANONYMOUS, NO_LIMIT } from '@tidemark/config';
 import { encodeUtf8, isFailure, joinBytes, totalByteLength, type Failure, type Offset } from '@tidemark/core';
@@ -107,8 +108,9 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
 }
 
 /**
- * Returns the IDs and revisions in a request by the index of their record, and the indexes of the records that replace
- * jobs. It also says whether a record names an owner or claims a derived ID. It stops after more than `maxCount` IDs.
+ * Returns the IDs and revisions in a request by the index of their record, and the indexes of the records
+ * that replace jobs. It also says whether a record names an owner or claims a derived ID. It stops after more
+ * than `maxCount` IDs.
  */
 export function requestedJobIds(
   request: PartitionBatches,
@@ -141,7 +143,10 @@ export function requestedJobIds(
   return { ids, replacing, revisions, hasOwner, hasDerivedId };
 }
 
-/** Visits the records of the batches that have `flag`, with their index in the request, while `visit` returns true. */
+/**
+ * Visits the records of the batches that have `flag`, with their index in the request, while `visit` returns
+ * true.
+ */
 export function visitRequestedRecords(
   { bytes, batches }: PartitionBatches,
   flag: 'hasJobId' | 'hasRecordId',
@@ -170,7 +175,10 @@ export function withJobOwnerHeader(request: PartitionBatches, owner: string, cod
   );
 }
 
-/** The request without the headers that claim a derived ID in the topic. A client that sends a copy of a job adds a new job. */
+/**
+ * The request without the headers that claim a derived ID in the topic. A client that sends a copy of a job
+ * adds a new job.
+ */
 export const withoutDerivedJobIds = (
   request: PartitionBatches,
   topicId: string,

@@ -1,5 +1,5 @@
-// The batches of a produce request for one partition on their way to the log, and the two kinds of stages that they pass.
-// `stages.ts` lists the stages, and `produce.ts` runs them.
+// The batches of a produce request for one partition on their way to the log, and the two kinds of stages
+// that they pass. `stages.ts` lists the stages, and `produce.ts` runs them.
 
 import type { Failure, LeaderEpoch, TimestampMs } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
@@ -51,28 +51,34 @@ export function droppedRecords(
 }
 
 /**
- * Returns why the batches must not be appended. It runs again after every wait, and last in the turn of the append. A later stage can still
- * reject the batches, so it must not reserve or count anything for batches that it accepts.
+ * Returns why the batches must not be appended. It runs again after every wait, and last in the turn of the
+ * append. A later stage can still reject the batches, so it must not reserve or count anything for batches
+ * that it accepts.
  */
 export type AppendCheck = (append: PendingAppend) => Failure | undefined;
 
 /**
- * A stage that may wait. The append resumes in the first microtask after the promise has resolved, and begins another pass at the first stage.
- * A preparation must keep the order of a producer's appends: while one waits, it makes the later ones wait behind it.
+ * A stage that may wait. The append resumes in the first microtask after the promise has resolved, and begins
+ * another pass at the first stage. A preparation must keep the order of a producer's appends: while one
+ * waits, it makes the later ones wait behind it.
  */
 export interface AppendPreparation<Outcome = unknown> {
   /** Called when the append reaches this stage, and again only if an earlier preparation has waited since. */
   prepare(append: PendingAppend): Failure | Promise<Outcome> | undefined;
   /**
-   * Called instead of `prepare` in later passes, to confirm that what was prepared still holds. `outcome` is set in the pass that follows this
-   * stage's own wait. It may wait again only if no later append of the producer has passed this stage.
+   * Called instead of `prepare` in later passes, to confirm that what was prepared still holds. `outcome` is
+   * set in the pass that follows this stage's own wait. It may wait again only if no later append of the
+   * producer has passed this stage.
    */
   recheck(append: PendingAppend, outcome: Outcome | undefined): Failure | Promise<Outcome> | undefined;
 }
 
 export type AppendStage = AppendCheck | AppendPreparation;
 
-/** Whether the log already has the batches. A limit must let them pass, because an error would tell the producer that they are not stored. */
+/**
+ * Whether the log already has the batches. A limit must let them pass, because an error would tell the
+ * producer that they are not stored.
+ */
 export function isRetryOfStored({ partition, sent }: PendingAppend): boolean {
   return sent.batches.every((batch) => partition.log.producers.isDuplicate(batch));
 }

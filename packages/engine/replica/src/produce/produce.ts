@@ -1,7 +1,9 @@
-// The leader's write path: runs the stages in `stages.ts`, appends, and waits for the acknowledgement that `acks` requires.
+// The leader's write path: runs the stages in `stages.ts`, appends, and waits for the acknowledgement that
+// `acks` requires.
 //
-// Contract: batches are appended at the end of a pass through all stages in which none has waited, so every check holds in the turn of the
-// append. Unless a preparation waits, that happens during the call and without a promise. A producer's requests are appended in call order.
+// Contract: batches are appended at the end of a pass through all stages in which none has waited, so every
+// check holds in the turn of the append. Unless a preparation waits, that happens during the call and without
+// a promise. A producer's requests are appended in call order.
 
 import { invariant, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 import type { Partition, SuccessfulAppend } from '../partition.ts';
@@ -97,7 +99,10 @@ export class ProducePath {
     }
   }
 
-  /** Runs the stages until one rejects the batches or waits, and otherwise appends. `waitedAt`: the stage that `outcome` is from, or -1. */
+  /**
+   * Runs the stages until one rejects the batches or waits, and otherwise appends. `waitedAt`: the stage that
+   * `outcome` is from, or -1.
+   */
   #pass(append: Append, waitedAt: number, outcome: unknown): Wait | undefined {
     const stages = this.#stages;
     for (let at = 0; at < stages.length; at++) {

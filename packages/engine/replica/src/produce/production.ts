@@ -1,5 +1,5 @@
-// The results of one produce request, which its partitions report one by one. It counts them instead of combining promises, which would take a
-// dozen more for each request.
+// The results of one produce request, which its partitions report one by one. It counts them instead of
+// combining promises, which would take a dozen more for each request.
 
 import { type Clock, failure, type Timer } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
@@ -9,7 +9,10 @@ import { outcomeOf } from './acknowledgement.ts';
 export interface PendingProduce {
   /** One outcome per partition, in request order. Resolves when `acks` is satisfied or has failed. */
   readonly outcomes: Promise<readonly ProduceOutcome[]>;
-  /** Resolves when the request's bytes are no longer needed. The caller keeps them valid until then. Never rejects. */
+  /**
+   * Resolves when the request's bytes are no longer needed. The caller keeps them valid until then. Never
+   * rejects.
+   */
   readonly released: Promise<void>;
 }
 

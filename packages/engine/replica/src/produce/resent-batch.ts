@@ -1,5 +1,5 @@
-// The rules for a request with `resendAgeMs`, whose single batch may overlap earlier ones in any way. Its producer sends
-// one batch at a time, so the log has every record up to the producer's last sequence.
+// The rules for a request with `resendAgeMs`, whose single batch may overlap earlier ones in any way. Its
+// producer sends one batch at a time, so the log has every record up to the producer's last sequence.
 
 import { failure, partitionName, type Failure } from '@tidemark/core';
 import { sequenceDistance } from '@tidemark/log';
@@ -17,7 +17,9 @@ export interface StoredPrefix extends Failure {
   readonly storedRecords?: number;
 }
 
-/** Sequences wrap around, so a distance above half of their range means that the batch is ahead of the log. */
+/**
+ * Sequences wrap around, so a distance above half of their range means that the batch is ahead of the log.
+ */
 const MAX_DISTANCE = 2 ** 30;
 
 /**
@@ -41,8 +43,9 @@ export const resendCheck: AppendCheck = ({ request, entry, partition }) => {
 };
 
 /**
- * Returns the error that replaces any rejection of the batch if its first record is in the log. A stored record
- * must not be reported as refused, for example because `max.message.bytes` was lowered after the first attempt.
+ * Returns the error that replaces any rejection of the batch if its first record is in the log. A stored
+ * record must not be reported as refused, for example because `max.message.bytes` was lowered after the first
+ * attempt.
  */
 export function findStoredPrefix({ request, entry, partition }: PendingAppend): StoredPrefix | undefined {
   const { bytes, currentLeaderEpoch } = entry;

@@ -21,7 +21,10 @@ export interface ProducedBatches {
   readonly scheduledBytes?: number | undefined;
 }
 
-/** `bytes` contains the validated `batches`. `owner` is the principal of the producer. Returns INVALID_RECORD if a schedule is invalid. */
+/**
+ * `bytes` contains the validated `batches`. `owner` is the principal of the producer. Returns INVALID_RECORD
+ * if a schedule is invalid.
+ */
 export function stageScheduledBatches(
   bytes: Uint8Array,
   batches: readonly ValidatedBatch[],

@@ -1,4 +1,5 @@
-// The stages of the write path, in order. The first error is the response, and a stage is not reached while an earlier one waits.
+// The stages of the write path, in order. The first error is the response, and a stage is not reached while
+// an earlier one waits.
 
 import type { MetadataImage } from '@tidemark/controller';
 import type { Clock } from '@tidemark/core';

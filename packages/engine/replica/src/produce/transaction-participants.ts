@@ -1,5 +1,6 @@
-// The partitions of a committed transaction. Commit markers in tiered partitions carry them, so that a restore can tell which
-// transactions are incomplete. They name topics by ID, because every consumer of the partition receives the marker.
+// The partitions of a committed transaction. Commit markers in tiered partitions carry them, so that a
+// restore can tell which transactions are incomplete. They name topics by ID, because every consumer of the
+// partition receives the marker.
 
 import {
   FieldReader,

@@ -1,6 +1,6 @@
-// Lets partitions join transactions before the first batch is appended (KIP-890). Contract: batches of a producer that arrive while its
-// partition joins share the outcome and are appended in the order of their arrival. Their bytes stay reserved in the request memory. Batches
-// of open transactions do not wait.
+// Lets partitions join transactions before the first batch is appended (KIP-890). Contract: batches of a
+// producer that arrive while its partition joins share the outcome and are appended in the order of their
+// arrival. Their bytes stay reserved in the request memory. Batches of open transactions do not wait.
 
 import { failure, partitionName, type Failure, type ProducerEpoch, type ProducerId } from '@tidemark/core';
 import type { ValidatedBatch } from '@tidemark/record';
@@ -30,7 +30,10 @@ interface Join {
 export class TransactionVerifications {
   readonly #joining = new Map<string, { readonly join: Join; readonly joined: Promise<VerificationGuard> }>();
 
-  /** Returns undefined if the batches can be appended now. Otherwise the outcome of the join, after which the caller checks leadership again. */
+  /**
+   * Returns undefined if the batches can be appended now. Otherwise the outcome of the join, after which the
+   * caller checks leadership again.
+   */
   admit(
     partition: Partition,
     batches: readonly ValidatedBatch[],

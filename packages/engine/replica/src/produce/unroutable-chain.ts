@@ -1,4 +1,5 @@
-// Follows `unroutable.topic.name` from a topic, to find out before an append whether a record would be stored at the end of the chain.
+// Follows `unroutable.topic.name` from a topic, to find out before an append whether a record would be stored
+// at the end of the chain.
 
 import { MAX_UNROUTABLE_HOPS, UNROUTABLE_POLICY_CONFIG, UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
@@ -43,7 +44,10 @@ export class ChainLink {
     this.#hops = hops;
   }
 
-  /** Undefined if this topic stores the record. Otherwise the topic to forward it to, or why the chain does not take it. */
+  /**
+   * Undefined if this topic stores the record. Otherwise the topic to forward it to, or why the chain does
+   * not take it.
+   */
   decide(cursor: RecordCursor): TopicImage | Failure | undefined {
     const { unroutable, requiresKeys } = this.#settings;
     // A tombstone must delete the earlier records of its key, whatever the bindings are now.

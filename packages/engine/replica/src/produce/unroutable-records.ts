@@ -1,6 +1,8 @@
-// Decides what happens to the records of an append that no binding matches: they are kept, rejected, or forwarded to another topic.
+// Decides what happens to the records of an append that no binding matches: they are kept, rejected, or
+// forwarded to another topic.
 //
-// Contract: a decision is valid only for an append in the same turn. The log then contains it, so no later change of bindings or leaders affects it.
+// Contract: a decision is valid only for an append in the same turn. The log then contains it, so no later
+// change of bindings or leaders affects it.
 
 import { UNROUTABLE_ORIGIN_HEADER } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';

@@ -1,6 +1,6 @@
-// Validates compressed batches without blocking the event loop: small ones within a budget per turn, the others on the `BatchWorker`.
-// Contract: the result is that of `validateBatches`. The requests of a partition finish in call order. Waiting requests hold no copies, and stay
-// charged to `queued.max.request.bytes`.
+// Validates compressed batches without blocking the event loop: small ones within a budget per turn, the
+// others on the `BatchWorker`. Contract: the result is that of `validateBatches`. The requests of a partition
+// finish in call order. Waiting requests hold no copies, and stay charged to `queued.max.request.bytes`.
 
 import type { Clock } from '@tidemark/core';
 import { EventLoopBudget, type BatchWorker } from '@tidemark/log';
@@ -51,7 +51,10 @@ export class ValidationQueue {
     return this.#last.has(partition);
   }
 
-  /** Returns the result during this call if possible. A caller that awaits the promise at once resumes before any later request of the partition. */
+  /**
+   * Returns the result during this call if possible. A caller that awaits the promise at once resumes before
+   * any later request of the partition.
+   */
   validate(request: ValidationRequest): ValidationResult | Promise<ValidationResult> {
     const { partition } = request;
     const validation = new BatchValidation(request.bytes, request.rules);

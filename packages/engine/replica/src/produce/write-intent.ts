@@ -22,8 +22,8 @@ export type FailedWrite =
   /** The same write may succeed soon. The batch may have been appended. */
   | { readonly type: 'retriable'; readonly error: Failure }
   /**
-   * The error lasts until an operator changes something. It concerns this batch, or all of the owner's writes to the topic. UNKNOWN_TOPIC_ID: the
-   * topic was deleted. This attempt has appended nothing.
+   * The error lasts until an operator changes something. It concerns this batch, or all of the owner's writes
+   * to the topic. UNKNOWN_TOPIC_ID: the topic was deleted. This attempt has appended nothing.
    */
   | { readonly type: 'rejected'; readonly scope: 'batch' | 'destination'; readonly error: Failure };
 

@@ -1,5 +1,6 @@
-// The follower's side of the fetch session with one leader broker: sends positions and acknowledgements, and passes responses to the
-// replicas. Contract: all events of one event loop turn share a message. Nothing is sent while no partition is followed.
+// The follower's side of the fetch session with one leader broker: sends positions and acknowledgements, and
+// passes responses to the replicas. Contract: all events of one event loop turn share a message. Nothing is
+// sent while no partition is followed.
 
 import { type BrokerEpoch, DeadlineTimer, type Offset } from '@tidemark/core';
 import {

@@ -1,6 +1,6 @@
-// A follower replica during one leader epoch. Passes the leader's responses to the pure `PartitionFollower` and executes its steps on the
-// log. Contract: created while the log is quiet. Received batches are validated (lengths, magic, CRC) before they are appended. `end` is
-// the last call.
+// A follower replica during one leader epoch. Passes the leader's responses to the pure `PartitionFollower`
+// and executes its steps on the log. Contract: created while the log is quiet. Received batches are validated
+// (lengths, magic, CRC) before they are appended. `end` is the last call.
 
 import {
   type BrokerId,
@@ -133,7 +133,10 @@ export class FollowingReplica {
     return this.state === 'waiting' ? this.#error : undefined;
   }
 
-  /** Whether replication has stopped since the leader's last records or offsets: by an error, a truncation or a lost session. */
+  /**
+   * Whether replication has stopped since the leader's last records or offsets: by an error, a truncation or
+   * a lost session.
+   */
   get isInterrupted(): boolean {
     return this.#isInterrupted;
   }
@@ -249,7 +252,8 @@ export class FollowingReplica {
   }
 
   /**
-   * Checks regularly whether the rate has changed. Otherwise, a rate that was too low could stop the replica for hours after it was raised.
+   * Checks regularly whether the rate has changed. Otherwise, a rate that was too low could stop the replica
+   * for hours after it was raised.
    */
   #pauseUntil(untilMs: number): void {
     const { context, log, isThrottled } = this.#options;

@@ -1,5 +1,6 @@
-// Sends ISR proposals of all led partitions to the controller, batched and one request at a time. Contract: every proposal gets its outcome
-// while its replica leads. Sequential requests keep the proposals of a partition in order: none is decided after a later one got its response.
+// Sends ISR proposals of all led partitions to the controller, batched and one request at a time. Contract:
+// every proposal gets its outcome while its replica leads. Sequential requests keep the proposals of a
+// partition in order: none is decided after a later one got its response.
 
 import type { AlterPartitionCommand, AlterPartitionResponse } from '@tidemark/controller';
 import {

@@ -1,6 +1,6 @@
-// The leader's side of the fetch session with one follower broker: checks the requested positions, reads batches and sends messages.
-// Contract: all events of one event loop turn share a message. Requests that arrive before this broker knows that it leads are kept until
-// then.
+// The leader's side of the fetch session with one follower broker: checks the requested positions, reads
+// batches and sends messages. Contract: all events of one event loop turn share a message. Requests that
+// arrive before this broker knows that it leads are kept until then.
 
 import type { TokenBucket } from '@tidemark/async';
 import {
@@ -56,7 +56,10 @@ export interface SessionLeaderReplica {
   ): FollowerRead | Promise<FollowerRead>;
 }
 
-/** Returns the leading replica, an error, or 'early' if this broker may become the leader once it has the newer metadata. */
+/**
+ * Returns the leading replica, an error, or 'early' if this broker may become the leader once it has the
+ * newer metadata.
+ */
 export type LeaderLookup = (
   topicId: TopicId,
   partition: PartitionIndex,
@@ -79,13 +82,13 @@ export interface LeaderFetchSessionOptions extends SessionEndpointOptions {
 }
 
 /**
- * After sending batches, waits this long for an acknowledgement before sending more, in ms. Batches appended in the meantime share one
- * message, one write and one sync on the follower.
+ * After sending batches, waits this long for an acknowledgement before sending more, in ms. Batches appended
+ * in the meantime share one message, one write and one sync on the follower.
  */
 const HOLD_MS = 5;
 /**
- * Delay for sending a high watermark without batches, in ms. It applies only to followers without consumers, where nothing waits for it: a
- * new leader learns it from its followers.
+ * Delay for sending a high watermark without batches, in ms. It applies only to followers without consumers,
+ * where nothing waits for it: a new leader learns it from its followers.
  */
 const PROGRESS_DELAY_MS = 50;
 
@@ -220,7 +223,10 @@ export class LeaderFetchSession {
       this.#session.reject(subscription, decision.type === 'outOfRange' ? outOfRange(replica) : decision);
   }
 
-  /** Acknowledgements and log start offsets that arrive before the position is checked are stored with the subscription. */
+  /**
+   * Acknowledgements and log start offsets that arrive before the position is checked are stored with the
+   * subscription.
+   */
   #acknowledgeEarly({ acknowledged, logStarts }: FollowerMessage): void {
     for (const { slot, endOffset } of acknowledged) {
       const early = this.#early.get(slot);

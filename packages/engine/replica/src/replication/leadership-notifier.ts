@@ -1,5 +1,6 @@
-// Notifies components that depend on led partitions, such as the group coordinator, when a leadership begins and ends. Contract: each
-// leadership ends exactly once, before the next one of the same partition begins. Both calls happen synchronously during the role change.
+// Notifies components that depend on led partitions, such as the group coordinator, when a leadership begins
+// and ends. Contract: each leadership ends exactly once, before the next one of the same partition begins.
+// Both calls happen synchronously during the role change.
 
 import type { ValidatedBatch } from '@tidemark/record';
 import type { LeadershipListener, Partition } from '../partition.ts';

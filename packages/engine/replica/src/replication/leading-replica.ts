@@ -1,5 +1,6 @@
-// The leader replica during one leader epoch. Passes events of the log and of follower sessions to the pure `PartitionLeader` and executes
-// its output. Contract: created while the log is quiet. `end` is the last call and later events are ignored.
+// The leader replica during one leader epoch. Passes events of the log and of follower sessions to the pure
+// `PartitionLeader` and executes its output. Contract: created while the log is quiet. `end` is the last call
+// and later events are ignored.
 
 import {
   type BrokerId,
@@ -187,7 +188,10 @@ export class LeadingReplica implements IsrProposer, Tickable {
     this.#act(() => this.#machine.metadataChanged(image, this.#context.brokers, settings, nowMs));
   }
 
-  /** Stops or resumes the high watermark. A backup does that on all brokers, to see all partitions at one moment. */
+  /**
+   * Stops or resumes the high watermark. A backup does that on all brokers, to see all partitions at one
+   * moment.
+   */
   setFrozen(isFrozen: boolean): void {
     const nowMs = this.#context.clock.monotonicMs();
     this.#act(() => this.#machine.setFrozen(isFrozen, nowMs));
@@ -225,8 +229,8 @@ export class LeadingReplica implements IsrProposer, Tickable {
   }
 
   /**
-   * Resolves when all in-sync replicas have deleted the records below `before`, which are already deleted here, or with the reason why that
-   * will not be known. Call `cancel` to stop waiting.
+   * Resolves when all in-sync replicas have deleted the records below `before`, which are already deleted
+   * here, or with the reason why that will not be known. Call `cancel` to stop waiting.
    */
   whenDeleted(before: Offset): {
     readonly deleted: Promise<Failure | undefined>;
@@ -259,7 +263,10 @@ export class LeadingReplica implements IsrProposer, Tickable {
     return { logEndOffset, logStartOffset, highWatermark: this.#machine.highWatermark };
   }
 
-  /** Whether data sent to this follower counts against the quota, i.e. the partition is throttled and the follower is not in sync. */
+  /**
+   * Whether data sent to this follower counts against the quota, i.e. the partition is throttled and the
+   * follower is not in sync.
+   */
   isThrottledFor(follower: BrokerId): boolean {
     return this.#isThrottled() && !this.#machine.inSyncReplicas.includes(follower);
   }
@@ -308,7 +315,10 @@ export class LeadingReplica implements IsrProposer, Tickable {
     return this.#hasDeadline;
   }
 
-  /** Updates the isolation state. Also called before every acknowledgement, so that a lost controller is noticed in time. */
+  /**
+   * Updates the isolation state. Also called before every acknowledgement, so that a lost controller is
+   * noticed in time.
+   */
   checkIsolation(): void {
     const isIsolated = this.#context.isIsolated();
     if (isIsolated === this.#isIsolated || this.#isClosed) return;

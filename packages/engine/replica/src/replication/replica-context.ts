@@ -1,5 +1,5 @@
-// Shared dependencies of all replicas of one broker: identity, clock, replication settings, and connections to other brokers and the
-// controller. Created by the replica manager.
+// Shared dependencies of all replicas of one broker: identity, clock, replication settings, and connections
+// to other brokers and the controller. Created by the replica manager.
 
 import type { TokenBucket } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';

@@ -1,5 +1,5 @@
-// All fetch sessions of one broker, as a follower and as a leader, over one channel between the nodes. Contract: one session per pair of
-// brokers and direction, regardless of the number of shared partitions.
+// All fetch sessions of one broker, as a follower and as a leader, over one channel between the nodes.
+// Contract: one session per pair of brokers and direction, regardless of the number of shared partitions.
 
 import type { TokenBucket } from '@tidemark/async';
 import {
@@ -66,7 +66,10 @@ export class ReplicaFetchSessions {
     return end;
   }
 
-  /** Called when this broker may have become the leader of more partitions. Checks requests that arrived too early. */
+  /**
+   * Called when this broker may have become the leader of more partitions. Checks requests that arrived too
+   * early.
+   */
   rolesChanged(): void {
     for (const end of this.#leaderSessions.values()) end.rolesChanged();
   }

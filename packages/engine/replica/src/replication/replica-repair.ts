@@ -1,6 +1,6 @@
-// Decides when a replica with a damaged batch is copied again. Contract: it serves everything else, and stays in the ISR, until another in-sync
-// replica has read its whole log without an error. Being in sync is not enough: that replica may be damaged at another place, where this one
-// has the last copy.
+// Decides when a replica with a damaged batch is copied again. Contract: it serves everything else, and stays
+// in the ISR, until another in-sync replica has read its whole log without an error. Being in sync is not
+// enough: that replica may be damaged at another place, where this one has the last copy.
 
 import type { PartitionImage } from '@tidemark/controller';
 import { failure, TidemarkError, type BrokerId, type Failure, type TopicId } from '@tidemark/core';
@@ -68,7 +68,9 @@ export class ReplicaRepair {
     return damage === undefined ? undefined : `${damage.message} ${this.#nextStep}`;
   }
 
-  /** Clients stop at CORRUPT_MESSAGE. They get a retriable error instead while another replica may take over. */
+  /**
+   * Clients stop at CORRUPT_MESSAGE. They get a retriable error instead while another replica may take over.
+   */
   readError(error: Failure): Failure {
     const isDamage = error.error === 'CORRUPT_MESSAGE' && this.#options.log.damage !== undefined;
     if (!isDamage || this.#candidates.length === 0) return error;

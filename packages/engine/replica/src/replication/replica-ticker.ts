@@ -1,5 +1,5 @@
-// Calls `tick` on led partitions that wait for a time-based event, such as a lagging follower or a proposal to retry. Contract: idle
-// partitions cost nothing, and a tick is late by at most one interval.
+// Calls `tick` on led partitions that wait for a time-based event, such as a lagging follower or a proposal
+// to retry. Contract: idle partitions cost nothing, and a tick is late by at most one interval.
 
 import type { Clock, Timer } from '@tidemark/core';
 

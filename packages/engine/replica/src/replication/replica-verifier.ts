@@ -1,12 +1,15 @@
-// Verifies the logs of this broker, for itself and for brokers that look for an intact replica. Contract: one log is read at a time. A request
-// never waits for that: the caller repeats it until there is a result.
+// Verifies the logs of this broker, for itself and for brokers that look for an intact replica. Contract: one
+// log is read at a time. A request never waits for that: the caller repeats it until there is a result.
 
 import { FieldReader, FieldWriter, integer, struct, uuid } from '@tidemark/codec';
 import type { BrokerId, Clock, NodeId, PartitionIndex, TopicId } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
 import { decodeOrReject, requestKinds, type PeerRequests } from '@tidemark/quorum';
 
-/** A response is one byte, the index in this list. `unknown`: the log is still being read or is not open, or its broker did not respond. */
+/**
+ * A response is one byte, the index in this list. `unknown`: the log is still being read or is not open, or
+ * its broker did not respond.
+ */
 const INTEGRITIES = ['unknown', 'intact', 'damaged'] as const;
 export type LogIntegrity = (typeof INTEGRITIES)[number];
 

@@ -1,6 +1,7 @@
 // Applies the bindings in the metadata to records.
 //
-// Contract: if `current` matches a record that is appended in the same turn, `stored` matches it from then on, on every leader.
+// Contract: if `current` matches a record that is appended in the same turn, `stored` matches it from then
+// on, on every leader.
 
 import {
   activeBindings,

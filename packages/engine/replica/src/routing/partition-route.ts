@@ -1,4 +1,5 @@
-// The records of one partition that the bindings of one group select: each binding applies between two offsets.
+// The records of one partition that the bindings of one group select: each binding applies between two
+// offsets.
 //
 // Contract: valid until the bindings change or the log gets another leader epoch.
 
@@ -42,7 +43,10 @@ export class PartitionRoute implements RecordSelector {
     );
   }
 
-  /** Where a group without an offset starts, if its reset policy selects `resetOffset`. It misses no record since its first binding. */
+  /**
+   * Where a group without an offset starts, if its reset policy selects `resetOffset`. It misses no record
+   * since its first binding.
+   */
   startOffset(resetOffset: number): number {
     const { log, lastStableOffset } = this.#partition;
     const earliest = Math.min(this.#firstOffset, lastStableOffset);

@@ -12,7 +12,10 @@ export class CpuThrottle {
   /** Total working time up to the latest pause, without pauses and waits. */
   workedMs = 0;
 
-  /** `restFactor`: duration of the pauses, relative to the work. By default, the work takes at most half of the time. */
+  /**
+   * `restFactor`: duration of the pauses, relative to the work. By default, the work takes at most half of
+   * the time.
+   */
   constructor(clock: Clock, restFactor = 1) {
     this.#clock = clock;
     this.#restFactor = restFactor;

@@ -1,8 +1,9 @@
 // Searches partitions for clients, so that they need not read all records.
 //
-// Contract: searches wait for each other and take at most half of the event loop's time. Each one ends after a limited time, and the client
-// continues at `nextOffset`. Search indexes change only how much is read. The caller gives `foundBytes` back to the budget when the response
-// was sent. A search gives up its turn while it waits for the object store.
+// Contract: searches wait for each other and take at most half of the event loop's time. Each one ends after
+// a limited time, and the client continues at `nextOffset`. Search indexes change only how much is read. The
+// caller gives `foundBytes` back to the budget when the response was sent. A search gives up its turn while
+// it waits for the object store.
 
 import { type ByteBudget, Mutex, withTimeout } from '@tidemark/async';
 import {
@@ -74,8 +75,8 @@ export class RecordSearch {
   }
 
   /**
-   * INVALID_REQUEST for an invalid selector. OFFSET_NOT_AVAILABLE if the range begins after the last record that can be read, for example on a
-   * new leader.
+   * INVALID_REQUEST for an invalid selector. OFFSET_NOT_AVAILABLE if the range begins after the last record
+   * that can be read, for example on a new leader.
    */
   async search(request: RecordSearchRequest): Promise<SearchPage | Failure> {
     const filters: RecordFilter[] = [];
@@ -158,8 +159,8 @@ export class RecordSearch {
   }
 
   /**
-   * Advances to the next batches that may match, according to the index of the segment. Returns how much to read from there on: 0 if the rest of
-   * the segment was skipped.
+   * Advances to the next batches that may match, according to the index of the segment. Returns how much to
+   * read from there on: 0 if the rest of the segment was skipped.
    */
   async #skip(partition: Partition, request: RecordSearchRequest, page: SearchPage): Promise<number> {
     const { terms, nextOffset } = page;

@@ -1,5 +1,5 @@
-// Creates search indexes in the background, for segments that a search had to read completely. Contract: one segment at a time, with at most a
-// fifth of the event loop's time.
+// Creates search indexes in the background, for segments that a search had to read completely. Contract: one
+// segment at a time, with at most a fifth of the event loop's time.
 
 import type { Clock, Offset } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';

@@ -32,7 +32,10 @@ export class SearchPage {
   searchedCount = 0;
   /** Size of the batches that were searched to their end, as stored. */
   searchedBytes = 0;
-  /** Approximate size of the batches that were not read, because an index shows that they have no matching record. */
+  /**
+   * Approximate size of the batches that were not read, because an index shows that they have no matching
+   * record.
+   */
   skippedBytes = 0;
   /**
    * How long the search has kept the event loop busy. Up to 2 ms of work after the last pause are not
@@ -73,8 +76,9 @@ export class SearchPage {
   }
 
   /**
-   * Searches up to `maxRecords` records of a batch, which the caller has loaded from `nextOffset` on. Returns true if there is more to search in
-   * it. Otherwise, a limit or the end of the batch is reached, or the cursor has a failure.
+   * Searches up to `maxRecords` records of a batch, which the caller has loaded from `nextOffset` on. Returns
+   * true if there is more to search in it. Otherwise, a limit or the end of the batch is reached, or the
+   * cursor has a failure.
    */
   search(cursor: RecordCursor, maxRecords: number): boolean {
     for (let left = maxRecords; left > 0; left--) {

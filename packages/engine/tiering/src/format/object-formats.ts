@@ -1,5 +1,6 @@
-// The three kinds of objects. A segment has unchanged record batches, followed by their index. A manifest lists the segments of a
-// partition, directly or through pages. Indexes, pages and manifests are stored as a format number, the fields and a CRC32C.
+// The three kinds of objects. A segment has unchanged record batches, followed by their index. A manifest
+// lists the segments of a partition, directly or through pages. Indexes, pages and manifests are stored as a
+// format number, the fields and a CRC32C.
 
 import {
   FieldReader,
@@ -20,7 +21,10 @@ import type { TopicId } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 import { partitionSetCodec } from '@tidemark/replica';
 
-/** A bucket has no `metadata.version`, so this number alone keeps an older cluster from misreading an object or its batches. */
+/**
+ * A bucket has no `metadata.version`, so this number alone keeps an older cluster from misreading an object
+ * or its batches.
+ */
 const FORMAT = 4;
 const CRC_BYTES = 4;
 
@@ -28,7 +32,10 @@ const unsigned = integer<number>(Number.MAX_SAFE_INTEGER);
 /** -1 if no record has a timestamp after 1970. */
 const timestamp = integer<number>(Number.MAX_SAFE_INTEGER, -1);
 
-/** Consecutive ranges have no gaps. The first batch can begin below `baseOffset` after DeleteRecords, or above it after compaction. */
+/**
+ * Consecutive ranges have no gaps. The first batch can begin below `baseOffset` after DeleteRecords, or above
+ * it after compaction.
+ */
 const range = { baseOffset: unsigned, endOffset: unsigned, sizeBytes: unsigned, maxTimestampMs: timestamp };
 
 const extent = struct({

@@ -1,5 +1,7 @@
-// The keys of objects: `CLUSTER/TOPIC/UUID/PARTITION/KIND/VERSION-EPOCH-SEQUENCE-RANDOM`, followed by `.BASE-END` for the offsets of a segment.
-// Contract: no key is written twice. VERSION is that of the first manifest that may list the object.
+// The keys of objects:
+// `CLUSTER/TOPIC/UUID/PARTITION/KIND/VERSION-EPOCH-SEQUENCE-RANDOM`, followed by `.BASE-END` for the offsets
+// of a segment. Contract: no key is written twice. VERSION is that of the first manifest that may list the
+// object.
 
 import { topicIdFromBytes, type Prng } from '@tidemark/core';
 
@@ -33,7 +35,10 @@ export const padded = (number: number): string => String(number).padStart(DIGITS
 
 export const randomName = (prng: Prng): string => topicIdFromBytes(prng.bytes(16)).slice(0, 8);
 
-/** Keys of one folder sort by age. The random part separates two processes that lead in the same epoch, as after a restored backup. */
+/**
+ * Keys of one folder sort by age. The random part separates two processes that lead in the same epoch, as
+ * after a restored backup.
+ */
 export function objectKey(
   folder: string,
   { version, leaderEpoch, sequence, offsets }: ObjectName,

@@ -1,5 +1,6 @@
-// Downloads runs of consecutive blocks within the quota, checks their CRCs, and keeps them in memory. A cached run is found by its offsets,
-// so that readers need no manifest for it. Contract: no block is in two runs.
+// Downloads runs of consecutive blocks within the quota, checks their CRCs, and keeps them in memory. A
+// cached run is found by its offsets, so that readers need no manifest for it. Contract: no block is in two
+// runs.
 
 import { Semaphore } from '@tidemark/async';
 import { type BufferPool, type Clock, type ObjectStore, releaseBytes, unpoolBytes } from '@tidemark/core';
@@ -36,9 +37,14 @@ interface Download {
 }
 
 export const CONCURRENT_DOWNLOADS = 16;
-/** Time for a consumer to fetch a run after its download, in ms. After that, a reader that waits may evict it. */
+/**
+ * Time for a consumer to fetch a run after its download, in ms. After that, a reader that waits may evict it.
+ */
 const HOLD_MS = 2_000;
-/** After this further time, in ms, an unread run counts as abandoned, and downloads in advance may evict it, too. */
+/**
+ * After this further time, in ms, an unread run counts as abandoned, and downloads in advance may evict it,
+ * too.
+ */
 const ABANDONED_MS = 30_000;
 /**
  * Size of the fully read runs that stay cached. Older ones are evicted even if the cache has room, so that
@@ -102,8 +108,8 @@ export class BlockCache {
   }
 
   /**
-   * Resolves with the run that has the first of `blocks`, which are consecutive in one segment. A new run also has as many of the others as fit
-   * into `maxBytes`. Rejects with ObjectStoreError.
+   * Resolves with the run that has the first of `blocks`, which are consecutive in one segment. A new run
+   * also has as many of the others as fit into `maxBytes`. Rejects with ObjectStoreError.
    */
   load(
     logId: string,
@@ -123,7 +129,10 @@ export class BlockCache {
     return this.#start(logId, count < 0 ? blocks : blocks.slice(0, count), isPrefetch);
   }
 
-  /** Calls `onLoaded` when the run with the offset has been loaded, for any reader or in advance. Returns a function that ends the watch. */
+  /**
+   * Calls `onLoaded` when the run with the offset has been loaded, for any reader or in advance. Returns a
+   * function that ends the watch.
+   */
   watch(logId: string, offset: number, onLoaded: () => void): () => void {
     const watcher = { offset, onLoaded };
     const watchers = this.#watchers.get(logId) ?? new Set<Watcher>();

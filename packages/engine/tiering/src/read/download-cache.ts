@@ -1,14 +1,20 @@
-// Downloaded data, within a limit in bytes that includes running downloads. Contract: a key is downloaded once for all its readers, and
-// a failed download is forgotten. When the cache is full, downloads wait in order. One entry is admitted even if it exceeds the limit.
+// Downloaded data, within a limit in bytes that includes running downloads. Contract: a key is downloaded
+// once for all its readers, and a failed download is forgotten. When the cache is full, downloads wait in
+// order. One entry is admitted even if it exceeds the limit.
 
 import type { Clock, Timer } from '@tidemark/core';
 
 export interface DownloadCacheOptions<V> {
   readonly clock: Clock;
   readonly maxBytes: number;
-  /** A new entry stays for this long, or until `release`. Otherwise many readers could evict each other's data before any of it is read. */
+  /**
+   * A new entry stays for this long, or until `release`. Otherwise many readers could evict each other's data
+   * before any of it is read.
+   */
   readonly holdMs: number;
-  /** Released entries beyond this size make way for a new one, even if the cache has room. Default: no limit. */
+  /**
+   * Released entries beyond this size make way for a new one, even if the cache has room. Default: no limit.
+   */
   readonly maxReleasedBytes?: number;
   readonly onEvicted?: (value: V) => void;
 }
@@ -72,7 +78,10 @@ export class DownloadCache<V> {
     return loading;
   }
 
-  /** The size of the entries that are being downloaded, or that no reader has released and whose hold ended less than `sinceMs` ago. */
+  /**
+   * The size of the entries that are being downloaded, or that no reader has released and whose hold ended
+   * less than `sinceMs` ago.
+   */
   unreleasedBytes(sinceMs: number): number {
     const fromMs = this.#options.clock.monotonicMs() - sinceMs;
     let bytes = 0;
@@ -105,7 +114,9 @@ export class DownloadCache<V> {
     this.#admit();
   }
 
-  /** Starts all waiting downloads, which fail because the store is closed. Entries are evicted from now on. */
+  /**
+   * Starts all waiting downloads, which fail because the store is closed. Entries are evicted from now on.
+   */
   close(): void {
     this.#isClosed = true;
     this.#admit();

@@ -1,4 +1,5 @@
-// Failed downloads. Operators get the error of the store. Clients do not, because it can name the bucket, its address and the credentials' ID.
+// Failed downloads. Operators get the error of the store. Clients do not, because it can name the bucket, its
+// address and the credentials' ID.
 
 import { failure, ObjectStoreError, type Clock, type Failure } from '@tidemark/core';
 

@@ -1,5 +1,6 @@
-// How fast each remote log is being read. Downloads run ahead of a reader by what it reads in about a second, so that they are used before
-// the cache evicts them, however slow the reader is and however many partitions it has.
+// How fast each remote log is being read. Downloads run ahead of a reader by what it reads in about a second,
+// so that they are used before the cache evicts them, however slow the reader is and however many partitions
+// it has.
 
 import type { Clock } from '@tidemark/core';
 

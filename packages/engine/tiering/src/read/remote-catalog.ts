@@ -1,5 +1,5 @@
-// Downloads and caches manifests, pages and indexes, and finds blocks through them. All methods reject with ObjectStoreError, also for
-// damaged objects.
+// Downloads and caches manifests, pages and indexes, and finds blocks through them. All methods reject with
+// ObjectStoreError, also for damaged objects.
 
 import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
 import { ObjectStoreError, type Clock, type ObjectStore } from '@tidemark/core';
@@ -68,7 +68,10 @@ export class RemoteCatalog {
     return this.#load(pageCodec, key, 0, indexBytes);
   }
 
-  /** Pages and segments in the order of their offsets, each page before its content. Unwanted ones are skipped with their content. */
+  /**
+   * Pages and segments in the order of their offsets, each page before its content. Unwanted ones are skipped
+   * with their content.
+   */
   async *walk(
     extents: readonly Extent[],
     isWanted: (extent: Extent) => boolean = () => true,

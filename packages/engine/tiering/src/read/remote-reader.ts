@@ -1,5 +1,6 @@
-// Reads remote logs, on leaders and followers. See `RemoteTier` for the methods.
-// Contract: a download outlives the request that started it. Every failure is KAFKA_STORAGE_ERROR, which all clients retry without moving.
+// Reads remote logs, on leaders and followers. See `RemoteTier` for the methods. Contract: a download
+// outlives the request that started it. Every failure is KAFKA_STORAGE_ERROR, which all clients retry without
+// moving.
 
 import type { Sleeper } from '@tidemark/async';
 import type { MetadataImage, RemotePartition } from '@tidemark/controller';
@@ -281,7 +282,10 @@ export class RemoteReader {
     return download;
   }
 
-  /** The wait ends when the block is in memory. A prefetch can deliver it while its location is still being looked up. */
+  /**
+   * The wait ends when the block is in memory. A prefetch can deliver it while its location is still being
+   * looked up.
+   */
   #defer(key: string, logId: string, offset: Offset, load: DeferredLoad): Promise<void> | Failure {
     if (this.#deferred.size >= MAX_PENDING_READS) return OVERLOADED;
     const { blocks, sleeper, onFatal } = this.#options;

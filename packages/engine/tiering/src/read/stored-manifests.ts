@@ -1,4 +1,5 @@
-// Finds the manifests of a partition by listing them, for logs that the controller does not know. Functions reject with ObjectStoreError.
+// Finds the manifests of a partition by listing them, for logs that the controller does not know. Functions
+// reject with ObjectStoreError.
 
 import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
 import { ObjectStoreError, type ObjectStore } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// Reads the generations of topics from the bucket. A generation is the content of one prefix. Methods reject with ObjectStoreError.
+// Reads the generations of topics from the bucket. A generation is the content of one prefix. Methods reject
+// with ObjectStoreError.
 
 import { Semaphore } from '@tidemark/async';
 import { encodeUtf8, type ObjectStore } from '@tidemark/core';
@@ -60,7 +61,9 @@ export class BucketScanner {
     );
   }
 
-  /** All scans of the broker share one limit of concurrency. No further partition is visited after an error. */
+  /**
+   * All scans of the broker share one limit of concurrency. No further partition is visited after an error.
+   */
   async mapPartitions<P, T>(partitions: readonly P[], visit: (partition: P) => Promise<T>): Promise<T[]> {
     const results: T[] = [];
     for (let at = 0; at < partitions.length; at += CONCURRENT_PARTITIONS) {

@@ -1,6 +1,7 @@
-// Lists the objects of one topic name that the cluster keeps because it cannot prove them obsolete, and deletes those that an operator has
-// seen. Contract: a folder is changed only if it still has the ID under which it was listed. Its markers go last, so a deletion that fails
-// leaves the rest protected. Memory is bounded by the keys of one folder.
+// Lists the objects of one topic name that the cluster keeps because it cannot prove them obsolete, and
+// deletes those that an operator has seen. Contract: a folder is changed only if it still has the ID under
+// which it was listed. Its markers go last, so a deletion that fails leaves the rest protected. Memory is
+// bounded by the keys of one folder.
 
 import {
   borrowedPrefixesOf,
@@ -130,7 +131,10 @@ const isInUse = (image: MetadataImage, prefix: string): boolean =>
   image.retiredPrefixes().includes(prefix) ||
   prefixesOf(image, (topic) => [...ownedPrefixesOf(topic), ...borrowedPrefixesOf(topic)]).includes(prefix);
 
-/** The markers that contradict the metadata. `image` must be newer than the listing, or commits of this cluster would be among them. */
+/**
+ * The markers that contradict the metadata. `image` must be newer than the listing, or commits of this
+ * cluster would be among them.
+ */
 function rivalsOf(
   image: MetadataImage,
   { prefix, partition }: Folder,

@@ -1,4 +1,5 @@
-// Which generation of a name is restored. A topic gets a new one when it is created again, restored, or tiered again.
+// Which generation of a name is restored. A topic gets a new one when it is created again, restored, or
+// tiered again.
 
 import { failure, type Failure } from '@tidemark/core';
 import { generationId } from '../format/object-keys.ts';

@@ -1,7 +1,8 @@
 // Finds the committed transactions of which a restore has only a part, from the summaries in the manifests.
 //
-// The records of a transaction are appended before its coordinator decides to commit. So a partition has all of them if it has the marker of
-// a commit that was decided at that time or later. This compares the clocks of coordinators if the two commits have different ones.
+// The records of a transaction are appended before its coordinator decides to commit. So a partition has all
+// of them if it has the marker of a commit that was decided at that time or later. This compares the clocks
+// of coordinators if the two commits have different ones.
 
 import type { TransactionSummary } from '../format/object-formats.ts';
 

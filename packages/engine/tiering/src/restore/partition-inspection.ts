@@ -1,4 +1,5 @@
-// Finds the newest manifest of a partition, and checks by listing that its objects exist with their sizes. No segment is downloaded.
+// Finds the newest manifest of a partition, and checks by listing that its objects exist with their sizes. No
+// segment is downloaded.
 
 import { EMPTY_REMOTE_LOG, type RemoteLogState } from '@tidemark/controller';
 import type { LeaderEpoch, ObjectStore } from '@tidemark/core';
@@ -86,7 +87,10 @@ export async function inspectPartition(
   };
 }
 
-/** Yields the segments and pages in order, each page before its content. `folders` caches the sizes of listed objects. */
+/**
+ * Yields the segments and pages in order, each page before its content. `folders` caches the sizes of listed
+ * objects.
+ */
 export async function* checkExtents(
   store: ObjectStore,
   extents: readonly Extent[],

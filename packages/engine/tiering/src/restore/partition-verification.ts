@@ -1,4 +1,5 @@
-// Downloads all uploaded records of a partition, and checks them against their CRCs. Contract: it uses no cache, and keeps one download in memory.
+// Downloads all uploaded records of a partition, and checks them against their CRCs. Contract: it uses no
+// cache, and keeps one download in memory.
 
 import { MalformedRecord } from '@tidemark/codec';
 import type { ObjectStore } from '@tidemark/core';
@@ -27,7 +28,8 @@ export async function* findDamagedObjects(
       if (extent.baseOffset >= endOffset) return;
       if (extent.endOffset <= checkedOffset || (isIntact && extent.level > 0)) continue;
       if (!isIntact || !(await isSegmentIntact(store, extent))) {
-        // Retention may have deleted the object since the manifest was read. It is lost only if the newest manifest still has it.
+        // Retention may have deleted the object since the manifest was read. It is lost only if the newest
+        // manifest still has it.
         if (extent.key !== suspectKey) manifest = await newest();
         suspectKey = extent.key;
         if (manifest !== undefined) break;

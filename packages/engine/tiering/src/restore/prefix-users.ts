@@ -1,4 +1,5 @@
-// Finds the topics in the whole bucket that have adopted or borrowed a prefix. A restore can rename a topic, so it reads a manifest of each.
+// Finds the topics in the whole bucket that have adopted or borrowed a prefix. A restore can rename a topic,
+// so it reads a manifest of each.
 
 import { isClusterFolder } from '../format/object-keys.ts';
 import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';

@@ -1,5 +1,5 @@
-// Work that can take longer than a request may. It outlives its request, which the client repeats until it gets the outcome.
-// Nothing is stored: after a restart, the same request begins again.
+// Work that can take longer than a request may. It outlives its request, which the client repeats until it
+// gets the outcome. Nothing is stored: after a restart, the same request begins again.
 
 import { withTimeout } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
@@ -23,7 +23,10 @@ export class RepeatedRequests<T> {
     this.#what = what;
   }
 
-  /** Calls `start`, unless the ID is known. Resolves with undefined if the work is still running after `waitMs`. */
+  /**
+   * Calls `start`, unless the ID is known. Resolves with undefined if the work is still running after
+   * `waitMs`.
+   */
   async run(id: string, waitMs: number, start: () => Promise<T | Failure>): Promise<T | Failure | undefined> {
     if (id === '') return failure('INVALID_REQUEST', 'request_id is empty. Set it to a unique value.');
     const work = this.#running.get(id) ?? this.#start(id, start);

@@ -53,7 +53,10 @@ export class RestoreManager {
     return this.#listTopics(cluster, token).catch(toFailure);
   }
 
-  /** Starts the restore with this ID, unless it is known. Resolves with undefined if it is still running after `waitMs`. */
+  /**
+   * Starts the restore with this ID, unless it is known. Resolves with undefined if it is still running after
+   * `waitMs`.
+   */
   async restore(
     id: string,
     request: RestoreRequest,
@@ -66,7 +69,10 @@ export class RestoreManager {
     );
   }
 
-  /** Lists the doubtful objects of a topic, and deletes those with the given IDs. It is repeated like `restore`. */
+  /**
+   * Lists the doubtful objects of a topic, and deletes those with the given IDs. It is repeated like
+   * `restore`.
+   */
   async resolveDoubtfulObjects(
     id: string,
     request: DoubtfulRequest,

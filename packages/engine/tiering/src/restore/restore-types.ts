@@ -1,4 +1,5 @@
-// The requests and reports of restores and doubtful objects. `proto/tidemark/internal/v1/restore.proto` describes their fields.
+// The requests and reports of restores and doubtful objects. `proto/tidemark/internal/v1/restore.proto`
+// describes their fields.
 
 import type { OffsetRange } from '../format/object-keys.ts';
 

@@ -1,4 +1,5 @@
-// The settings of a restored topic: those of the source, adapted to a cluster with other defaults and brokers, and without groups.
+// The settings of a restored topic: those of the source, adapted to a cluster with other defaults and
+// brokers, and without groups.
 
 import {
   brokerConfigs,
@@ -74,7 +75,10 @@ export function restoredSettings(
   return { configs, replicationFactor, queues, warnings };
 }
 
-/** Returns POLICY_VIOLATION if these share groups would get records again, and the operator has not accepted that. */
+/**
+ * Returns POLICY_VIOLATION if these share groups would get records again, and the operator has not accepted
+ * that.
+ */
 export function checkRepeatedJobs(
   request: RestoreRequest,
   queues: readonly string[],

@@ -64,7 +64,8 @@ export async function checkTakeOver(
   if (expired !== '')
     losses.push(`These offsets are deleted from ${request.topic}, or expire at once: ${expired}.`);
 
-  // Retention moves on while the operator reads the rejection, so the ID does not depend on the expired offsets.
+  // Retention moves on while the operator reads the rejection, so the ID does not depend on the expired
+  // offsets.
   const checksums = unused.filter((each) => each.unlisted.length > 0).map(({ checksum }) => checksum);
   const facts = encodeUtf8(
     [prefix, request.topic, current, adopter, ...borrowers, expired !== '', ...checksums].join(),

@@ -1,4 +1,5 @@
-// One restore of one topic. Contract: it changes the cluster with at most one command, after all checks, and deletes no records.
+// One restore of one topic. Contract: it changes the cluster with at most one command, after all checks, and
+// deletes no records.
 
 import {
   checkNotOwned,

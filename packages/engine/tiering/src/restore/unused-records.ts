@@ -1,6 +1,6 @@
 // The records below the prefixes of a source that a restored topic does not keep. A take-over deletes them.
-// Contract: a segment is left out only if the source had deleted its records, or if the topic has the same ones. Rejects with
-// ObjectStoreError or TidemarkError.
+// Contract: a segment is left out only if the source had deleted its records, or if the topic has the same
+// ones. Rejects with ObjectStoreError or TidemarkError.
 
 import { EMPTY_REMOTE_LOG, type RemoteLogState } from '@tidemark/controller';
 import { encodeUtf8, TidemarkError, type ObjectStore } from '@tidemark/core';

@@ -79,7 +79,10 @@ export class BorrowedObjects {
     }
   }
 
-  /** Whether the owner accounts for the absence of an object: it replaces manifests and pages at any time, and deletes old segments. */
+  /**
+   * Whether the owner accounts for the absence of an object: it replaces manifests and pages at any time, and
+   * deletes old segments.
+   */
   async isExplained(key: string, endOffset: number): Promise<boolean> {
     const owner = await this.#ownerOf(key);
     return (

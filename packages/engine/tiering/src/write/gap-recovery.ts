@@ -11,8 +11,9 @@ import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
 import type { Leadership } from './leadership.ts';
 
 /**
- * Resolves with the state of a borrowed manifest that reaches the local log. Undefined if there is no gap, or no sign that its records were
- * uploaded. Rejects with ObjectStoreError, or with TidemarkError if the local log does not continue that manifest.
+ * Resolves with the state of a borrowed manifest that reaches the local log. Undefined if there is no gap, or
+ * no sign that its records were uploaded. Rejects with ObjectStoreError, or with TidemarkError if the local
+ * log does not continue that manifest.
  */
 export async function findLostUploads(leadership: Leadership): Promise<RemoteLogState | undefined> {
   const { context, partition, state, topic } = leadership;

@@ -1,4 +1,5 @@
-// A fault that the broker has dealt with, but whose cause needs an operator. It is logged, and stays in the health check for a while.
+// A fault that the broker has dealt with, but whose cause needs an operator. It is logged, and stays in the
+// health check for a while.
 
 import { TidemarkError } from '@tidemark/core';
 import type { WriterContext } from './writer-context.ts';

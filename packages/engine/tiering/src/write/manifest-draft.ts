@@ -1,4 +1,5 @@
-// The next manifest of a remote log: the committed one with new segments, and without deleted ones. Methods reject with ObjectStoreError.
+// The next manifest of a remote log: the committed one with new segments, and without deleted ones. Methods
+// reject with ObjectStoreError.
 
 import type { RemoteLogState } from '@tidemark/controller';
 import { invariant } from '@tidemark/core';
@@ -75,7 +76,10 @@ export class ManifestDraft {
     this.thinnedEnd = Math.max(this.thinnedEnd, endOffset);
   }
 
-  /** Replaces a listed object with the extents that `upload` stores for its offsets. Does nothing if the object is no longer listed. */
+  /**
+   * Replaces a listed object with the extents that `upload` stores for its offsets. Does nothing if the
+   * object is no longer listed.
+   */
   async replace(
     { key, baseOffset }: Pick<Extent, 'baseOffset' | 'key'>,
     catalog: Pick<RemoteCatalog, 'page'>,
@@ -105,7 +109,10 @@ export class ManifestDraft {
     this.#startOffset = offset;
   }
 
-  /** Drops deleted and expired extents from the start. `remainingBytes` is the size of the extent and all later ones. */
+  /**
+   * Drops deleted and expired extents from the start. `remainingBytes` is the size of the extent and all
+   * later ones.
+   */
   async trim(
     catalog: Pick<RemoteCatalog, 'page'>,
     isExpired: (extent: Extent, remainingBytes: number) => Promise<boolean>,
@@ -138,7 +145,10 @@ export class ManifestDraft {
     }
   }
 
-  /** A manifest without extents starts at `logStartOffset` or later, so that a restored topic continues its offsets. */
+  /**
+   * A manifest without extents starts at `logStartOffset` or later, so that a restored topic continues its
+   * offsets.
+   */
   finish(
     logStartOffset: number,
   ): Pick<Manifest, 'endOffset' | 'epochs' | 'extents' | 'localGapsEnd' | 'startOffset' | 'thinningCount'> {

@@ -1,4 +1,5 @@
-// The objects that the committed manifest of a led partition lists, but that the store does not have, or not intact.
+// The objects that the committed manifest of a led partition lists, but that the store does not have, or not
+// intact.
 
 import type { Partition } from '@tidemark/replica';
 import type { OffsetRange } from '../format/object-keys.ts';
@@ -41,7 +42,10 @@ export class MissingObjects {
     return this.#needed().length;
   }
 
-  /** Describes the missing objects. The problem stays for a while after the last object was replaced, because whatever deleted it may do so again. */
+  /**
+   * Describes the missing objects. The problem stays for a while after the last object was replaced, because
+   * whatever deleted it may do so again.
+   */
   get problem(): string | undefined {
     const [first] = this.#needed();
     if (first !== undefined)
@@ -50,7 +54,10 @@ export class MissingObjects {
     return recent && `${recent} That was within the last hour, and no object is missing any more.`;
   }
 
-  /** The missing objects that can be uploaded again. The manifest is always among them, because the cache may have it. */
+  /**
+   * The missing objects that can be uploaded again. The manifest is always among them, because the cache may
+   * have it.
+   */
   replaceable(): readonly MissingObject[] {
     const { manifest } = this.#leadership.state;
     return this.#needed().filter((each) => each.key === manifest?.key || this.isOnDisk(each));

@@ -122,8 +122,8 @@ export class ObjectCollector {
   }
 
   /**
-   * Lists the folders, and reports foreign and missing objects. Resolves with the obsolete ones, manifests first. Rejects with
-   * ObjectStoreError or TidemarkError.
+   * Lists the folders, and reports foreign and missing objects. Resolves with the obsolete ones, manifests
+   * first. Rejects with ObjectStoreError or TidemarkError.
    */
   async inspect(): Promise<readonly string[]> {
     const { context, partition, prefix, state, topic } = this.#leadership;
@@ -178,8 +178,8 @@ export class ObjectCollector {
   }
 
   /**
-   * Whether the log has, or has deleted, the records of an object. Logs that have an offset in the same leader epoch agree up to there, and
-   * a leader uploads only records of its own epoch and earlier ones.
+   * Whether the log has, or has deleted, the records of an object. Logs that have an offset in the same
+   * leader epoch agree up to there, and a leader uploads only records of its own epoch and earlier ones.
    */
   #hasRecordsOf({ leaderEpoch, offsets }: ObjectName): boolean {
     if (offsets === undefined) return true;

@@ -1,4 +1,5 @@
-// Stores the objects of one leadership, named after the next version. Methods reject with ObjectStoreError or TidemarkError.
+// Stores the objects of one leadership, named after the next version. Methods reject with ObjectStoreError or
+// TidemarkError.
 
 import { BufferLease, TidemarkError, type Offset } from '@tidemark/core';
 import { folderOf, objectKey, type ObjectKind, type OffsetRange } from '../format/object-keys.ts';
@@ -22,7 +23,10 @@ export class ObjectUploader {
     return key;
   }
 
-  /** Uploads the first local batches between the offsets, which must be stable. Resolves with undefined if there are none. */
+  /**
+   * Uploads the first local batches between the offsets, which must be stable. Resolves with undefined if
+   * there are none.
+   */
   async putSegment(baseOffset: number, upTo: Offset): Promise<UploadedSegment | undefined> {
     const { buffers, clock, settings } = this.#leadership.context;
     const { estimatedBytes } = this.#leadership.partition.localLog.sizeFrom(baseOffset);

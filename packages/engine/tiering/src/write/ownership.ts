@@ -56,7 +56,10 @@ export class Ownership {
     this.#unopposedSinceMs = this.#inheritedVersion === 0 ? -Infinity : Infinity;
   }
 
-  /** Whether this leader has made a commit. Its marker shows copies of the cluster that they are no longer alone. */
+  /**
+   * Whether this leader has made a commit. Its marker shows copies of the cluster that they are no longer
+   * alone.
+   */
   get isClaimed(): boolean {
     return this.#leadership.state.version > this.#inheritedVersion;
   }
@@ -82,7 +85,10 @@ export class Ownership {
     return this.#unopposedSinceMs + this.#leadership.context.settings.cleanupDelayMs;
   }
 
-  /** Marks the latest commit, and looks for other clusters. Rejects with ObjectStoreError, or with TidemarkError if there is a rival. */
+  /**
+   * Marks the latest commit, and looks for other clusters. Rejects with ObjectStoreError, or with
+   * TidemarkError if there is a rival.
+   */
   check(): Promise<void> {
     return this.#turns.run(() => this.#check());
   }

@@ -1,6 +1,7 @@
-// Deletes the objects of topics that were deleted or are no longer tiered. It marks the deletion like a commit, and waits for
-// `remote.log.cleanup.delay.ms`, so that late uploads arrive and another cluster with the same topic can object.
-// Contract: it deletes all objects of a topic or none. The controller keeps the topic's prefixes until then, also through a restart.
+// Deletes the objects of topics that were deleted or are no longer tiered. It marks the deletion like a
+// commit, and waits for `remote.log.cleanup.delay.ms`, so that late uploads arrive and another cluster with
+// the same topic can object. Contract: it deletes all objects of a topic or none. The controller keeps the
+// topic's prefixes until then, also through a restart.
 
 import { checkNotOwned, ownedPrefixesOf, type RemoteCommit, type RetiredTopic } from '@tidemark/controller';
 import { invariant, isFailure, TidemarkError, type BrokerId } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// Sends changes of remote logs to the controller. One request is in flight, and the changes that arrive meanwhile share the next one.
+// Sends changes of remote logs to the controller. One request is in flight, and the changes that arrive
+// meanwhile share the next one.
 
 import type { RemoteLogChange } from '@tidemark/controller';
 import { failure, isFailure, TidemarkError, type Failure } from '@tidemark/core';
@@ -25,8 +26,8 @@ export class RemoteCommits {
   }
 
   /**
-   * Resolves when the image of this broker contains the outcome: undefined, or an error of `alterRemoteLogs`. After REQUEST_TIMED_OUT, the
-   * change may still take effect.
+   * Resolves when the image of this broker contains the outcome: undefined, or an error of `alterRemoteLogs`.
+   * After REQUEST_TIMED_OUT, the change may still take effect.
    */
   commit(change: RemoteLogChange): Promise<Failure | undefined> {
     return new Promise((settle) => {
@@ -35,7 +36,10 @@ export class RemoteCommits {
     });
   }
 
-  /** Resolves when the image of this broker has all changes that were committed before the call. Rejects with TidemarkError. */
+  /**
+   * Resolves when the image of this broker has all changes that were committed before the call. Rejects with
+   * TidemarkError.
+   */
   async catchUp(): Promise<void> {
     const applied = await this.#controller.readBarrier(this.#timeoutMs);
     if (isFailure(applied)) throw TidemarkError.from(applied);

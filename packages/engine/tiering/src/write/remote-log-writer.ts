@@ -1,5 +1,6 @@
-// Writes the remote log of a partition during one leadership. A round uploads segments, then a manifest, commits that with the controller,
-// and marks the commit in the bucket. Contract: only records below the last stable offset are uploaded, each from where the remote log ends.
+// Writes the remote log of a partition during one leadership. A round uploads segments, then a manifest,
+// commits that with the controller, and marks the commit in the bucket. Contract: only records below the last
+// stable offset are uploaded, each from where the remote log ends.
 
 import {
   borrowedPrefixesOf,
@@ -29,7 +30,10 @@ import { TransactionTracker } from './transaction-summary.ts';
 import { UploadLag } from './upload-lag.ts';
 import type { WriterContext } from './writer-context.ts';
 
-/** What the last round has seen. No round is needed until one of these changes, an upload is due, or `first` expires. */
+/**
+ * What the last round has seen. No round is needed until one of these changes, an upload is due, or `first`
+ * expires.
+ */
 interface Checked {
   readonly settings: TopicSettings;
   readonly topic: RemoteTopic | undefined;
@@ -58,7 +62,9 @@ export class RemoteLogWriter {
   readonly #uploader: ObjectUploader;
   readonly #thinning: RemoteThinning;
   readonly #lag = new UploadLag();
-  /** Records below it are uploaded without delay: an earlier leader has left them, or a backup waits for them. */
+  /**
+   * Records below it are uploaded without delay: an earlier leader has left them, or a backup waits for them.
+   */
   #dueEnd: number;
   #wantedGapsEnd = 0;
   #checked: Checked | undefined;
@@ -67,7 +73,10 @@ export class RemoteLogWriter {
    * round reuses them.
    */
   #uploaded: UploadedSegment[] = [];
-  /** Extents that were uploaded again for the next version, by the key of the missing object that they replace. */
+  /**
+   * Extents that were uploaded again for the next version, by the key of the missing object that they
+   * replace.
+   */
   readonly #replacements = new Map<string, Extent[]>();
   /** The pending commit. After a timeout, the same commit is sent again until its outcome is known. */
   #proposal: Proposal | undefined;
@@ -124,7 +133,10 @@ export class RemoteLogWriter {
     );
   }
 
-  /** Runs one round. Resolves with whether the next one should follow at once. Rejects with ObjectStoreError or TidemarkError. */
+  /**
+   * Runs one round. Resolves with whether the next one should follow at once. Rejects with ObjectStoreError
+   * or TidemarkError.
+   */
   async run(): Promise<boolean> {
     const { ownership } = this;
     const { log } = this.#partition;
@@ -290,7 +302,10 @@ export class RemoteLogWriter {
     return this.#propose(manifest, [...draft.droppedKeys, ...missing.map(({ key }) => key)]);
   }
 
-  /** If the committed manifest is among the `missing` objects and not in the cache, its records are uploaded again. */
+  /**
+   * If the committed manifest is among the `missing` objects and not in the cache, its records are uploaded
+   * again.
+   */
   async #committedExtents(
     borrowed: BorrowedObjects,
     missing: readonly MissingObject[],

@@ -1,4 +1,5 @@
-// Background work that uses the store. Contract: runs do not overlap, and a failed one is repeated after a backoff.
+// Background work that uses the store. Contract: runs do not overlap, and a failed one is repeated after a
+// backoff.
 
 import { Backoff, jitterFrom, type Semaphore } from '@tidemark/async';
 import { ObjectStoreError, TidemarkError } from '@tidemark/core';

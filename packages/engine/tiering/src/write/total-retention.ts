@@ -1,6 +1,6 @@
-// Deletes the local records that `retention.ms` or `retention.bytes` no longer keeps, whether or not they are uploaded. Like DeleteRecords, it
-// needs only the controller, so the disks stay within these limits while the store is down.
-// Contract: the start offset moves only if all records before it have expired, in both tiers.
+// Deletes the local records that `retention.ms` or `retention.bytes` no longer keeps, whether or not they are
+// uploaded. Like DeleteRecords, it needs only the controller, so the disks stay within these limits while the
+// store is down. Contract: the start offset moves only if all records before it have expired, in both tiers.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { TidemarkError, type Offset } from '@tidemark/core';
@@ -67,7 +67,10 @@ export class TotalRetention {
       log.expiringEnd = endOffset;
   }
 
-  /** An upper bound for the time of the records that have left the disk. They can be newer than the local ones. */
+  /**
+   * An upper bound for the time of the records that have left the disk. They can be newer than the local
+   * ones.
+   */
   get #newestRemoteOnlyMs(): number {
     const { context, partition, state } = this.#leadership;
     const { logStartOffset, localCompleteFrom, remoteEndOffset } = partition.log;

@@ -62,7 +62,10 @@ export class TransactionTracker {
     for (const each of this.#shared) if (isDoubted(each.topicId)) this.#addUnknown(each);
   }
 
-  /** The summary of a log that has the batches of `previous` and of `segments`, from `startOffset` on. It leaves out topics without a name, which are deleted. */
+  /**
+   * The summary of a log that has the batches of `previous` and of `segments`, from `startOffset` on. It
+   * leaves out topics without a name, which are deleted.
+   */
   static summarize(
     previous: TransactionSummary | undefined,
     segments: readonly TransactionTracker[],

@@ -1,4 +1,5 @@
-// For how long the oldest record that is not uploaded has been waiting. Timestamps of records cannot tell that, because producers set them.
+// For how long the oldest record that is not uploaded has been waiting. Timestamps of records cannot tell
+// that, because producers set them.
 
 /**
  * Arrival times that are close together share one entry. This overestimates the lag by at most about 1/16 of

@@ -66,7 +66,10 @@ export const boolean = fixed<boolean>(
   false,
 );
 
-/** Read and written as 22 characters of base64url, like Kafka's tools print them. The zero UUID, which means none, is an empty string. */
+/**
+ * Read and written as 22 characters of base64url, like Kafka's tools print them. The zero UUID, which means
+ * none, is an empty string.
+ */
 export const uuid = fixed<string>(
   'uuid',
   (r) => r.uuid(),
@@ -149,7 +152,9 @@ export const bytes = new Field<Uint8Array>(
   EMPTY,
 );
 
-/** Record batches. Read as a view of the received message, written without a copy, also from several parts. */
+/**
+ * Record batches. Read as a view of the received message, written without a copy, also from several parts.
+ */
 export const records = new Field<Uint8Array, Uint8Array | readonly Uint8Array[]>(
   { type: 'records' },
   withLength(

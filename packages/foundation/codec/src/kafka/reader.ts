@@ -1,5 +1,5 @@
-// Reads Kafka's primitive types from a received message. Every length and count is checked against the remaining bytes before anything is
-// allocated.
+// Reads Kafka's primitive types from a received message. Every length and count is checked against the
+// remaining bytes before anything is allocated.
 
 import {
   decodeUtf8,
@@ -11,14 +11,17 @@ import {
   uuidCache,
 } from '@tidemark/core';
 
-/** The message is malformed. A connection cannot be used any further, because the meaning of its bytes is unknown. */
+/**
+ * The message is malformed. A connection cannot be used any further, because the meaning of its bytes is
+ * unknown.
+ */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError';
 }
 
 /**
- * Default maximum number of array elements and unknown tagged fields in one message. An element takes a few bytes on the wire, but hundreds
- * in memory.
+ * Default maximum number of array elements and unknown tagged fields in one message. An element takes a few
+ * bytes on the wire, but hundreds in memory.
  */
 export const MAX_ITEMS = 200_000;
 
@@ -39,7 +42,9 @@ export const ZERO_UUID = 'A'.repeat(22);
 const TWO_TO_32 = 2 ** 32;
 /** Messages with more elements bypass the cache of UUIDs, because a miss is expensive. */
 const MAX_CACHED_ITEMS = 100;
-/** Up to this length in bytes, ASCII is decoded faster character by character than with a call of the decoder. */
+/**
+ * Up to this length in bytes, ASCII is decoded faster character by character than with a call of the decoder.
+ */
 const MAX_SHORT_STRING = 32;
 
 /** Little-endian, as the cache of UUIDs expects. */
@@ -67,7 +72,10 @@ export class WireReader {
     return this.#end - this.#at;
   }
 
-  /** What has been read from the whole message: the number of array elements as weighted by `ItemLimit`, and the size of the strings. */
+  /**
+   * What has been read from the whole message: the number of array elements as weighted by `ItemLimit`, and
+   * the size of the strings.
+   */
   get decoded(): { readonly count: number; readonly stringBytes: number } {
     return this.#items;
   }

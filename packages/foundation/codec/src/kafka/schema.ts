@@ -1,5 +1,5 @@
-// The schema of a Kafka message: its fields in order, each with the versions that have it. Reader, writer and TypeScript types are derived from
-// the schema, so they cannot disagree.
+// The schema of a Kafka message: its fields in order, each with the versions that have it. Reader, writer and
+// TypeScript types are derived from the schema, so they cannot disagree.
 //
 //   const schema = struct({
 //     name: string,
@@ -8,8 +8,8 @@
 //     isInternal: boolean.or(false).since(1),
 //   });
 //
-// A field that the version lacks is read as its default, and not written. In flexible versions, strings and arrays have compact lengths and
-// every struct ends with tagged fields (KIP-482).
+// A field that the version lacks is read as its default, and not written. In flexible versions, strings and
+// arrays have compact lengths and every struct ends with tagged fields (KIP-482).
 
 import type { WireReader } from './reader.ts';
 import type { WireWriter } from './writer.ts';
@@ -19,7 +19,10 @@ export interface Codec<Received, Sent> {
   readonly write: (writer: WireWriter, value: Sent) => void;
 }
 
-/** Builds the codec of a type for one version. `isNullable` is only true for strings, bytes, arrays and structs. */
+/**
+ * Builds the codec of a type for one version. `isNullable` is only true for strings, bytes, arrays and
+ * structs.
+ */
 export type CodecOf<Received, Sent> = (
   version: number,
   isFlexible: boolean,
@@ -93,18 +96,27 @@ export class Field<Received, Sent = Received> {
     return this.#with({ until: version });
   }
 
-  /** Makes it the tagged field with this number. It may be omitted, and is written only if it differs from the default. */
+  /**
+   * Makes it the tagged field with this number. It may be omitted, and is written only if it differs from the
+   * default.
+   */
   tagged(tag: number): OptionalField<Received, Sent> {
     return new OptionalField(this.shape, this.codecOf, this.absent, { ...this.rules, tag });
   }
 
-  /** The value may be null from this version on. In earlier versions, null is written as an empty string or array. */
+  /**
+   * The value may be null from this version on. In earlier versions, null is written as an empty string or
+   * array.
+   */
   nullable(since = 0): Field<Received | null, Sent | null> {
     const rules = { ...this.rules, nullableSince: since };
     return new Field<Received | null, Sent | null>(this.shape, this.codecOf as never, this.absent, rules);
   }
 
-  /** Keeps the encoding of versions that are not flexible in all versions: fixed-size lengths and no tagged fields. */
+  /**
+   * Keeps the encoding of versions that are not flexible in all versions: fixed-size lengths and no tagged
+   * fields.
+   */
   inflexible(): Field<Received, Sent> {
     return new Field(
       this.shape,

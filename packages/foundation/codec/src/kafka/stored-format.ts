@@ -1,5 +1,5 @@
-// The key or the value of a record in one of Kafka's formats: a 16-bit version, then the fields of that version. Decoding throws only
-// `MalformedRecord`.
+// The key or the value of a record in one of Kafka's formats: a 16-bit version, then the fields of that
+// version. Decoding throws only `MalformedRecord`.
 
 import { readInt16 } from '@tidemark/core';
 import { MalformedRecord } from '../field-codec.ts';

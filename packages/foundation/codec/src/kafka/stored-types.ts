@@ -1,6 +1,6 @@
-// The types of fields in records of internal topics and in the consumer protocol. They have the encodings of `kafka-types.ts`, but other
-// rules: a value is read exactly or not at all, keeps no reference to its buffer, and is undefined instead of null. Of an integer that is too
-// large for its field, the low bits are written.
+// The types of fields in records of internal topics and in the consumer protocol. They have the encodings of
+// `kafka-types.ts`, but other rules: a value is read exactly or not at all, keeps no reference to its buffer,
+// and is undefined instead of null. Of an integer that is too large for its field, the low bits are written.
 
 import { topicIdToBytes, type TopicId } from '@tidemark/core';
 import { MalformedRecord } from '../field-codec.ts';
@@ -128,7 +128,10 @@ export const branded = <Id extends string | number>(
   field: Field<Id extends string ? string : number>,
 ): Field<Id> => field as unknown as Field<Id>;
 
-/** One of several names, stored as its code. `what` is for the message about an unknown code. One of the codes must be 0. */
+/**
+ * One of several names, stored as its code. `what` is for the message about an unknown code. One of the codes
+ * must be 0.
+ */
 export function coded<Name extends string>(what: string, codes: Readonly<Record<Name, number>>): Field<Name> {
   const names = new Map((Object.keys(codes) as Name[]).map((name) => [codes[name], name]));
   const nameOf = (code: number): Name => {

@@ -13,7 +13,10 @@ import type { WireWriter } from './writer.ts';
 
 interface StructField {
   readonly name: string;
-  /** Undefined if the field is not among the untagged ones of this version. It is then read as `absent`, and not written. */
+  /**
+   * Undefined if the field is not among the untagged ones of this version. It is then read as `absent`, and
+   * not written.
+   */
   readonly codec: Codec<unknown, unknown> | undefined;
   /**
    * The field's default value. It is read if the field is missing, and written if the given value is
@@ -23,9 +26,9 @@ interface StructField {
 }
 
 /**
- * Generates the functions that read and write a struct, as protobufjs does for gRPC. A loop over the fields would share its
- * property accesses and calls between all messages, so V8 could neither cache nor inline them. `tagged` is undefined if the struct
- * does not end with tagged fields.
+ * Generates the functions that read and write a struct, as protobufjs does for gRPC. A loop over the fields
+ * would share its property accesses and calls between all messages, so V8 could neither cache nor inline
+ * them. `tagged` is undefined if the struct does not end with tagged fields.
  */
 function structCodec<R, S>(
   fields: readonly StructField[],
@@ -76,7 +79,10 @@ function compile(fields: AnyFields, version: number, isFlexible: boolean): reado
   });
 }
 
-/** Without `hasTags`, the struct does not end with tagged fields even in flexible versions. Kafka has no such structs. */
+/**
+ * Without `hasTags`, the struct does not end with tagged fields even in flexible versions. Kafka has no such
+ * structs.
+ */
 export function struct<F extends AnyFields>(
   fields: F,
   { hasTags = true } = {},

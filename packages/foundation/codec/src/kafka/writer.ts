@@ -1,4 +1,5 @@
-// Writes Kafka's primitive types. Record batches are not copied: the result is a list of buffers for one gathered write.
+// Writes Kafka's primitive types. Record batches are not copied: the result is a list of buffers for one
+// gathered write.
 
 import { encodeUtf8, writeInt16, writeInt32, writeUuid } from '@tidemark/core';
 import { ZERO_UUID } from './reader.ts';
@@ -27,7 +28,9 @@ const inRange = (value: number, min: number, max: number): number =>
 
 const newBytes = (sizeBytes: number): Uint8Array => new Uint8Array(sizeBytes);
 
-/** Most strings are short names. Encoding them character by character is faster than a call of the encoder. */
+/**
+ * Most strings are short names. Encoding them character by character is faster than a call of the encoder.
+ */
 function isShortAscii(text: string): boolean {
   if (text.length > 64) return false;
   for (let index = 0; index < text.length; index++) if (text.charCodeAt(index) >= 0x80) return false;

@@ -1,6 +1,7 @@
-// The settings of a node (`tidemark server`). Names and defaults are Kafka's, except where Kafka's defaults can lose data
-// (default.replication.factor, min.insync.replicas, flush.policy, auto.create.topics.enable) or memory use would be unbounded.
-// The table contains only settings that have an effect; kafka-settings.ts has Kafka's other ones.
+// The settings of a node (`tidemark server`). Names and defaults are Kafka's, except where Kafka's defaults
+// can lose data (default.replication.factor, min.insync.replicas, flush.policy, auto.create.topics.enable) or
+// memory use would be unbounded. The table contains only settings that have an effect; kafka-settings.ts has
+// Kafka's other ones.
 
 import type { Config } from '../config.ts';
 import { boolean, double, int, list, long, oneOf, string, type ConfigValue } from '../descriptor.ts';

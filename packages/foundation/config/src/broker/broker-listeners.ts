@@ -1,5 +1,6 @@
-// The listeners of a node. A configuration written for Kafka has other names, which are mapped to Tidemark's: the controller listener is
-// PEER, and a client listener such as PLAINTEXT is KAFKA_PLAINTEXT. Brokers register these names, so each one identifies its protocol.
+// The listeners of a node. A configuration written for Kafka has other names, which are mapped to Tidemark's:
+// the controller listener is PEER, and a client listener such as PLAINTEXT is KAFKA_PLAINTEXT. Brokers
+// register these names, so each one identifies its protocol.
 
 import type { BrokerConfig } from './broker-configs.ts';
 import {
@@ -21,20 +22,28 @@ export function controllerListenerName(config: BrokerConfig): string {
 
 const isKafkaName = ({ name }: ListenerAddress): boolean => !isListenerKind(listenerKind(name));
 
-/** Whether the configuration was written for Kafka: it names a controller listener, or a listener has a name of Kafka. */
+/**
+ * Whether the configuration was written for Kafka: it names a controller listener, or a listener has a name
+ * of Kafka.
+ */
 export function isKafkaConfig(config: BrokerConfig): boolean {
   const given = config.isSet('listeners') ? config.get('listeners') : config.get('advertised.listeners');
   return controllerListenerName(config) !== '' || parseListeners(given).some(isKafkaName);
 }
 
-/** The default of `listeners` for a Kafka configuration. Like Kafka's image, it binds the advertised ports. */
+/**
+ * The default of `listeners` for a Kafka configuration. Like Kafka's image, it binds the advertised ports.
+ */
 export function defaultKafkaListeners(config: BrokerConfig): readonly string[] {
   const advertised = parseListeners(config.get('advertised.listeners'));
   if (advertised.length === 0) return ['PLAINTEXT://:9092'];
   return advertised.map(({ name, port }) => `${name}://:${port}`);
 }
 
-/** With a controller listener, CLIENT is an ordinary name for Kafka's clients, so gRPC listeners are called GRPC. */
+/**
+ * With a controller listener, CLIENT is an ordinary name for Kafka's clients, so gRPC listeners are called
+ * GRPC.
+ */
 function nameFor(name: string, controller: string): string {
   if (name === (controller || 'CONTROLLER')) return 'PEER';
   const kind = listenerKind(name);
@@ -71,8 +80,9 @@ export function interBrokerListener(config: BrokerConfig): Listener | undefined 
 }
 
 /**
- * All listeners of the node. A Kafka configuration lacks two: a broker without the controller role needs one for other nodes, and the health
- * check of the image needs HTTP, which is bound to loopback. No client listener is added, because it could bypass the security of the others.
+ * All listeners of the node. A Kafka configuration lacks two: a broker without the controller role needs one
+ * for other nodes, and the health check of the image needs HTTP, which is bound to loopback. No client
+ * listener is added, because it could bypass the security of the others.
  */
 export function brokerListeners(config: BrokerConfig): readonly Listener[] {
   const listeners = [...configuredListeners(config)];
@@ -90,8 +100,8 @@ export function brokerListeners(config: BrokerConfig): readonly Listener[] {
 }
 
 /**
- * The listeners in `advertised.listeners`. An implicit PEER listener has the host of the inter-broker listener. `advertisedListeners` adds
- * the defaults for missing ones.
+ * The listeners in `advertised.listeners`. An implicit PEER listener has the host of the inter-broker
+ * listener. `advertisedListeners` adds the defaults for missing ones.
  */
 export function brokerAdvertisedListeners(config: BrokerConfig): readonly Listener[] {
   const advertised = parseListeners(config.get('advertised.listeners')).map((each) =>

@@ -1,4 +1,5 @@
-// Checks that the names in `listeners`, `advertised.listeners` and Kafka's settings for listener roles fit together.
+// Checks that the names in `listeners`, `advertised.listeners` and Kafka's settings for listener roles fit
+// together.
 
 import type { ConfigProblem } from '../problem.ts';
 import type { BrokerConfig } from './broker-configs.ts';

@@ -1,6 +1,7 @@
-// Parses `listeners` and `advertised.listeners`: `NAME://host:port`, separated by commas. CLIENT listeners serve Tidemark clients (gRPC), KAFKA
-// clients that use the Kafka protocol, PEER other nodes, HTTP metrics and health checks, and CONSOLE the web console. Additional client listeners have a suffix, such
-// as `CLIENT_HOST` or `KAFKA_HOST`. broker-listeners.ts maps the names of a Kafka configuration to these.
+// Parses `listeners` and `advertised.listeners`: `NAME://host:port`, separated by commas. CLIENT listeners
+// serve Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, HTTP metrics
+// and health checks, and CONSOLE the web console. Additional client listeners have a suffix, such as
+// `CLIENT_HOST` or `KAFKA_HOST`. broker-listeners.ts maps the names of a Kafka configuration to these.
 
 const kinds = ['CLIENT', 'KAFKA', 'PEER', 'HTTP', 'CONSOLE'] as const;
 export type ListenerKind = (typeof kinds)[number];
@@ -107,9 +108,9 @@ export function checkListeners(texts: readonly string[]): { cause: string; remed
 }
 
 /**
- * Returns the addresses that clients and other nodes use to connect, one for each listener. A listener without an advertised address uses
- * the address that it is bound to, or `hostName` if it is bound to all interfaces. Port 0 is replaced by the actual port from `boundPorts`,
- * which maps listener names to ports.
+ * Returns the addresses that clients and other nodes use to connect, one for each listener. A listener
+ * without an advertised address uses the address that it is bound to, or `hostName` if it is bound to all
+ * interfaces. Port 0 is replaced by the actual port from `boundPorts`, which maps listener names to ports.
  */
 export function advertisedListeners(
   listeners: readonly Listener[],

@@ -1,5 +1,5 @@
-// Determines the role of a node from `process.roles`, `controller.quorum.voters` and `node.id`, and checks that these settings and the
-// listeners are consistent.
+// Determines the role of a node from `process.roles`, `controller.quorum.voters` and `node.id`, and checks
+// that these settings and the listeners are consistent.
 
 import type { ConfigProblem } from '../problem.ts';
 import type { BrokerConfig } from './broker-configs.ts';
@@ -29,7 +29,10 @@ export interface NodeRole {
   readonly membership: QuorumMembership;
   /** The initial voters, sorted by ID. Empty if none are configured. */
   readonly voters: readonly ConfiguredVoter[];
-  /** The addresses of the initial voters if their IDs are not configured. Empty if there are `voters`, or if this node is alone. */
+  /**
+   * The addresses of the initial voters if their IDs are not configured. Empty if there are `voters`, or if
+   * this node is alone.
+   */
   readonly bootstrapServers: readonly BootstrapServer[];
 }
 
@@ -52,7 +55,10 @@ export function nodeRole(config: BrokerConfig): NodeRole {
 
 const isLocalhost = (host: string): boolean => ['localhost', '127.0.0.1', '::1'].includes(host);
 
-/** Whether the configuration shows that this is the address of the node's PEER listener. Names are not resolved. */
+/**
+ * Whether the configuration shows that this is the address of the node's PEER listener. Names are not
+ * resolved.
+ */
 function isOwnAddress(config: BrokerConfig, { host, port }: BootstrapServer): boolean {
   return [...brokerListeners(config), ...brokerAdvertisedListeners(config)].some(
     (own) =>

@@ -1,5 +1,6 @@
-// Settings of the metadata quorum, the metadata log, broker sessions and leader election. Names and defaults are those of Kafka's
-// QuorumConfig, KRaftConfigs and ServerConfigs. Settings that Kafka does not have are marked as `own`.
+// Settings of the metadata quorum, the metadata log, broker sessions and leader election. Names and defaults
+// are those of Kafka's QuorumConfig, KRaftConfigs and ServerConfigs. Settings that Kafka does not have are
+// marked as `own`.
 
 import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { boolean, int, list, long, type ConfigValue } from '../descriptor.ts';

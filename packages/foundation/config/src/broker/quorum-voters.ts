@@ -1,5 +1,6 @@
-// Parses `controller.quorum.voters`: `id@host:port`, separated by commas, as in Kafka. The IDs are node IDs, and the addresses are those of
-// the PEER listeners. The setting has the initial voters only; later changes are in the metadata log.
+// Parses `controller.quorum.voters`: `id@host:port`, separated by commas, as in Kafka. The IDs are node IDs,
+// and the addresses are those of the PEER listeners. The setting has the initial voters only; later changes
+// are in the metadata log.
 
 import { hostAndPort } from './listeners.ts';
 

@@ -1,4 +1,5 @@
-// Broker settings for the delivery of records to share groups and for its stored state, with Kafka's names and defaults.
+// Broker settings for the delivery of records to share groups and for its stored state, with Kafka's names
+// and defaults.
 
 import { int, long } from '../descriptor.ts';
 

@@ -1,5 +1,5 @@
-// The settings of producers, consumers and the admin client, with Kafka's names and defaults. Broker addresses are not a setting: clients
-// take them in the `brokers` option.
+// The settings of producers, consumers and the admin client, with Kafka's names and defaults. Broker
+// addresses are not a setting: clients take them in the `brokers` option.
 
 import { configTable, type Config, type ConfigRule, type ConfigTable } from '../config.ts';
 import { boolean, int, list, long, oneOf, string } from '../descriptor.ts';

@@ -1,4 +1,5 @@
-// Authentication and TLS settings of clients. The names are Kafka's, so that an existing `client.properties` works.
+// Authentication and TLS settings of clients. The names are Kafka's, so that an existing `client.properties`
+// works.
 
 import { scramMechanisms } from '@tidemark/core';
 import type { Config, ConfigRule } from '../config.ts';
@@ -13,7 +14,10 @@ const badJaas = {
   remedy: 'Use ScramLoginModule required username="..." password="...";',
 };
 
-/** Returns the credentials in a JAAS line, or undefined if it is invalid. Quotes and backslashes in values are escaped with a backslash. */
+/**
+ * Returns the credentials in a JAAS line, or undefined if it is invalid. Quotes and backslashes in values are
+ * escaped with a backslash.
+ */
 export function jaasLogin(line: string): { readonly user: string; readonly password: string } | undefined {
   const valueOf = (name: string): string | undefined =>
     new RegExp(`\\b${name}\\s*=\\s*"((?:[^"\\\\]|\\\\.)*)"`).exec(line)?.[1]?.replaceAll(/\\(.)/g, '$1');
@@ -24,7 +28,10 @@ export function jaasLogin(line: string): { readonly user: string; readonly passw
   return { user, password: secret };
 }
 
-/** Returns the user name and password from `sasl.jaas.config`, or else from `sasl.username` and `sasl.password`. */
+/**
+ * Returns the user name and password from `sasl.jaas.config`, or else from `sasl.username` and
+ * `sasl.password`.
+ */
 export function saslLogin(config: {
   get(name: 'sasl.jaas.config' | 'sasl.username' | 'sasl.password'): string;
 }): {
@@ -70,7 +77,10 @@ export const unsupportedClientSecurityHints: Readonly<Record<string, string>> = 
 
 const tlsKeys = ['ssl.keystore.location', 'ssl.keystore.key.location', 'ssl.truststore.location'] as const;
 
-/** Rejects unused credentials and certificates, because the connection would be less secure than the user expects. */
+/**
+ * Rejects unused credentials and certificates, because the connection would be less secure than the user
+ * expects.
+ */
 export const checkClientSecurity: ConfigRule<typeof clientSecuritySpecs> = (config) => {
   const protocol = config.get('security.protocol');
   const { user, password: secret } = saslLogin(config);

@@ -1,5 +1,6 @@
-// Maps setting names of other Kafka clients to Kafka's names. These names are not accepted, but the error message suggests the right one.
-// Spellings such as `lingerMs` or `request_timeout_ms` need no entry, because `isSimilarSettingName` recognizes them.
+// Maps setting names of other Kafka clients to Kafka's names. These names are not accepted, but the error
+// message suggests the right one. Spellings such as `lingerMs` or `request_timeout_ms` need no entry, because
+// `isSimilarSettingName` recognizes them.
 
 /** librdkafka (and its bindings), KafkaJS, kafka-python, franz-go. */
 export const otherClientSettingNames: Readonly<Record<string, string>> = {
@@ -35,7 +36,10 @@ export const otherClientSettingNames: Readonly<Record<string, string>> = {
   'ssl.key.location': 'ssl.keystore.key.location',
 };
 
-/** Whether two names are equal except for case, separators and a missing `ms`, such as `linger`, `lingerMs` and `linger.ms`. */
+/**
+ * Whether two names are equal except for case, separators and a missing `ms`, such as `linger`, `lingerMs`
+ * and `linger.ms`.
+ */
 export function isSimilarSettingName(given: string, known: string): boolean {
   const [plain, right] = [given, known].map((name) => name.toLowerCase().replaceAll(/[._-]/g, ''));
   return plain === right || `${plain!}ms` === right;

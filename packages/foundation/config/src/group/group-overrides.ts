@@ -1,5 +1,5 @@
-// Settings of single groups, as in Kafka: overrides of broker settings, and settings that only groups have. They belong to the ID of the
-// group. It need not exist, and they stay when it is deleted.
+// Settings of single groups, as in Kafka: overrides of broker settings, and settings that only groups have.
+// They belong to the ID of the group. It need not exist, and they stay when it is deleted.
 
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from '../broker/broker-configs.ts';
 import { Config, configTable, type ConfigSetting } from '../config.ts';
@@ -194,7 +194,10 @@ export function checkGroupOverrides(overrides: ConfigOverrides): readonly Config
   return [...problems, ...(groupConfigs.rules ?? []).flatMap((rule) => rule(config))];
 }
 
-/** Applies a group's overrides to the node's configuration. `broker` already includes dynamic settings. Invalid settings are ignored. */
+/**
+ * Applies a group's overrides to the node's configuration. `broker` already includes dynamic settings.
+ * Invalid settings are ignored.
+ */
 export function groupConfigOf(broker: BrokerConfig, overrides: ConfigOverrides): GroupConfig {
   const inherited = new Map<string, ConfigSetting>();
   for (const [name, [brokerName]] of Object.entries(groupToBrokerConfig)) {

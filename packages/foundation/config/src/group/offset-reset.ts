@@ -1,5 +1,5 @@
-// Parses `auto.offset.reset`: latest, earliest, none or by_duration (KIP-1106). Durations have the syntax of java.time.Duration, as in
-// Kafka clients.
+// Parses `auto.offset.reset`: latest, earliest, none or by_duration (KIP-1106). Durations have the syntax of
+// java.time.Duration, as in Kafka clients.
 
 import type { ConfigValue } from '../descriptor.ts';
 

@@ -35,7 +35,10 @@ export const fixedGroupSettings = (queue: string): ConfigOverrides =>
     [DEAD_LETTER_TOPIC_CONFIG, deadLetterTopicName(queue)],
   ]);
 
-/** A topic of a queue gets these overrides when it becomes one, and again if they are removed. The defaults of the cluster could lose jobs. */
+/**
+ * A topic of a queue gets these overrides when it becomes one, and again if they are removed. The defaults of
+ * the cluster could lose jobs.
+ */
 export function queueTopicSettings(queue: string, role: QueueTopicRole): ConfigOverrides {
   const own = {
     jobs: { [RETENTION_GROUPS_CONFIG]: queue },
@@ -49,7 +52,10 @@ export function queueTopicSettings(queue: string, role: QueueTopicRole): ConfigO
   return new Map([['cleanup.policy', 'delete'], ...Object.entries<string>(own)]);
 }
 
-/** The settings of a queue's event log that follow from the option `keepFinished`. `group` has the settings of the queue's group. */
+/**
+ * The settings of a queue's event log that follow from the option `keepFinished`. `group` has the settings of
+ * the queue's group.
+ */
 export function eventLogRetention(group: ConfigOverrides): ConfigOverrides {
   const ageMs = Number(group.get(FINISHED_AGE_CONFIG) ?? FINISHED_DEFAULTS.ageMs);
   const bytes = Number(group.get(FINISHED_BYTES_CONFIG) ?? FINISHED_DEFAULTS.bytes);

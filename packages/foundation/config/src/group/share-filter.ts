@@ -1,4 +1,5 @@
-// Settings of a share group for a filter on the broker. Kafka has none. `filter` of this workspace parses the filters.
+// Settings of a share group for a filter on the broker. Kafka has none. `filter` of this workspace parses the
+// filters.
 
 import { string } from '../descriptor.ts';
 import type { ConfigProblem } from '../problem.ts';

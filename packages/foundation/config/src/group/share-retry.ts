@@ -99,7 +99,9 @@ export const doublingRetryPolicy = (firstMs: number): RetryPolicy => ({
   maxMs: Math.max(firstMs, HOUR_MS),
 });
 
-/** The delay before the next delivery in ms. `failures` counts the failed deliveries of the record, from 1. */
+/**
+ * The delay before the next delivery in ms. `failures` counts the failed deliveries of the record, from 1.
+ */
 export function retryDelayMs(policy: RetryPolicy, failures: number): number {
   if (policy.kind === 'list') return policy.delaysMs[Math.min(failures, policy.delaysMs.length) - 1]!;
   const { firstMs, multiplier, maxMs } = policy;

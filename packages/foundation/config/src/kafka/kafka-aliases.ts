@@ -1,4 +1,5 @@
-// Kafka's second names for some settings, partly in other units. An alias applies only if the main setting is not set.
+// Kafka's second names for some settings, partly in other units. An alias applies only if the main setting is
+// not set.
 
 import type { BrokerConfig } from '../broker/broker-configs.ts';
 import type { ConfigSetting } from '../config.ts';

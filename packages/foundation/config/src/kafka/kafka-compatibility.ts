@@ -13,8 +13,8 @@ import { kafkaVariables } from './kafka-environment.ts';
 const IMAGE_CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw';
 
 /**
- * The cluster ID for a new log directory, or an empty string if there is none. Kafka gets the ID when the directory is formatted, so its
- * configurations have none. All nodes then use the same default.
+ * The cluster ID for a new log directory, or an empty string if there is none. Kafka gets the ID when the
+ * directory is formatted, so its configurations have none. All nodes then use the same default.
  */
 export function initialClusterId(config: BrokerConfig): string {
   return config.get('cluster.id') || (isKafkaConfig(config) ? IMAGE_CLUSTER_ID : '');

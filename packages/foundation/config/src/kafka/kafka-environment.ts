@@ -1,5 +1,6 @@
-// Reads the variables of the `apache/kafka` image: `KAFKA_` and the name of a setting, and `CLUSTER_ID`. The prefix is also used by Kafka's
-// scripts, by client applications and by Kubernetes, so an unknown variable is an error only if it could affect security or durability.
+// Reads the variables of the `apache/kafka` image: `KAFKA_` and the name of a setting, and `CLUSTER_ID`. The
+// prefix is also used by Kafka's scripts, by client applications and by Kubernetes, so an unknown variable is
+// an error only if it could affect security or durability.
 
 import { specOf, type ConfigKeys, type RawSetting, type IgnoredSetting } from '../config.ts';
 import { configNameOf, isKubernetesServiceVariable } from '../environment.ts';

@@ -1,5 +1,5 @@
-// The broker settings of Kafka 4.3 that are accepted with any value and have no effect. None of them weakens security or durability if it
-// is ignored; settings that could are in kafka-settings.ts.
+// The broker settings of Kafka 4.3 that are accepted with any value and have no effect. None of them weakens
+// security or durability if it is ignored; settings that could are in kafka-settings.ts.
 
 /**
  * Map from the reason that is logged to the whitespace-separated names of the settings that are ignored for

@@ -1,5 +1,6 @@
-// Kafka's topic and group settings that have no effect here. Definitions from Terraform, Strimzi or MirrorMaker contain them, and those
-// tools compare what they read back, so they are stored and reported. Defaults and ranges are those of Kafka's LogConfig and GroupConfig.
+// Kafka's topic and group settings that have no effect here. Definitions from Terraform, Strimzi or
+// MirrorMaker contain them, and those tools compare what they read back, so they are stored and reported.
+// Defaults and ranges are those of Kafka's LogConfig and GroupConfig.
 
 import { boolean, int, long, type ConfigValue } from '../descriptor.ts';
 

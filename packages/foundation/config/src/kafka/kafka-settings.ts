@@ -1,6 +1,6 @@
-// The broker settings of Kafka 4.3 that Tidemark does not implement. Settings that only tune Kafka are ignored. The others are accepted only
-// with values that describe what Tidemark does anyway, such as Kafka's defaults. Contract: nothing that affects security or durability is
-// ignored.
+// The broker settings of Kafka 4.3 that Tidemark does not implement. Settings that only tune Kafka are
+// ignored. The others are accepted only with values that describe what Tidemark does anyway, such as Kafka's
+// defaults. Contract: nothing that affects security or durability is ignored.
 
 import { string, type ConfigSpec } from '../descriptor.ts';
 import { unsupportedTlsHints } from '../security/tls-configs.ts';
@@ -9,7 +9,10 @@ import { ignoredKafkaSettings } from './kafka-ignored-settings.ts';
 const NO_PLUGINS = 'Java plugins are not supported; remove it.';
 const PLATFORM_TLS = 'TLS is that of Node.js; remove it.';
 
-/** The values that describe what Tidemark does, and the remedy for all others. An empty value is always accepted. */
+/**
+ * The values that describe what Tidemark does, and the remedy for all others. An empty value is always
+ * accepted.
+ */
 const fixed: Readonly<Record<string, readonly [accepted: RegExp | undefined, remedy: string]>> = {
   'alter.config.policy.class.name': [undefined, NO_PLUGINS],
   'client.quota.callback.class': [undefined, NO_PLUGINS],
@@ -83,7 +86,9 @@ function fixedSpec(name: string, accepted: RegExp | undefined, remedy: string): 
   });
 }
 
-/** Returns the spec of a Kafka setting that is not in the table of broker settings. Undefined for other names. */
+/**
+ * Returns the spec of a Kafka setting that is not in the table of broker settings. Undefined for other names.
+ */
 export function kafkaSpecOf(prefixed: string): ConfigSpec | undefined {
   const name = prefixed.replace(LISTENER_PREFIX, '');
   const reason = ignoredKafkaSettings.get(name);

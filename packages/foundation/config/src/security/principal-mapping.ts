@@ -1,6 +1,7 @@
-// Maps the subjects of certificates to principal names, as configured in `ssl.principal.mapping.rules` (KIP-371). A rule is `DEFAULT`, which
-// uses the subject unchanged, or `RULE:pattern/replacement/` with an optional L or U to convert the name to lower or upper case. The pattern
-// must match the entire subject. `$1` in the replacement is its first group. Slashes are escaped as `\/`.
+// Maps the subjects of certificates to principal names, as configured in `ssl.principal.mapping.rules`
+// (KIP-371). A rule is `DEFAULT`, which uses the subject unchanged, or `RULE:pattern/replacement/` with an
+// optional L or U to convert the name to lower or upper case. The pattern must match the entire subject. `$1`
+// in the replacement is its first group. Slashes are escaped as `\/`.
 
 interface MappingRule {
   /** Undefined for DEFAULT. */

@@ -1,4 +1,5 @@
-// Principals in Kafka's format, `User:<name>`. Lists are separated by semicolons, because certificate subjects contain commas.
+// Principals in Kafka's format, `User:<name>`. Lists are separated by semicolons, because certificate
+// subjects contain commas.
 
 /** The principal of unauthenticated clients. */
 export const ANONYMOUS = 'User:ANONYMOUS';

@@ -1,5 +1,5 @@
-// Parses `listener.security.protocol.map`, with Kafka's protocol names. Listeners that are not listed use PLAINTEXT. SSL means TLS. With
-// SASL_PLAINTEXT and SASL_SSL, clients authenticate with SCRAM.
+// Parses `listener.security.protocol.map`, with Kafka's protocol names. Listeners that are not listed use
+// PLAINTEXT. SSL means TLS. With SASL_PLAINTEXT and SASL_SSL, clients authenticate with SCRAM.
 
 export const securityProtocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;
 export type SecurityProtocol = (typeof securityProtocols)[number];

@@ -38,7 +38,9 @@ export function listenerConfig<K extends ListenerKey>(
   return (own?.value ?? config.get(key)) as ValueOf<(typeof listenerSpecs)[K]>;
 }
 
-/** A listener that is named after a protocol has that protocol by default, as in Kafka. Others use PLAINTEXT. */
+/**
+ * A listener that is named after a protocol has that protocol by default, as in Kafka. Others use PLAINTEXT.
+ */
 export function listenerProtocol(config: BrokerConfig, listener: string): SecurityProtocol {
   const name = nameInSettings(config, listener);
   return parseProtocolMap(config.get(MAP)).get(name) ?? (isSecurityProtocol(name) ? name : 'PLAINTEXT');
@@ -150,7 +152,9 @@ function consoleProblems(config: BrokerConfig, listeners: readonly Listener[]): 
   return [config.problem(MAP, cause, remedy)];
 }
 
-/** Brokers replicate on PEER, which must not be less secure than the listener that Kafka would use for that. */
+/**
+ * Brokers replicate on PEER, which must not be less secure than the listener that Kafka would use for that.
+ */
 function interBrokerProblems(config: BrokerConfig): ConfigProblem[] {
   const isNamed = config.get('inter.broker.listener.name') !== '';
   const isBroker = config.get('process.roles').includes('broker');

@@ -1,5 +1,5 @@
-// TLS settings that nodes and clients share, with Kafka's names. Certificates and keys are in PEM files, so that they can be replaced at run
-// time. Java key stores are not supported.
+// TLS settings that nodes and clients share, with Kafka's names. Certificates and keys are in PEM files, so
+// that they can be replaced at run time. Java key stores are not supported.
 
 import { list, oneOf, password, string, type ConfigSpec, type ConfigValue } from '../descriptor.ts';
 

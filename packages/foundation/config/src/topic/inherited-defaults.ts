@@ -1,5 +1,6 @@
-// Which defaults of a namespace a new topic gets. A default for tiered storage must not make the topic's own settings invalid, because
-// applications such as Kafka Streams create compacted and short-lived topics without knowing of it.
+// Which defaults of a namespace a new topic gets. A default for tiered storage must not make the topic's own
+// settings invalid, because applications such as Kafka Streams create compacted and short-lived topics
+// without knowing of it.
 
 import { parseQuantity } from '../quantity.ts';
 import { REMOTE_STORAGE_CONFIG } from './remote-storage-configs.ts';

@@ -1,5 +1,5 @@
-// Settings of replication throttles, as in Kafka (KIP-73). Each broker has a rate for sending and one for receiving. Topic settings select
-// the replicas to which the rates apply.
+// Settings of replication throttles, as in Kafka (KIP-73). Each broker has a rate for sending and one for
+// receiving. Topic settings select the replicas to which the rates apply.
 
 import type { BrokerId, PartitionIndex } from '@tidemark/core';
 import type { BrokerConfig } from '../broker/broker-configs.ts';
@@ -88,7 +88,9 @@ export function isThrottledReplica(
   return throttled.kind === 'all' || throttled.brokers.get(partition)?.has(broker) === true;
 }
 
-/** `config` must include dynamic settings (see `brokerConfigWith`), because both rates can change at run time. */
+/**
+ * `config` must include dynamic settings (see `brokerConfigWith`), because both rates can change at run time.
+ */
 export function replicationThrottleRates(config: BrokerConfig): ReplicationThrottleRates {
   return {
     leaderBytesPerSecond: config.get('leader.replication.throttled.rate'),

@@ -1,5 +1,6 @@
-// Topic settings: overrides of broker settings, and settings that only topics have. The order of precedence is the same as in Kafka:
-// topic override, dynamic setting of the broker, dynamic setting of all brokers, configuration of the node, default.
+// Topic settings: overrides of broker settings, and settings that only topics have. The order of precedence
+// is the same as in Kafka: topic override, dynamic setting of the broker, dynamic setting of all brokers,
+// configuration of the node, default.
 
 import { encodeUtf8, isInternalTopic } from '@tidemark/core';
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from '../broker/broker-configs.ts';
@@ -82,7 +83,10 @@ export const retentionGroupsOf = (value = ''): readonly string[] =>
 export const hasRetentionGroup = (value: string | undefined, groupId: string): boolean =>
   value !== undefined && retentionGroupsOf(value).includes(groupId);
 
-/** Whether a queue has to be added to a value of `share.retention.groups`. An operator can switch that off with an empty list. */
+/**
+ * Whether a queue has to be added to a value of `share.retention.groups`. An operator can switch that off
+ * with an empty list.
+ */
 export const lacksRetentionGroup = (value: string | undefined, queue: string): boolean =>
   value !== '' && !hasRetentionGroup(value, queue);
 
@@ -160,8 +164,8 @@ export const topicConfigs = configTable<TopicSpecs>({
 });
 
 /**
- * Checks the names and values of a topic's overrides. `min.insync.replicas` may exceed the replication factor, as in Kafka: see
- * `minInsyncReplicas`.
+ * Checks the names and values of a topic's overrides. `min.insync.replicas` may exceed the replication
+ * factor, as in Kafka: see `minInsyncReplicas`.
  */
 export function checkTopicOverrides(overrides: ConfigOverrides): readonly ConfigProblem[] {
   return checkOverrides(topicConfigs, overrides, { kind: 'dynamic-topic', where: 'topic config' }).problems;
@@ -173,7 +177,10 @@ export function checkTopicOverrides(overrides: ConfigOverrides): readonly Config
  */
 const CLIENT_TOPIC_CONFIGS = Object.keys({ ...accessModeSpecs, ...unroutableSpecs });
 
-/** Retention would remove the state of groups and transactions from an internal topic, so only compaction is allowed. */
+/**
+ * Retention would remove the state of groups and transactions from an internal topic, so only compaction is
+ * allowed.
+ */
 export function checkInternalTopicOverrides(
   topic: string,
   overrides: ConfigOverrides,
@@ -195,8 +202,8 @@ export function checkInternalTopicOverrides(
 }
 
 /**
- * Checks the names and values of dynamic broker settings, and that they can be changed at run time. Conflicts with the configuration file
- * of a node are not detected here.
+ * Checks the names and values of dynamic broker settings, and that they can be changed at run time. Conflicts
+ * with the configuration file of a node are not detected here.
  */
 export function checkBrokerOverrides(
   overrides: ConfigOverrides,
@@ -240,15 +247,19 @@ export function topicConfigOf(broker: BrokerConfig, overrides: ConfigOverrides):
 }
 
 /**
- * Returns the number of in-sync replicas that acks=all requires for a partition with `replicaCount` replicas: the configured number, but
- * at most `replicaCount`. The default is 2 with three or more replicas, otherwise 1.
+ * Returns the number of in-sync replicas that acks=all requires for a partition with `replicaCount` replicas:
+ * the configured number, but at most `replicaCount`. The default is 2 with three or more replicas,
+ * otherwise 1.
  */
 export function minInsyncReplicas(config: TopicConfig, replicaCount: number): number {
   if (!config.isSet('min.insync.replicas')) return replicaCount >= 3 ? 2 : 1;
   return Math.min(config.get('min.insync.replicas'), replicaCount);
 }
 
-/** The replication factor of a new topic whose request has none: the configured one, or the default, limited to the number of hosts. */
+/**
+ * The replication factor of a new topic whose request has none: the configured one, or the default, limited
+ * to the number of hosts.
+ */
 export function defaultReplicationFactor(config: BrokerConfig, hostCount: number): number {
   const factor = config.get('default.replication.factor');
   return config.isSet('default.replication.factor') ? factor : Math.max(1, Math.min(factor, hostCount));

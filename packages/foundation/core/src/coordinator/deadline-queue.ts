@@ -1,5 +1,5 @@
-// Finds the key with the earliest deadline. A binary heap that may contain several entries per key. Only the latest counts; outdated
-// entries are dropped when they reach the top.
+// Finds the key with the earliest deadline. A binary heap that may contain several entries per key. Only the
+// latest counts; outdated entries are dropped when they reach the top.
 
 interface Entry {
   readonly deadlineMs: number;

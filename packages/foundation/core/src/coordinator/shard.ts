@@ -1,10 +1,12 @@
-// The contract between a coordinator and its shards. A shard is the state of one partition of an internal topic, such as
-// `__consumer_offsets`, while this broker leads it. It is pure: `runtime/coordinator` supplies the log, the clock and the requests.
+// The contract between a coordinator and its shards. A shard is the state of one partition of an internal
+// topic, such as `__consumer_offsets`, while this broker leads it. It is pure: `runtime/coordinator` supplies
+// the log, the clock and the requests.
 //
-// Contract: requests never change the state. They return records, and `replay` changes the state. The coordinator replays the records of
-// an output at their future offsets before any other input, and sends the replies once the high watermark has passed the records. So a
-// shard has two versions of its state: the latest, which requests are checked against, and the committed, which reads return. `TimelineMap`
-// keeps both.
+// Contract: requests never change the state. They return records, and `replay` changes the state. The
+// coordinator replays the records of an output at their future offsets before any other input, and sends the
+// replies once the high watermark has passed the records. So a shard has two versions of its state: the
+// latest, which requests are checked against, and the committed, which reads return. `TimelineMap` keeps
+// both.
 
 import type { Failure } from '../errors.ts';
 import type { Brand, TimestampMs } from '../ids.ts';
@@ -24,7 +26,10 @@ export interface ShardReply {
   readonly response: { readonly ok: true } | Failure;
 }
 
-/** The requests, records and replies of a kind of shard. The coordinator may respond to any request with a plain `Failure`. */
+/**
+ * The requests, records and replies of a kind of shard. The coordinator may respond to any request with a
+ * plain `Failure`.
+ */
 export interface ShardTypes {
   readonly request: { readonly requestId: RequestId };
   readonly record: unknown;
@@ -36,7 +41,10 @@ export interface ShardOutput<T extends ShardTypes> {
   readonly records: readonly T['record'][];
   /** Replies that the coordinator sends once `records` are committed, or at once if there are no records. */
   readonly replies: readonly T['reply'][];
-  /** When to call `tick`, in monotonic milliseconds. Infinity adds no deadline. Earlier or additional calls must be harmless. */
+  /**
+   * When to call `tick`, in monotonic milliseconds. Infinity adds no deadline. Earlier or additional calls
+   * must be harmless.
+   */
   readonly nextDeadlineMs: number;
 }
 
@@ -58,7 +66,10 @@ export interface Shard<T extends ShardTypes> {
    */
   readonly skipsReplaced?: boolean;
   encode(record: T['record']): EncodedRecord;
-  /** Must not keep a reference to the bytes. After a failure, the partition is not served, because its state would be incomplete. */
+  /**
+   * Must not keep a reference to the bytes. After a failure, the partition is not served, because its state
+   * would be incomplete.
+   */
   decode(key: Uint8Array, value: Uint8Array | null): DecodedShardRecord<T['record']>;
   /** What the record belongs to, for error messages, such as `group orders`. */
   nameOf(record: T['record']): string;
@@ -70,7 +81,10 @@ export interface Shard<T extends ShardTypes> {
   /** Undoes the records from `endOffset` on, which are not in the log and were never committed. */
   revertTo(endOffset: number): void;
 
-  /** Starts timeouts. Called once, when everything in the partition is replayed and committed. No request or `tick` comes before. */
+  /**
+   * Starts timeouts. Called once, when everything in the partition is replayed and committed. No request or
+   * `tick` comes before.
+   */
   activate(time: ShardTime): ShardOutput<T>;
   /** Each request needs exactly one reply, in this output or a later one. */
   handle(request: T['request'], time: ShardTime): ShardOutput<T>;
@@ -78,13 +92,17 @@ export interface Shard<T extends ShardTypes> {
   tick(time: ShardTime): ShardOutput<T>;
 
   /**
-   * These records were not written, and the replies of their output have failed. Restores what `revertTo` cannot, such as the deadlines that
-   * `tick` handled with these records. The coordinator waits before it calls `tick` again.
+   * These records were not written, and the replies of their output have failed. Restores what `revertTo`
+   * cannot, such as the deadlines that `tick` handled with these records. The coordinator waits before it
+   * calls `tick` again.
    */
   writeFailed?(records: readonly T['record'][], failed: Failure, time: ShardTime): ShardOutput<T>;
   /** Responds to the requests that wait in the shard, because this broker has lost the controllers. */
   respondToPending?(failed: Failure, time: ShardTime): ShardOutput<T>;
-  /** Called instead of `tick` when the broker has found the controllers again: clients could not reach it in the meantime. */
+  /**
+   * Called instead of `tick` when the broker has found the controllers again: clients could not reach it in
+   * the meantime.
+   */
   renewDeadlines?(time: ShardTime): ShardOutput<T>;
   /**
    * Called last, when the coordinator gives up the shard. The coordinator responds to all remaining requests

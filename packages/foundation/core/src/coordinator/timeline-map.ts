@@ -1,7 +1,9 @@
-// A two-level map (owner, key) with uncommitted changes, e.g. the offsets of groups. Writers see the latest state, readers only committed
-// state, and failed writes can be reverted. Kafka's coordinator uses timeline data structures for the same purpose.
+// A two-level map (owner, key) with uncommitted changes, e.g. the offsets of groups. Writers see the latest
+// state, readers only committed state, and failed writes can be reverted. Kafka's coordinator uses timeline
+// data structures for the same purpose.
 //
-// Contract: offsets increase with each write. `latest` and `committed` are equal once the high watermark has passed the last write.
+// Contract: offsets increase with each write. `latest` and `committed` are equal once the high watermark has
+// passed the last write.
 
 import { invariant } from '../invariant.ts';
 

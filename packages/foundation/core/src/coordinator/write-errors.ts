@@ -1,4 +1,5 @@
-// The errors that clients of a coordinator get for a failed write, as in Kafka: find the coordinator again, or give up.
+// The errors that clients of a coordinator get for a failed write, as in Kafka: find the coordinator again,
+// or give up.
 
 import { failure, type ErrorName, type Failure } from '../errors.ts';
 import type { ShardReply } from './shard.ts';
@@ -23,7 +24,10 @@ export function coordinatorFailure(error: ErrorName, message?: string): Failure 
   return failure(clientErrors[error] ?? 'UNKNOWN_SERVER_ERROR', message);
 }
 
-/** The replies of an output whose records were not committed. Replies that were failures anyway stay as they are. */
+/**
+ * The replies of an output whose records were not committed. Replies that were failures anyway stay as they
+ * are.
+ */
 export function failedReplies(replies: readonly ShardReply[], failed: Failure): readonly ShardReply[] {
   return replies.map((reply) => (reply.response.ok ? { ...reply, response: failed } : reply));
 }

@@ -1,5 +1,6 @@
-// A single timer for a deadline that usually moves later. It is not rescheduled then: it fires early, and the callback sets it again.
-// Contract: fires no later than the earliest time set since it last fired. No timer is active after `cancel`.
+// A single timer for a deadline that usually moves later. It is not rescheduled then: it fires early, and the
+// callback sets it again. Contract: fires no later than the earliest time set since it last fired. No timer
+// is active after `cancel`.
 
 import type { Timer } from './clock.ts';
 

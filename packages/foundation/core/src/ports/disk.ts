@@ -1,10 +1,11 @@
-// Disk: files and directories for the log. Paths are `/`-separated and relative to the root of the Disk. Implementations reject paths that
-// leave it.
+// Disk: files and directories for the log. Paths are `/`-separated and relative to the root of the Disk.
+// Implementations reject paths that leave it.
 //
 // What survives a power failure (the simulated disk discards everything else):
 //   written bytes                        only after `DiskFile.sync()` on that file
 //   created, renamed and removed names   only after `syncDirectory()` on the directory that contains them
-// After a failed `sync()` the kernel may have dropped the dirty pages. Never rely on a later sync of the same file.
+// After a failed `sync()` the kernel may have dropped the dirty pages. Never rely on a later sync of the same
+// file.
 
 /** Named after errno. `EBADMSG`: the stored data is corrupt. Errors without a matching name are `EIO`. */
 export type DiskErrorCode =
@@ -43,14 +44,14 @@ function detailOf(cause: unknown, code: DiskErrorCode): string {
 export interface DiskFile {
   readonly path: string;
   /**
-   * Reads up to `into.length` bytes from `position` and returns the number of bytes read. It is lower only at the end of the file (0 when
-   * `position` is at or after it).
+   * Reads up to `into.length` bytes from `position` and returns the number of bytes read. It is lower only at
+   * the end of the file (0 when `position` is at or after it).
    */
   read(into: Uint8Array, position: number): Promise<number>;
   /**
-   * Writes the parts consecutively from `position` in one gathered write and returns the number of bytes written. A short write is not an
-   * error: the caller writes the rest. The file grows as needed, and gaps are filled with zeros. The parts must not change until the
-   * promise settles.
+   * Writes the parts consecutively from `position` in one gathered write and returns the number of bytes
+   * written. A short write is not an error: the caller writes the rest. The file grows as needed, and gaps
+   * are filled with zeros. The parts must not change until the promise settles.
    */
   write(parts: readonly Uint8Array[], position: number): Promise<number>;
   /** Makes written bytes and the file size durable (fdatasync). */
@@ -80,8 +81,8 @@ export interface DirectoryLock {
 
 export interface Disk {
   /**
-   * `read`: the file must exist. `write`: the file must exist, for reading and writing. `create`: for reading and writing, created if it
-   * does not exist, never truncated.
+   * `read`: the file must exist. `write`: the file must exist, for reading and writing. `create`: for reading
+   * and writing, created if it does not exist, never truncated.
    */
   open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile>;
   /** Sorted by name. `ENOENT` if the directory does not exist. */
@@ -99,6 +100,9 @@ export interface Disk {
   /** Sets `FileStat.modifiedMs` of a file, so that a copy can keep the time of its original. */
   setModified(path: string, modifiedMs: number): Promise<void>;
   syncDirectory(path: string): Promise<void>;
-  /** Locks the directory against other processes and other callers in this process. `ELOCKED` if it is already locked. */
+  /**
+   * Locks the directory against other processes and other callers in this process. `ELOCKED` if it is already
+   * locked.
+   */
   lockDirectory(path: string): Promise<DirectoryLock>;
 }

@@ -1,5 +1,6 @@
-// Network: one-way messages between nodes. Messages may be lost, duplicated and reordered across reconnects, so protocols must retry and
-// deduplicate. Within one connection, messages of a lane arrive in order and at most once.
+// Network: one-way messages between nodes. Messages may be lost, duplicated and reordered across reconnects,
+// so protocols must retry and deduplicate. Within one connection, messages of a lane arrive in order and at
+// most once.
 
 import type { Brand } from '../ids.ts';
 
@@ -7,8 +8,8 @@ import type { Brand } from '../ids.ts';
 export type NodeId = Brand<number, 'NodeId'>;
 
 /**
- * `control` is for small, urgent messages, `bulk` for replication, and `calls` for large requests and responses.
- * The lanes do not block each other, and there is no order between them.
+ * `control` is for small, urgent messages, `bulk` for replication, and `calls` for large requests and
+ * responses. The lanes do not block each other, and there is no order between them.
  */
 export type NetworkLane = 'control' | BulkLane;
 export type BulkLane = 'bulk' | 'calls';
@@ -26,13 +27,14 @@ export interface Network {
   /** The node id of the sender. */
   readonly self: NodeId;
   /**
-   * Queues the message for delivery in the `control` lane. Never blocks, and never throws for an unreachable peer. Returns false if the message was dropped
-   * immediately (unknown peer, or the lane's queue for the peer would exceed its limit). The sender may reuse its buffer immediately.
+   * Queues the message for delivery in the `control` lane. Never blocks, and never throws for an unreachable
+   * peer. Returns false if the message was dropped immediately (unknown peer, or the lane's queue for the
+   * peer would exceed its limit). The sender may reuse its buffer immediately.
    */
   send(to: NodeId, payload: Uint8Array): boolean;
   /**
-   * Like `send`, by default in the `bulk` lane, for a message that consists of these parts. The sender must not
-   * change them afterwards, but may release them.
+   * Like `send`, by default in the `bulk` lane, for a message that consists of these parts. The sender must
+   * not change them afterwards, but may release them.
    */
   sendBulk(to: NodeId, parts: readonly Uint8Array[], lane?: BulkLane): boolean;
   /**
@@ -43,14 +45,16 @@ export interface Network {
   /** Sets the receiver of this node's messages. Called in arrival order, never during `send`. */
   onMessage(receiver: (message: NetworkMessage) => void): void;
   /**
-   * Sets the listener for parts of a message that is still incomplete. On a slow link, one message can take longer
-   * than a timeout, and its sender's keep-alive messages wait behind it. The message may still be lost.
+   * Sets the listener for parts of a message that is still incomplete. On a slow link, one message can take
+   * longer than a timeout, and its sender's keep-alive messages wait behind it. The message may still be
+   * lost.
    */
   onArriving?(listener: (from: NodeId, firstByte: number) => void): void;
   /**
-   * Sets the listener for refused connections. A host refuses connections when the peer's process has ended. The listener is called for
-   * every attempt, so repeatedly while messages are sent to that peer. Slow, frozen or partitioned peers do not refuse connections, and not
-   * every network detects refused connections. Treat this as a hint that safety must not depend on.
+   * Sets the listener for refused connections. A host refuses connections when the peer's process has ended.
+   * The listener is called for every attempt, so repeatedly while messages are sent to that peer. Slow,
+   * frozen or partitioned peers do not refuse connections, and not every network detects refused connections.
+   * Treat this as a hint that safety must not depend on.
    */
   onRefused?(listener: (peer: NodeId) => void): void;
   /** After this nothing is sent or received. */

@@ -11,7 +11,10 @@ export interface Prng {
 
 const UINT32_VALUES = 2 ** 32;
 
-/** Implements `below` on top of any source of uniform 32-bit integers. Throws RangeError unless `bound` is an integer from 1 to 2^32. */
+/**
+ * Implements `below` on top of any source of uniform 32-bit integers. Throws RangeError unless `bound` is an
+ * integer from 1 to 2^32.
+ */
 export function randomBelow(bound: number, uint32: () => number): number {
   if (!Number.isInteger(bound) || bound < 1 || bound > UINT32_VALUES) {
     throw new RangeError(`the bound must be an integer from 1 to 2^32, but is ${bound}`);

@@ -1,4 +1,5 @@
-// Every change goes through a dialog that shows what it affects and the equivalent command. In read-only mode, it shows only these.
+// Every change goes through a dialog that shows what it affects and the equivalent command. In read-only
+// mode, it shows only these.
 
 import type { ApiError } from '@tidemark/console';
 import type { ComponentChildren } from 'preact';

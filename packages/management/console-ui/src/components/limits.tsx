@@ -1,4 +1,5 @@
-// Form fields for optional limits. Only edited fields count as changes, so that a form never undoes the change of another user.
+// Form fields for optional limits. Only edited fields count as changes, so that a form never undoes the
+// change of another user.
 
 import { useState } from 'preact/hooks';
 import { TextField } from './form.tsx';

@@ -1,4 +1,5 @@
-// Shows keys, values and headers, always as text. `PayloadLine` is for the cell of a table, `PayloadView` for details.
+// Shows keys, values and headers, always as text. `PayloadLine` is for the cell of a table, `PayloadView` for
+// details.
 
 import type { Payload, RecordContent } from '@tidemark/console';
 import type { ComponentChildren } from 'preact';

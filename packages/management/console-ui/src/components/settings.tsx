@@ -1,4 +1,5 @@
-// Lists the settings of a topic, group or broker, and changes those of topics and groups. Values stay text, so that 64-bit numbers are exact.
+// Lists the settings of a topic, group or broker, and changes those of topics and groups. Values stay text,
+// so that 64-bit numbers are exact.
 
 import { useState } from 'preact/hooks';
 import { post, useQuery, type Output } from '../api.ts';

@@ -1,4 +1,5 @@
-// The cluster as a whole. These endpoints also respond without a quorum, and no response grows with the number of topics or groups.
+// The cluster as a whole. These endpoints also respond without a quorum, and no response grows with the
+// number of topics or groups.
 
 import {
   brokerStatuses,

@@ -1,4 +1,5 @@
-// Creates, extends, empties and deletes topics. Deletions name the ID of the topic, so brokers never apply them to a later topic with the same name.
+// Creates, extends, empties and deletes topics. Deletions name the ID of the topic, so brokers never apply
+// them to a later topic with the same name.
 
 import type { Admin, NewTopicSpec } from '@tidemark/client/admin';
 import { awaitPartitionCount, planRecordDeletion } from '@tidemark/operations';

@@ -1,4 +1,5 @@
-// Keeps other web sites from using the console through the browser of an operator. A console on localhost without a login needs that most.
+// Keeps other web sites from using the console through the browser of an operator. A console on localhost
+// without a login needs that most.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';

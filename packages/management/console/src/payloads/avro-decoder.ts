@@ -1,5 +1,6 @@
-// Decodes Avro's binary encoding. Libraries generate code from a schema and build the whole value, which a broker must not do with untrusted input.
-// Every value writes output, so the limit of the output also limits the work.
+// Decodes Avro's binary encoding. Libraries generate code from a schema and build the whole value, which a
+// broker must not do with untrusted input. Every value writes output, so the limit of the output also limits
+// the work.
 
 import * as z from 'zod';
 import { DecodeError } from './decode-error.ts';

@@ -1,4 +1,5 @@
-// Keys, values and headers as the API returns them: their first bytes and their real size. Null differs from empty, and headers can repeat.
+// Keys, values and headers as the API returns them: their first bytes and their real size. Null differs from
+// empty, and headers can repeat.
 
 import type { RecordView } from '@tidemark/operations';
 import * as z from 'zod';

@@ -1,4 +1,5 @@
-// Turns `.proto` files into plain data. The parser runs in a thread of its own with limited time and memory, and is never loaded otherwise.
+// Turns `.proto` files into plain data. The parser runs in a thread of its own with limited time and memory,
+// and is never loaded otherwise.
 
 import { once } from 'node:events';
 import { createRequire } from 'node:module';

@@ -1,4 +1,5 @@
-// The thread of `parseProtoFiles`. It looks types up by name, because protobufjs generates code from a schema when it resolves one.
+// The thread of `parseProtoFiles`. It looks types up by name, because protobufjs generates code from a schema
+// when it resolves one.
 
 import { parentPort, workerData } from 'node:worker_threads';
 import protobuf from 'protobufjs';

@@ -1,4 +1,5 @@
-// Decodes Protobuf in Confluent's framing. It shows what the payload contains: absent fields are left out, and unknown ones have their number as name.
+// Decodes Protobuf in Confluent's framing. It shows what the payload contains: absent fields are left out,
+// and unknown ones have their number as name.
 
 import { DecodeError } from './decode-error.ts';
 import type { Decoder, JsonWriter } from './json-writer.ts';
@@ -6,7 +7,10 @@ import type { ProtoField, ProtoMessage } from './proto-schema.ts';
 import { mismatch, WireReader } from './wire-reader.ts';
 
 const [VARINT, FIXED_64, DELIMITED, FIXED_32] = [0, 1, 2, 5];
-/** The fields of a message are collected before any is written, so the limit of the output does not apply to them. */
+/**
+ * The fields of a message are collected before any is written, so the limit of the output does not apply to
+ * them.
+ */
 const MAX_FIELDS = 50_000;
 
 type Scalar = readonly [wireType: number, decode: Decoder];

@@ -1,4 +1,5 @@
-// Fetches a schema and its references from a registry with Confluent's API. Requests go only to the configured URL.
+// Fetches a schema and its references from a registry with Confluent's API. Requests go only to the
+// configured URL.
 
 import * as z from 'zod';
 import { DecodeError } from './decode-error.ts';

@@ -1,6 +1,7 @@
 // Decodes payloads that begin with a zero byte and the ID of their schema.
 //
-// Contract: payloads and schemas are untrusted. No code is generated from them, all work is bounded, and a failure is the result of its payload.
+// Contract: payloads and schemas are untrusted. No code is generated from them, all work is bounded, and a
+// failure is the result of its payload.
 
 import { setImmediate } from 'node:timers/promises';
 import { Mutex } from '@tidemark/async';

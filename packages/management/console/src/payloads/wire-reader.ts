@@ -1,4 +1,5 @@
-// Reads the encodings that Avro and Protobuf share. It checks each length, and never allocates memory for one.
+// Reads the encodings that Avro and Protobuf share. It checks each length, and never allocates memory for
+// one.
 
 import { DecodeError } from './decode-error.ts';
 

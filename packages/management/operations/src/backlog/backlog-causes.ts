@@ -181,7 +181,10 @@ const OBSTACLES = [
   blockedResults,
   failingJobs,
 ];
-/** Bottlenecks are inferred, so only the first one is reported, and only if no obstacle explains the waiting records. */
+/**
+ * Bottlenecks are inferred, so only the first one is reported, and only if no obstacle explains the waiting
+ * records.
+ */
 const BOTTLENECKS = [maxActive, rateLimit, busy, slow];
 
 export function backlogCauses(facts: BacklogFacts, nowMs: number): readonly BacklogCause[] {

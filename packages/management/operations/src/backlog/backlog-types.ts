@@ -57,7 +57,10 @@ export interface BacklogFacts {
   readonly isUpperBound: boolean;
   readonly oldestAgeMs: number | undefined;
   readonly transactions: readonly UnstablePartition[];
-  /** This and the following fields are only for share groups and queues. `dead` is undefined if it cannot be read. */
+  /**
+   * This and the following fields are only for share groups and queues. `dead` is undefined if it cannot be
+   * read.
+   */
   readonly jobs?: Omit<JobTotals, 'dead'> & { readonly dead: number | undefined };
   readonly controls?: ShareControls | undefined;
   readonly pausedDeadLetters?: readonly PausedDeadLetters[] | undefined;

@@ -18,7 +18,10 @@ import { partitionBacklogs } from './partition-backlogs.ts';
 const SAMPLE = { limit: 50, maxBytes: 256 * 1024 };
 const SAMPLED_PARTITIONS = 3;
 
-/** Needs DESCRIBE on the group and its topics. Rejects with GROUP_ID_NOT_FOUND, or if the coordinator does not respond. */
+/**
+ * Needs DESCRIBE on the group and its topics. Rejects with GROUP_ID_NOT_FOUND, or if the coordinator does not
+ * respond.
+ */
 export async function inspectBacklog(context: ReadContext, groupId: string, nowMs: number): Promise<Backlog> {
   const { admin } = context;
   const reads = new PartialReads(context);

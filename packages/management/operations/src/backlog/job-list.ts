@@ -13,7 +13,10 @@ export interface ListedJob extends StoredJob {
 
 const PAGE = { limit: 25, maxBytes: 1024 * 1024 };
 
-/** `after` is the record of the last job of the previous page. Partitions without a leader are left out and counted. */
+/**
+ * `after` is the record of the last job of the previous page. Partitions without a leader are left out and
+ * counted.
+ */
 export async function listGroupJobs(
   context: ReadContext,
   groupId: string,

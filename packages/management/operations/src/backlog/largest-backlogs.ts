@@ -1,10 +1,14 @@
-// Selects the groups and queues that are worth a diagnosis. The number of requests depends only on the number of brokers.
+// Selects the groups and queues that are worth a diagnosis. The number of requests depends only on the number
+// of brokers.
 import type { ReplicaInfo, UnreachableBroker } from '@tidemark/client/admin';
 import { queueNames } from '../queues/queues.ts';
 import { offsetLag } from '../topics/topic-lags.ts';
 import type { ReadContext } from './partial-reads.ts';
 
-/** Ranks by the difference of offsets, so the true lag can be lower. Groups with an unknown lag follow those with a known one. */
+/**
+ * Ranks by the difference of offsets, so the true lag can be lower. Groups with an unknown lag follow those
+ * with a known one.
+ */
 export async function largestBacklogs(
   { admin, brokerTimeoutMs: timeoutMs }: ReadContext,
   limit: number,

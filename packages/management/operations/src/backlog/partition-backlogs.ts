@@ -1,4 +1,5 @@
-// Counts what a group has not processed in each partition. A leader that fails affects only its own partitions.
+// Counts what a group has not processed in each partition. A leader that fails affects only its own
+// partitions.
 import { Semaphore } from '@tidemark/async';
 import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';

@@ -63,7 +63,8 @@ function timeline(brokers: readonly BrokerActivity[], intervalMs: number): numbe
   const starts = brokers.map(({ samples }) => samples[0]!.timestampMs);
   const ends = brokers.map(({ samples }) => samples.at(-1)!.timestampMs);
   const [oldestMs, newestMs] = [Math.min(...starts), Math.max(...ends)];
-  // Brokers neither start nor finish a sample at the same moment. That must not look like a dip at either end.
+  // Brokers neither start nor finish a sample at the same moment. That must not look like a dip at either
+  // end.
   const startMs = starts.includes(oldestMs + intervalMs) ? oldestMs + intervalMs : oldestMs;
   const endMs = ends.includes(newestMs - intervalMs) ? newestMs - intervalMs : newestMs;
   const length = Math.min(endMs - startMs + intervalMs, HOUR_MS) / intervalMs;

@@ -1,4 +1,5 @@
-// The state, load and disk of each broker. Unlike `brokerOverview`, it transfers nothing per partition, so it can be repeated often.
+// The state, load and disk of each broker. Unlike `brokerOverview`, it transfers nothing per partition, so it
+// can be repeated often.
 import type { Admin, BrokerActivity, LogDirInfo, NodeInfo } from '@tidemark/client/admin';
 import { hostAndPort } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';

@@ -65,7 +65,10 @@ export async function setDrained(admin: Admin, id: number, isDrained: boolean): 
   await admin.configs.alter({ resource, changes: { [DRAINED]: isDrained ? 'true' : null } });
 }
 
-/** Drains the broker, and elects preferred leaders where possible. Returns the number of partitions that the broker still leads. */
+/**
+ * Drains the broker, and elects preferred leaders where possible. Returns the number of partitions that the
+ * broker still leads.
+ */
 export async function drainLeaders(admin: Admin, id: number): Promise<number> {
   await setDrained(admin, id, true);
   const led = async (): Promise<readonly { readonly topic: string; readonly partition: number }[]> =>

@@ -1,4 +1,5 @@
-// Checks which nodes can be stopped now, or waits until they can. It waits only for conditions that can change by themselves.
+// Checks which nodes can be stopped now, or waits until they can. It waits only for conditions that can
+// change by themselves.
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { BrokersUnreachable } from '@tidemark/client';
@@ -30,8 +31,9 @@ interface RestartWait {
 }
 
 /**
- * Repeats `check` until all of its nodes can be restarted or waiting cannot help, and returns the last rows. If `signal` or `timeoutMs` ends
- * the wait, `awaited` is the remaining obstacle. `onWaiting` is called whenever the obstacle changes.
+ * Repeats `check` until all of its nodes can be restarted or waiting cannot help, and returns the last rows.
+ * If `signal` or `timeoutMs` ends the wait, `awaited` is the remaining obstacle. `onWaiting` is called
+ * whenever the obstacle changes.
  */
 export async function awaitRestartable(
   check: () => Promise<readonly RestartRow[]>,

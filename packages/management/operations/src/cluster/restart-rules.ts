@@ -1,4 +1,5 @@
-// Decides which nodes can be stopped without rejecting writes or losing the controllers' majority, and in which order to restart them. Pure.
+// Decides which nodes can be stopped without rejecting writes or losing the controllers' majority, and in
+// which order to restart them. Pure.
 import type { TopicPartition } from '@tidemark/client';
 import type { QuorumDescription } from '@tidemark/client/admin';
 import type { PartitionExplanation } from '../partition-explanation/partition-explanation.ts';
@@ -39,8 +40,9 @@ const VOTER_SILENT_MS = 2_000;
 const NAMED = 3;
 
 /**
- * Returns one row per host in restart order. The active controller is last, so that the leadership changes only once. With
- * `allowUnavailable`, downtime that cannot be avoided does not prevent a restart, provided that all other replicas and voters are healthy.
+ * Returns one row per host in restart order. The active controller is last, so that the leadership changes
+ * only once. With `allowUnavailable`, downtime that cannot be avoided does not prevent a restart, provided
+ * that all other replicas and voters are healthy.
  */
 export function restartRows(
   nodeIds: readonly number[],

@@ -1,4 +1,5 @@
-// Adapts a cluster to more or fewer brokers. Each function starts from the state of the cluster, so it can be repeated after an interruption.
+// Adapts a cluster to more or fewer brokers. Each function starts from the state of the cluster, so it can be
+// repeated after an interruption.
 import type { Admin } from '@tidemark/client/admin';
 import { hostLookup } from '@tidemark/core';
 import { changeLeaders, planLeaderRebalance } from '../moves/leader-rebalance.ts';
@@ -19,8 +20,8 @@ export interface ScalingOptions extends MoveOptions {
 }
 
 /**
- * Drains the brokers and returns when they have no replicas. If the other brokers cannot take all replicas, it throws before it changes
- * anything. Also throws when it is aborted.
+ * Drains the brokers and returns when they have no replicas. If the other brokers cannot take all replicas,
+ * it throws before it changes anything. Also throws when it is aborted.
  */
 export async function emptyBrokers(
   admin: Admin,

@@ -1,4 +1,5 @@
-// Delivers finished records to their share group again, even accepted ones. It neither needs nor closes dead letters.
+// Delivers finished records to their share group again, even accepted ones. It neither needs nor closes dead
+// letters.
 import type { Admin, RecordsToRedeliver, ShareRecordState } from '@tidemark/client/admin';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';

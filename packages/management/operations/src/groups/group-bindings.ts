@@ -1,7 +1,10 @@
 // Formats and lists the bindings of groups and queues.
 import type { Admin, TypedBinding } from '@tidemark/client/admin';
 
-/** The bindings of a group to one topic, as options and manifests have them. Without any, the group gets no new records of the topic. */
+/**
+ * The bindings of a group to one topic, as options and manifests have them. Without any, the group gets no
+ * new records of the topic.
+ */
 export interface BindingSet {
   readonly group: string;
   readonly topic: string;

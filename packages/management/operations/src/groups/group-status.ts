@@ -1,5 +1,5 @@
-// A snapshot of a group: its members, committed offsets and the partitions' end offsets. The committed offsets are read before the end
-// offsets, so that the lag is never too low.
+// A snapshot of a group: its members, committed offsets and the partitions' end offsets. The committed
+// offsets are read before the end offsets, so that the lag is never too low.
 import type { CommittedOffset, TopicPartition } from '@tidemark/client';
 import type { Admin, GroupInfo, GroupList, GroupListing } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
@@ -23,7 +23,9 @@ export interface GroupPartitionRow extends TopicPartition, LagPrecision {
   readonly startOffset: number;
   /** -1 if unknown, because the partition has no leader or was deleted, and in share groups. */
   readonly endOffset: number;
-  /** Number of records after the committed offset. Without one, all records of the partition. -1 if unknown. */
+  /**
+   * Number of records after the committed offset. Without one, all records of the partition. -1 if unknown.
+   */
   readonly lag: number;
   readonly metadata: string;
   /** The member that reads the partition, or an empty string. */
@@ -34,8 +36,8 @@ export interface GroupPartitionRow extends TopicPartition, LagPrecision {
 
 export interface GroupStatus extends GroupInfo {
   /**
-   * Partitions where the group has read everything before the last stable offset, and more records wait behind it. Only consumers with
-   * `isolation.level=read_committed` are blocked there.
+   * Partitions where the group has read everything before the last stable offset, and more records wait
+   * behind it. Only consumers with `isolation.level=read_committed` are blocked there.
    */
   readonly blocked: readonly UnstablePartition[];
   /** The group's bindings. Only {@link inspectGroup} sets this field. */
@@ -126,8 +128,8 @@ async function partitionsByTopic(admin: Admin, topics: ReadonlySet<string>): Pro
 }
 
 /**
- * Topics of which the group reads all partitions, because its members have subscribed to them. Consumers that choose their partitions
- * themselves commit offsets in a group without a protocol.
+ * Topics of which the group reads all partitions, because its members have subscribed to them. Consumers that
+ * choose their partitions themselves commit offsets in a group without a protocol.
  */
 export function sharedTopics({ group, committed }: GroupReading): readonly string[] {
   if (group.protocolType !== 'consumer') return [];
@@ -173,7 +175,10 @@ function placesOf(reading: GroupReading, topics: PartitionsByTopic): readonly To
   );
 }
 
-/** Returns one row for each partition that the group reads. `topics` has the partitions of subscribed topics. Pure function. */
+/**
+ * Returns one row for each partition that the group reads. `topics` has the partitions of subscribed topics.
+ * Pure function.
+ */
 export function groupRows(
   group: GroupInfo,
   committed: readonly CommittedOffset[],
@@ -218,8 +223,8 @@ export interface TopicLag extends LagPrecision {
 const AT_ONCE = 16;
 
 /**
- * The lag of each group on each topic that it reads, as in `fetchGroupStatus`. Groups that cannot be read are omitted, and partitions without a
- * leader count as 0.
+ * The lag of each group on each topic that it reads, as in `fetchGroupStatus`. Groups that cannot be read are
+ * omitted, and partitions without a leader count as 0.
  */
 export async function topicLags(admin: Admin, ids: readonly string[]): Promise<readonly TopicLag[]> {
   const readings: GroupReading[] = [];

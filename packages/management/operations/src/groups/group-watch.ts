@@ -40,7 +40,10 @@ export class GroupWatch {
     return { atMs, group, rates, changes };
   }
 
-  /** Returns the last known state with a note that the coordinator does not respond. Undefined if nothing is known yet. */
+  /**
+   * Returns the last known state with a note that the coordinator does not respond. Undefined if nothing is
+   * known yet.
+   */
   unanswered({ message }: TidemarkError, atMs: number): GroupObservation | undefined {
     if (this.#last === undefined) return undefined;
     const changes: GroupChange[] = this.#isSilent

@@ -2,7 +2,10 @@
 import type { Admin } from '@tidemark/client/admin';
 import { invalidInputError } from '../operation-error.ts';
 
-/** Rejects with GROUP_SUBSCRIBED_TO_TOPIC while a consumer subscribes to the topic, and with NON_EMPTY_GROUP while a share group has members. */
+/**
+ * Rejects with GROUP_SUBSCRIBED_TO_TOPIC while a consumer subscribes to the topic, and with NON_EMPTY_GROUP
+ * while a share group has members.
+ */
 export async function deleteTopicOffsets(admin: Admin, groupId: string, topic: string): Promise<void> {
   const isShare = (await admin.groups.describe(groupId)).type === 'share';
   const offsets = await (isShare

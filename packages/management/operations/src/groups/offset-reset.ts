@@ -32,7 +32,10 @@ export interface OffsetReset {
   readonly rows: readonly SeekRow[];
 }
 
-/** `spec` is a position, or another group whose offsets are copied. Without selectors, covers all partitions that have an offset or a member. */
+/**
+ * `spec` is a position, or another group whose offsets are copied. Without selectors, covers all partitions
+ * that have an offset or a member.
+ */
 export async function planOffsetReset(
   admin: Admin,
   groupId: string,

@@ -4,7 +4,10 @@ import { TidemarkError } from '@tidemark/core';
 import { undefinedOnError } from '../operation-context.ts';
 import type { RecordAddress } from '../partitions/partition-names.ts';
 
-/** Like `Admin.groups.skip`, but a consumer group may also pass transaction markers and aborted or deleted records before the record. */
+/**
+ * Like `Admin.groups.skip`, but a consumer group may also pass transaction markers and aborted or deleted
+ * records before the record.
+ */
 export async function skipGroupRecord(admin: Admin, groupId: string, record: RecordAddress): Promise<void> {
   try {
     await admin.groups.skip(groupId, record);

@@ -9,7 +9,10 @@ export const formatAcl = (acl: AclEntry): string =>
     acl.patternType === 'prefixed' ? '…' : ''
   } from ${acl.host}`;
 
-/** Throws an `OperationError` for unknown values and for a principal without its type. `where` names the ACL in a file. */
+/**
+ * Throws an `OperationError` for unknown values and for a principal without its type. `where` names the ACL
+ * in a file.
+ */
 export function checkAcl(acl: Partial<AclEntry>, where = ''): void {
   const prefix = where === '' ? '' : `${where}: `;
   const problem = validateAclEnums(acl);

@@ -11,7 +11,10 @@ import type { ManifestChange } from './manifest-change.ts';
 import type { Manifest, TopicManifest } from './manifest.ts';
 import { queueNamesIn } from './queue-plan.ts';
 
-/** A listed group gets exactly the listed bindings to the topic. All additions come first, so that no record is unroutable in between. */
+/**
+ * A listed group gets exactly the listed bindings to the topic. All additions come first, so that no record
+ * is unroutable in between.
+ */
 export function bindingChanges(
   current: readonly BindingSet[],
   wanted: readonly BindingSet[],
@@ -69,8 +72,8 @@ const retentionOf = (topic: TopicManifest | undefined): string | undefined =>
   topic?.configs?.[RETENTION_GROUPS_CONFIG];
 
 /**
- * The topics of `wanted`, with the groups that the brokers add to `share.retention.groups` when they are bound. Otherwise the exact `configs`
- * of a topic would remove them again.
+ * The topics of `wanted`, with the groups that the brokers add to `share.retention.groups` when they are
+ * bound. Otherwise the exact `configs` of a topic would remove them again.
  */
 export function withQueueRetention(current: Manifest, wanted: Manifest): readonly TopicManifest[] {
   const byName = ({ topics }: Manifest) => new Map(topics.map((topic) => [topic.name, topic]));

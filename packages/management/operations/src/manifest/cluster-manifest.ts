@@ -177,8 +177,9 @@ export async function clusterManifest(
 }
 
 /**
- * Describes what `manifestChanges` would refuse in the topics and queues of `wanted`, such as another number of replicas. The result does not
- * depend on the number, settings or version of the brokers, so it is also valid after an upgrade that changes them.
+ * Describes what `manifestChanges` would refuse in the topics and queues of `wanted`, such as another number
+ * of replicas. The result does not depend on the number, settings or version of the brokers, so it is also
+ * valid after an upgrade that changes them.
  */
 export async function topicConflicts(
   admin: Admin,
@@ -195,8 +196,8 @@ async function currentTopics(admin: Admin, wanted: Manifest) {
 }
 
 /**
- * Throws if one of the changes is impossible. `prune` removes the ACLs and quotas that `wanted` lacks, and such bindings and cron entries
- * of the topics that it names.
+ * Throws if one of the changes is impossible. `prune` removes the ACLs and quotas that `wanted` lacks, and
+ * such bindings and cron entries of the topics that it names.
  */
 export async function manifestChanges(
   admin: Admin,

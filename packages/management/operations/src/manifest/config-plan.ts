@@ -6,7 +6,10 @@ import type { ManifestChange } from './manifest-change.ts';
 
 type Configs = Readonly<Record<string, string>>;
 
-/** Throttles, pauses and access modes belong to a running operation. A deployment must neither end them nor bring them back. */
+/**
+ * Throttles, pauses and access modes belong to a running operation. A deployment must neither end them nor
+ * bring them back.
+ */
 export const withoutTemporarySettings = (configs: Configs = {}): Configs =>
   Object.fromEntries(
     Object.entries(configs).filter(

@@ -6,7 +6,10 @@ import type { ManifestAction, ManifestChange } from './manifest-change.ts';
 
 const NO_RECORD = { type: 'headers', selector: 'FALSE' } as const;
 
-/** Calls `onApplied` after each change. After a partial failure, `manifestChanges` returns the changes that are left. */
+/**
+ * Calls `onApplied` after each change. After a partial failure, `manifestChanges` returns the changes that
+ * are left.
+ */
 export async function applyChanges(
   admin: Admin,
   changes: readonly ManifestChange[],
@@ -19,8 +22,9 @@ export async function applyChanges(
 }
 
 /**
- * Asks the brokers about the changes of queues and partition counts. Returns one line for each rejection. The brokers still apply the old limits of
- * a namespace, so a POLICY_VIOLATION does not count in a namespace whose limits the plan changes first.
+ * Asks the brokers about the changes of queues and partition counts. Returns one line for each rejection. The
+ * brokers still apply the old limits of a namespace, so a POLICY_VIOLATION does not count in a namespace
+ * whose limits the plan changes first.
  */
 export async function refusedChanges(
   admin: Admin,

@@ -1,4 +1,5 @@
-// Reads the fields of a parsed manifest. Each function throws an `OperationError` that names the location `where`.
+// Reads the fields of a parsed manifest. Each function throws an `OperationError` that names the location
+// `where`.
 import { invalidInputError } from '../operation-error.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;

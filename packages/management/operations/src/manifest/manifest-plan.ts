@@ -1,5 +1,5 @@
-// Computes the changes that make a cluster match a manifest. Pure: the same cluster and file result in the same plan. If the cluster
-// already matches, the plan is empty.
+// Computes the changes that make a cluster match a manifest. Pure: the same cluster and file result in the
+// same plan. If the cluster already matches, the plan is empty.
 import type { AclEntry, QuotaDescription } from '@tidemark/client/admin';
 import { UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { formatAcl } from './acl-entry.ts';
@@ -31,9 +31,10 @@ export const topicsNamedBy = ({
   ]);
 
 /**
- * `current` must contain the existing queues, and the topics and groups that `wanted` names. With `prune`, its bindings, cron entries, ACLs and quotas that are not
- * in the file are removed. Queues and topics precede the settings that name them. Bindings precede the settings that reject unroutable
- * records, and the cron entries whose records they route. Partitions are added first, because a bound queue forbids that.
+ * `current` must contain the existing queues, and the topics and groups that `wanted` names. With `prune`,
+ * its bindings, cron entries, ACLs and quotas that are not in the file are removed. Queues and topics precede
+ * the settings that name them. Bindings precede the settings that reject unroutable records, and the cron
+ * entries whose records they route. Partitions are added first, because a bound queue forbids that.
  */
 export function planManifest(before: Manifest, wanted: Manifest, prune: boolean): ManifestPlan {
   const current = afterQueueChanges(before, wanted);

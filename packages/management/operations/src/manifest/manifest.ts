@@ -1,5 +1,6 @@
-// The manifest, a YAML document with namespaces, queues, topics, group settings, bindings, cron entries, ACLs and quotas. The whole document is
-// validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
+// The manifest, a YAML document with namespaces, queues, topics, group settings, bindings, cron entries, ACLs
+// and quotas. The whole document is validated before anything is changed. Unknown fields are errors, because
+// a misspelled one would otherwise be ignored.
 import type { AclEntry, NamespaceLimits, QuotaDescription } from '@tidemark/client/admin';
 import { formatSetting, groupConfigs, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
 import { formatBindingTarget, type BindingSet } from '../groups/group-bindings.ts';
@@ -14,7 +15,10 @@ export interface TopicManifest {
   /** If absent, new topics get the cluster's default, and existing ones keep their partitions. */
   readonly partitions?: number;
   readonly replicas?: number;
-  /** All settings that differ from the cluster's. If absent, the settings of an existing topic are not changed. */
+  /**
+   * All settings that differ from the cluster's. If absent, the settings of an existing topic are not
+   * changed.
+   */
   readonly configs?: Readonly<Record<string, string>>;
 }
 
@@ -45,7 +49,10 @@ export interface NamespaceManifest {
   readonly limits?: NamespaceLimits;
   readonly topicDefaults?: Readonly<Record<string, string>>;
   readonly groupDefaults?: Readonly<Record<string, string>>;
-  /** `adopt` and `allowAnonymous` apply to the creation, as in `admin.namespaces.create`. They are not exported. */
+  /**
+   * `adopt` and `allowAnonymous` apply to the creation, as in `admin.namespaces.create`. They are not
+   * exported.
+   */
   readonly adopt?: boolean;
   readonly allowAnonymous?: boolean;
 }
@@ -226,7 +233,10 @@ export function configsOf(
   );
 }
 
-/** Converts `7d` to `604800000`, so that another notation of the same value is not a change. The plan reports invalid values. */
+/**
+ * Converts `7d` to `604800000`, so that another notation of the same value is not a change. The plan reports
+ * invalid values.
+ */
 function asBrokersShow(type: 'group' | 'topic', name: string, text: string): string {
   const spec = type === 'topic' ? specOf(topicConfigs, name) : specOf(groupConfigs, name);
   const parsed = spec === undefined ? undefined : parseConfigValue(spec, text);

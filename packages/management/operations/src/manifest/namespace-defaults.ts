@@ -1,4 +1,5 @@
-// Brokers report the defaults of a namespace as settings of its topics and groups. A file need not repeat them, so they are no differences.
+// Brokers report the defaults of a namespace as settings of its topics and groups. A file need not repeat
+// them, so they are no differences.
 import { fixedGroupSettings, inheritedTopicDefaults, QUEUE_DEFAULTS } from '@tidemark/config';
 import { namespacePart } from '@tidemark/core';
 import type { GroupManifest, Manifest, NamespaceManifest } from './manifest.ts';
@@ -12,7 +13,10 @@ const filtered = (configs: Configs | undefined, isKept: (name: string, value: st
 
 const mapOf = (configs: Configs = {}): ReadonlyMap<string, string> => new Map(Object.entries(configs));
 
-/** Finds the namespace of a topic or group. `scope` is that of the client, whose names have no prefix. Later entries override earlier ones. */
+/**
+ * Finds the namespace of a topic or group. `scope` is that of the client, whose names have no prefix. Later
+ * entries override earlier ones.
+ */
 function lookupIn(
   namespaces: readonly NamespaceManifest[] | undefined,
   scope: string | undefined,
@@ -46,8 +50,9 @@ export function withoutGroupDefaults(
 }
 
 /**
- * `wanted` as the cluster reports it after it is applied. A topic setting that the file lacks is reset to the default of the namespace, and a group
- * does not need a value that it inherits. The groups of `current` are without their defaults.
+ * `wanted` as the cluster reports it after it is applied. A topic setting that the file lacks is reset to the
+ * default of the namespace, and a group does not need a value that it inherits. The groups of `current` are
+ * without their defaults.
  */
 export function withNamespaceDefaults(
   current: Manifest,

@@ -7,7 +7,10 @@ type Values = Readonly<Record<string, number | string | undefined>>;
 
 const SETTINGS = ['limits', 'topicDefaults', 'groupDefaults'] as const;
 
-/** Users are removed only with `prune`, because they lose their passwords. The changes of one namespace share an action. */
+/**
+ * Users are removed only with `prune`, because they lose their passwords. The changes of one namespace share
+ * an action.
+ */
 export function namespaceChanges(
   current: NamespaceManifest | undefined,
   wanted: NamespaceManifest,

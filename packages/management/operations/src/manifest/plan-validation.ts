@@ -1,5 +1,5 @@
-// Applies the brokers' rules to the values in a plan, so that a mistake does not leave a file half applied. Brokers cannot validate a plan
-// themselves, because its steps depend on each other.
+// Applies the brokers' rules to the values in a plan, so that a mistake does not leave a file half applied.
+// Brokers cannot validate a plan themselves, because its steps depend on each other.
 import type { TypedBinding } from '@tidemark/client/admin';
 import {
   checkGroupOverrides,

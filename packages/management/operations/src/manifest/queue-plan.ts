@@ -1,4 +1,5 @@
-// Plans the queues of a manifest. A plan never deletes one. The sections `topics` and `groups` can give the parts of a queue further settings.
+// Plans the queues of a manifest. A plan never deletes one. The sections `topics` and `groups` can give the
+// parts of a queue further settings.
 import { isDeepStrictEqual } from 'node:util';
 import {
   fixedGroupSettings,

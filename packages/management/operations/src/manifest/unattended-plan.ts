@@ -1,4 +1,5 @@
-// Plans a manifest that is applied without a review of the changes. It can be older than the cluster's state, as in a rollback.
+// Plans a manifest that is applied without a review of the changes. It can be older than the cluster's state,
+// as in a rollback.
 import type { Admin } from '@tidemark/client/admin';
 import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
@@ -8,8 +9,8 @@ import type { ManifestAction, ManifestChange } from './manifest-change.ts';
 import type { Manifest, TopicManifest } from './manifest.ts';
 
 /**
- * Like `manifestChanges`, but the number of partitions is a minimum. A topic that is not in `allowDataLoss` keeps all of its settings if one of
- * the changes can lose records. `withheld` describes these changes.
+ * Like `manifestChanges`, but the number of partitions is a minimum. A topic that is not in `allowDataLoss`
+ * keeps all of its settings if one of the changes can lose records. `withheld` describes these changes.
  */
 export async function unattendedChanges(
   admin: Admin,
@@ -33,7 +34,10 @@ export async function unattendedChanges(
   };
 }
 
-/** Describes the topics and queues that `unattendedChanges` would refuse, whatever else changes in the cluster before it runs. */
+/**
+ * Describes the topics and queues that `unattendedChanges` would refuse, whatever else changes in the cluster
+ * before it runs.
+ */
 export async function unattendedConflicts(admin: Admin, wanted: Manifest): Promise<readonly string[]> {
   return topicConflicts(admin, withAtLeast(await partitionCounts(admin), wanted));
 }
@@ -51,8 +55,8 @@ function withAtLeast(counts: ReadonlyMap<string, number>, wanted: Manifest): Man
 }
 
 /**
- * Describes the changes that shorten the retention of a tiered topic only because the manifest lacks a setting. A restore adds such settings,
- * so that the defaults of its cluster delete nothing.
+ * Describes the changes that shorten the retention of a tiered topic only because the manifest lacks a
+ * setting. A restore adds such settings, so that the defaults of its cluster delete nothing.
  */
 export async function omittedRetention(
   admin: Admin,

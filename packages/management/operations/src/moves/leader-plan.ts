@@ -1,5 +1,5 @@
-// Plans that balance leaders between brokers without copying data. Pure and deterministic, so that the displayed plan is the one that is
-// applied.
+// Plans that balance leaders between brokers without copying data. Pure and deterministic, so that the
+// displayed plan is the one that is applied.
 import { formatPartition } from '../partitions/partition-names.ts';
 import { planWithQueuePairs, type WeightedPartition } from './queue-pairs.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
@@ -32,8 +32,9 @@ const preferredLeader = (replicas: readonly number[], { isDrained }: BrokerState
   replicas.find((id) => !isDrained(id)) ?? replicas[0]!;
 
 /**
- * Balances the number of preferred leaders by reordering replicas. The leadership of a partition goes to the replica whose broker has the
- * fewest so far. If there is no better broker, the preferred leader stays the same.
+ * Balances the number of preferred leaders by reordering replicas. The leadership of a partition goes to the
+ * replica whose broker has the fewest so far. If there is no better broker, the preferred leader stays the
+ * same.
  */
 export function balanceLeaderPlan(
   partitions: readonly PlannedPartition[],
@@ -76,8 +77,9 @@ function balanceLeaders(
 }
 
 /**
- * Lists what changes when `plan` is applied and all preferred leaders are elected afterwards. That includes partitions that are not in the
- * plan, but are led by another replica than the preferred one. Fenced brokers cannot be elected. Others can as soon as they are in sync.
+ * Lists what changes when `plan` is applied and all preferred leaders are elected afterwards. That includes
+ * partitions that are not in the plan, but are led by another replica than the preferred one. Fenced brokers
+ * cannot be elected. Others can as soon as they are in sync.
  */
 export function leaderChanges(
   partitions: readonly PartitionWithLeader[],

@@ -1,4 +1,5 @@
-// Previews, starts and follows the moves of a plan. Moves that have started continue when the signal is aborted.
+// Previews, starts and follows the moves of a plan. Moves that have started continue when the signal is
+// aborted.
 import { setTimeout } from 'node:timers/promises';
 import type { Admin } from '@tidemark/client/admin';
 import type { TidemarkError } from '@tidemark/core';
@@ -52,8 +53,8 @@ export const weightBySize = (placement: SizedPartition): WeightedPartition => ({
 });
 
 /**
- * Returns the replicas and sizes of partitions, as they will be after all moves in progress. Without topics, those of all topics including
- * internal ones.
+ * Returns the replicas and sizes of partitions, as they will be after all moves in progress. Without topics,
+ * those of all topics including internal ones.
  */
 export async function fetchPartitionPlacements(
   admin: Admin,
@@ -61,7 +62,8 @@ export async function fetchPartitionPlacements(
   topics: readonly string[] = [],
 ): Promise<readonly SizedPartition[]> {
   const found = await describeLatestTopics(admin, topics);
-  // A frozen broker must not hold up the operation that replaces it: other brokers know the sizes of its partitions.
+  // A frozen broker must not hold up the operation that replaces it: other brokers know the sizes of its
+  // partitions.
   const { replicas } = await admin.topics.describeReplicas(topics, { timeoutMs });
   const sizes = new Map<string, number>();
   for (const each of replicas) {
@@ -110,7 +112,10 @@ export interface MoveOptions extends FollowMovesOptions {
   readonly onThrottleLeft?: () => void;
 }
 
-/** After `aborted`, the moves continue, and the controller removes their throttle. `missed` names the partitions whose moves were cancelled or changed. */
+/**
+ * After `aborted`, the moves continue, and the controller removes their throttle. `missed` names the
+ * partitions whose moves were cancelled or changed.
+ */
 export type MoveResult =
   | { readonly status: 'complete' | 'aborted' }
   | { readonly status: 'incomplete'; readonly missed: readonly string[] };
@@ -150,7 +155,10 @@ export async function executeMoves(
   return checkMoved(admin, plan);
 }
 
-/** Fails if any partitions are being moved. The controller could replace these moves, and the result would differ from the plan shown. */
+/**
+ * Fails if any partitions are being moved. The controller could replace these moves, and the result would
+ * differ from the plan shown.
+ */
 export async function requireNoMoves(admin: Admin): Promise<void> {
   const ongoing = await admin.cluster.listPartitionReassignments();
   if (ongoing.length === 0) return;
@@ -181,8 +189,9 @@ export async function startMoves(
 }
 
 /**
- * Like `startMoves`, but gives each part of the plan a few seconds to finish. Creating and deleting many replicas at once delays all writes of
- * a broker that is short of CPU. When it is interrupted, it starts the rest at once, so that no half of a plan is left behind.
+ * Like `startMoves`, but gives each part of the plan a few seconds to finish. Creating and deleting many
+ * replicas at once delays all writes of a broker that is short of CPU. When it is interrupted, it starts the
+ * rest at once, so that no half of a plan is left behind.
  */
 export async function startMovesInWaves(
   admin: Admin,
@@ -222,7 +231,10 @@ async function checkMoved(admin: Admin, plan: readonly PlannedPartition[]): Prom
   return missed.length === 0 ? { status: 'complete' } : { status: 'incomplete', missed };
 }
 
-/** Names of the partitions for which `isMisplaced` holds. A broker may learn of a move a moment late, so others are queried, too. */
+/**
+ * Names of the partitions for which `isMisplaced` holds. A broker may learn of a move a moment late, so
+ * others are queried, too.
+ */
 export async function misplacedPartitions(
   admin: Admin,
   isMisplaced: (name: string, replicas: readonly number[]) => boolean,
@@ -240,7 +252,10 @@ export async function misplacedPartitions(
   return found;
 }
 
-/** Waits until no partition is being moved. Returns false if aborted. `total` is the number of moves that were started. */
+/**
+ * Waits until no partition is being moved. Returns false if aborted. `total` is the number of moves that were
+ * started.
+ */
 export async function followMoves(
   admin: Admin,
   total: number,

@@ -1,5 +1,5 @@
-// Keeps the event log of a queue beside partition 0 of its jobs. Each lock and each result is appended to that
-// log, so separating the two would add a call to another broker to both.
+// Keeps the event log of a queue beside partition 0 of its jobs. Each lock and each result is appended to
+// that log, so separating the two would add a call to another broker to both.
 import { jobEventsTopicName, parseQueueTopicName } from '@tidemark/core';
 import type { PlannedPartition } from './reassignment-plan.ts';
 

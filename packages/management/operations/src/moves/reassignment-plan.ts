@@ -1,6 +1,7 @@
-// Parses, creates and throttles reassignments in Kafka's file format. Pure functions. Throttles follow Kafka's ReassignPartitionsCommand:
-// existing replicas are throttled as leaders, because any of them can become leader and send data. New replicas are throttled as followers.
-// Existing followers that are catching up are not throttled.
+// Parses, creates and throttles reassignments in Kafka's file format. Pure functions. Throttles follow
+// Kafka's ReassignPartitionsCommand: existing replicas are throttled as leaders, because any of them can
+// become leader and send data. New replicas are throttled as followers. Existing followers that are catching
+// up are not throttled.
 import { hostLookup, type HostLookup } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
@@ -41,7 +42,10 @@ export const replicationFactorOf = (partitions: readonly Parameters<typeof targe
 
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 
-/** `source` is the file name for error messages. The only accepted value in `log_dirs` is "any", because a node has one log folder. */
+/**
+ * `source` is the file name for error messages. The only accepted value in `log_dirs` is "any", because a
+ * node has one log folder.
+ */
 export function parseReassignment(text: string, source: string): readonly PlannedPartition[] {
   const reject = (cause: string): OperationError =>
     new OperationError({ type: 'invalid-reassignment' }, `${source} is not a reassignment file: ${cause}`);
@@ -83,8 +87,9 @@ export function reassignmentFile(partitions: readonly PlannedPartition[]) {
 }
 
 /**
- * Assigns all replicas to the given brokers with as few moves as possible. Replicas on these brokers stay. The others go to the broker with
- * the fewest replicas. Throws if there are fewer brokers or hosts than replicas of a partition.
+ * Assigns all replicas to the given brokers with as few moves as possible. Replicas on these brokers stay.
+ * The others go to the broker with the fewest replicas. Throws if there are fewer brokers or hosts than
+ * replicas of a partition.
  */
 export function proposeReassignment(
   partitions: readonly PlannedPartition[],
@@ -144,7 +149,10 @@ export function planMoveThrottle(
   return { brokerIds: [...brokers].sort((a, b) => a - b), leaders, followers };
 }
 
-/** Adds entries to a topic's list. Ongoing reassignments keep their throttle, and `*` already covers all replicas. */
+/**
+ * Adds entries to a topic's list. Ongoing reassignments keep their throttle, and `*` already covers all
+ * replicas.
+ */
 export function mergeThrottledReplicas(before: string, added: readonly string[]): string {
   if (before === '*') return before;
   return [...new Set([...before.split(',').filter((member) => member !== ''), ...added])].join(',');

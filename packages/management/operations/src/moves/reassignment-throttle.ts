@@ -1,5 +1,6 @@
-// Sets and removes the throttles of a reassignment (KIP-73): the rate on every broker that sends or receives data, and the list of
-// throttled replicas on each topic. The controller removes them after a move. A client must do that only for moves that have never begun.
+// Sets and removes the throttles of a reassignment (KIP-73): the rate on every broker that sends or receives
+// data, and the list of throttled replicas on each topic. The controller removes them after a move. A client
+// must do that only for moves that have never begun.
 import type { Admin, ConfigAlteration } from '@tidemark/client/admin';
 import {
   FOLLOWER_THROTTLED_REPLICAS_CONFIG as FOLLOWERS,

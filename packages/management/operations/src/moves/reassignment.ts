@@ -69,7 +69,10 @@ export async function beginReassignment(
   }
 }
 
-/** Returns the status of each partition. When no moves are left in the cluster, removes the throttles of moves that never began. */
+/**
+ * Returns the status of each partition. When no moves are left in the cluster, removes the throttles of moves
+ * that never began.
+ */
 export async function verifyReassignment(
   admin: Admin,
   plan: readonly PlannedPartition[],

@@ -1,5 +1,5 @@
-// Plans that move replicas between brokers. Pure and deterministic, so that the displayed plan is the one that is applied. No plan puts
-// two replicas of a partition on one host.
+// Plans that move replicas between brokers. Pure and deterministic, so that the displayed plan is the one
+// that is applied. No plan puts two replicas of a partition on one host.
 import { hostLookup, type HostLookup } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import { planWithQueuePairs, type WeightedPartition } from './queue-pairs.ts';
@@ -14,15 +14,17 @@ export interface BrokerLocation {
 export type { WeightedPartition };
 
 /**
- * Minimum weight of a move, as a fraction of the difference between the two brokers. Smaller moves would copy data for little effect.
- * Half the mean weight is always enough, because among hundreds of similar partitions none reaches this fraction.
+ * Minimum weight of a move, as a fraction of the difference between the two brokers. Smaller moves would copy
+ * data for little effect. Half the mean weight is always enough, because among hundreds of similar partitions
+ * none reaches this fraction.
  */
 const MIN_GAIN = 0.01;
 
 /**
- * Moves replicas from the brokers with the most weight to those with the least, starting with the largest suitable one, until no move helps
- * or `maxMoves` is reached. Partitions keep their number of racks. Brokers that are not in the list keep their replicas and get no new
- * ones. The event log of a queue moves with its partition 0, and both count as one move.
+ * Moves replicas from the brokers with the most weight to those with the least, starting with the largest
+ * suitable one, until no move helps or `maxMoves` is reached. Partitions keep their number of racks. Brokers
+ * that are not in the list keep their replicas and get no new ones. The event log of a queue moves with its
+ * partition 0, and both count as one move.
  */
 export function balanceReplicaPlan(
   partitions: readonly WeightedPartition[],
@@ -91,8 +93,9 @@ function balanceReplicas(
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
 /**
- * Evens out the number of replicas if a broker is new, which means that it has less than a quarter of the mean. Otherwise the plan is empty, so
- * that a placement by size or by hand is kept. `partitions` are grouped by topic.
+ * Evens out the number of replicas if a broker is new, which means that it has less than a quarter of the
+ * mean. Otherwise the plan is empty, so that a placement by size or by hand is kept. `partitions` are grouped
+ * by topic.
  */
 export function expansionPlan(
   partitions: readonly PlannedPartition[],
@@ -111,9 +114,9 @@ export function expansionPlan(
 }
 
 /**
- * Moves all replicas on broker `from` to the brokers in the list. For each one, chooses the broker with the least weight that has no
- * replica of the partition, and prefers brokers that preserve the number of racks. Throws if a partition already has a replica on every
- * host in the list.
+ * Moves all replicas on broker `from` to the brokers in the list. For each one, chooses the broker with the
+ * least weight that has no replica of the partition, and prefers brokers that preserve the number of racks.
+ * Throws if a partition already has a replica on every host in the list.
  */
 export function evacuationPlan(
   partitions: readonly WeightedPartition[],
@@ -160,8 +163,8 @@ function evacuate(
 }
 
 /**
- * Moves all replicas from broker `from` to broker `to`. If the host of `to` has another replica of a partition, chooses another broker like
- * `evacuationPlan`.
+ * Moves all replicas from broker `from` to broker `to`. If the host of `to` has another replica of a
+ * partition, chooses another broker like `evacuationPlan`.
  */
 export function replacementPlan(
   partitions: readonly WeightedPartition[],

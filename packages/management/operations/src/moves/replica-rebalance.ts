@@ -17,7 +17,10 @@ import { balanceReplicaPlan, evacuationPlan, replacementPlan } from './rebalance
 /** Measurement period in ms, long enough to distinguish busy partitions from idle ones. */
 const SAMPLE_MS = 5_000;
 
-/** Write rate of each partition in bytes per second, measured by its growth. A partition that shrank counts as idle. */
+/**
+ * Write rate of each partition in bytes per second, measured by its growth. A partition that shrank counts as
+ * idle.
+ */
 async function loadsOf(
   admin: Admin,
   timeoutMs: number,

@@ -10,7 +10,10 @@ export interface ExplainedReplica {
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly logEndOffset: number;
-  /** The offset that the replica has acknowledged to the leader. -1 for the leader itself, or if it does not respond. */
+  /**
+   * The offset that the replica has acknowledged to the leader. -1 for the leader itself, or if it does not
+   * respond.
+   */
   readonly acknowledgedOffset: number;
   readonly flushedOffset: number;
   readonly leaderEpoch: number;
@@ -23,7 +26,10 @@ export interface ExplainedReplica {
   readonly note: string;
 }
 
-/** The highest high watermark among the responses. Without the leader's response, the actual value may be higher. */
+/**
+ * The highest high watermark among the responses. Without the leader's response, the actual value may be
+ * higher.
+ */
 export interface KnownHighWatermark {
   readonly offset: number;
   readonly brokerId: number;

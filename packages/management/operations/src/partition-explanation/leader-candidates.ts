@@ -1,6 +1,7 @@
-// Replicas that can become leader, in the controller's order of preference, and the offsets that their election would lose. In-sync and
-// eligible replicas have all committed records, so records acknowledged with acks=all are safe. Any other replica loses the records
-// between its end and the high watermark. Records above the high watermark may have been acknowledged with acks=1. Pure.
+// Replicas that can become leader, in the controller's order of preference, and the offsets that their
+// election would lose. In-sync and eligible replicas have all committed records, so records acknowledged with
+// acks=all are safe. Any other replica loses the records between its end and the high watermark. Records
+// above the high watermark may have been acknowledged with acks=1. Pure.
 import type { PartitionStatus } from '@tidemark/client/admin';
 import type { ExplainedReplica, KnownHighWatermark } from './explained-replica.ts';
 
@@ -14,8 +15,8 @@ export interface CandidateLoss {
   /** Committed records that would certainly be lost. Null if none are known. */
   readonly committed: OffsetRange | null;
   /**
-   * Records from the high watermark (or the candidate's end, if higher) to the highest known end offset. They may have been acknowledged
-   * with acks=1.
+   * Records from the high watermark (or the candidate's end, if higher) to the highest known end offset. They
+   * may have been acknowledged with acks=1.
    */
   readonly uncommitted: OffsetRange | null;
   /** The actual loss may exceed these ranges. */
@@ -34,8 +35,8 @@ export interface LeaderCandidate {
 }
 
 /**
- * Returns the current leader first if it may lead, followed by the other replicas in assignment order. An unclean election chooses the
- * first available replica, not the one with the most records.
+ * Returns the current leader first if it may lead, followed by the other replicas in assignment order. An
+ * unclean election chooses the first available replica, not the one with the most records.
  */
 export function leaderCandidatesOf(
   status: PartitionStatus,
@@ -69,7 +70,10 @@ export function leaderCandidatesOf(
     });
 }
 
-/** If an in-sync replica is missing on its broker, it was either just created or its disk was lost. The metadata does not show which. */
+/**
+ * If an in-sync replica is missing on its broker, it was either just created or its disk was lost. The
+ * metadata does not show which.
+ */
 function cleanLoss({ role }: ExplainedReplica): CandidateLoss {
   const text =
     role === 'absent'
@@ -123,8 +127,8 @@ function lossOf(
 }
 
 /**
- * The offset below which the replica certainly has all records. For a replica that does not respond, this is what it has acknowledged to
- * the leader. -1 if unknown.
+ * The offset below which the replica certainly has all records. For a replica that does not respond, this is
+ * what it has acknowledged to the leader. -1 if unknown.
  */
 function durableEnd({ role, logEndOffset, acknowledgedOffset }: ExplainedReplica): number {
   return role === 'unknown' ? Math.min(logEndOffset, acknowledgedOffset) : logEndOffset;

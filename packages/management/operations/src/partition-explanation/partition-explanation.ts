@@ -1,6 +1,7 @@
-// Explains a partition's state to an operator: whether it is writable, which replicas can become leader, what would be lost, and what to
-// do next. Pure. Reports missing information as unknown and makes no assumptions about brokers that do not respond. Candidates are in the
-// controller's order (packages/state-machines/controller/src/partitions/partition-change.ts).
+// Explains a partition's state to an operator: whether it is writable, which replicas can become leader, what
+// would be lost, and what to do next. Pure. Reports missing information as unknown and makes no assumptions
+// about brokers that do not respond. Candidates are in the controller's order
+// (packages/state-machines/controller/src/partitions/partition-change.ts).
 import type { PartitionStatus } from '@tidemark/client/admin';
 import {
   explainReplica,
@@ -50,7 +51,10 @@ export interface PartitionExplanation {
   readonly next: readonly NextStep[];
 }
 
-/** Explains a result of `Admin.topics.describePartitions`: whether the partition accepts writes, which replicas can lead it, and what to do next. */
+/**
+ * Explains a result of `Admin.topics.describePartitions`: whether the partition accepts writes, which
+ * replicas can lead it, and what to do next.
+ */
 export function explainPartition(status: PartitionStatus): PartitionExplanation {
   const highWatermark = knownHighWatermark(status);
   const replicas = status.responses.map((response) => explainReplica(status, response));

@@ -6,7 +6,9 @@ import { leaderOf } from './explained-replica.ts';
 export type PartitionState =
   | 'offline'
   | 'under-min-isr'
-  /** Enough replicas are in sync, but writes with acks=all fail anyway. See `writableAcksAll` for the reason. */
+  /**
+   * Enough replicas are in sync, but writes with acks=all fail anyway. See `writableAcksAll` for the reason.
+   */
   | 'not-writable'
   /** A replica has a damaged batch. */
   | 'damaged'

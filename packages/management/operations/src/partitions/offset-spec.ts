@@ -18,15 +18,17 @@ export interface PartitionRange {
 export interface StartingOffset {
   /** The offset to fetch from, always within the partition's range. */
   readonly offset: number;
-  /** Skip records below this offset. Differs from `offset` only for an exact offset beyond the end of the log. */
+  /**
+   * Skip records below this offset. Differs from `offset` only for an exact offset beyond the end of the log.
+   */
   readonly skipBelow: number;
   /** Number of requested records that the partition no longer contains. */
   readonly missing: number;
 }
 
 /**
- * Resolves the position to start reading from. `timestampOffset` is the server's result for a timestamp. Undefined means that there is no
- * record at or after that time, so that reading starts at the end.
+ * Resolves the position to start reading from. `timestampOffset` is the server's result for a timestamp.
+ * Undefined means that there is no record at or after that time, so that reading starts at the end.
  */
 export function startingOffset(
   spec: OffsetSpec,

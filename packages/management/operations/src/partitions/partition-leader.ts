@@ -19,7 +19,9 @@ export async function diagnosePartition(
   return explainPartition(status);
 }
 
-/** Returns the leader after the election, or -1 if there is none yet. An unclean election can lose records. */
+/**
+ * Returns the leader after the election, or -1 if there is none yet. An unclean election can lose records.
+ */
 export async function electPartitionLeader(
   admin: Admin,
   { topic, partition }: TopicPartition,

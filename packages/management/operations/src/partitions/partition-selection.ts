@@ -6,8 +6,8 @@ import { startingOffset, type OffsetSpec } from './offset-spec.ts';
 import { formatPartition } from './partition-names.ts';
 
 /**
- * Describes these topics, or all topics, with every change that was acknowledged before. Plans need this: a broker that lags behind would
- * show replicas and leaders from before the last operation.
+ * Describes these topics, or all topics, with every change that was acknowledged before. Plans need this: a
+ * broker that lags behind would show replicas and leaders from before the last operation.
  */
 export async function describeLatestTopics(
   admin: Admin,

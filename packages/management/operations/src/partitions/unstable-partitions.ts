@@ -1,5 +1,5 @@
-// Finds partitions whose last stable offset is behind the high watermark, and the open transaction that causes it. Consumers with
-// `isolation.level=read_committed` wait there.
+// Finds partitions whose last stable offset is behind the high watermark, and the open transaction that
+// causes it. Consumers with `isolation.level=read_committed` wait there.
 import type { TopicPartition } from '@tidemark/client';
 import type { Admin, ProducerInfo, TransactionInfo } from '@tidemark/client/admin';
 import type { PartitionExplanation } from '../partition-explanation/partition-explanation.ts';
@@ -9,7 +9,9 @@ import { fetchOffsetRanges } from './partition-selection.ts';
 
 export interface OpenTransaction {
   readonly producerId: number;
-  /** Undefined if no coordinator reports an open transaction of this producer, or the user must not see it. */
+  /**
+   * Undefined if no coordinator reports an open transaction of this producer, or the user must not see it.
+   */
   readonly transactionalId: string | undefined;
   /** State at the coordinator, such as `Ongoing`. Undefined without a transactional ID. */
   readonly state: string | undefined;
@@ -22,7 +24,10 @@ export interface UnstablePartition extends TopicPartition {
   readonly lastStableOffset: number;
   /** Offset after the last record that consumers with `read_uncommitted` can read. */
   readonly highWatermark: number;
-  /** The oldest open transaction in the partition. Undefined if it has ended in the meantime or the user must not see it. */
+  /**
+   * The oldest open transaction in the partition. Undefined if it has ended in the meantime or the user must
+   * not see it.
+   */
   readonly transaction: OpenTransaction | undefined;
 }
 
@@ -31,7 +36,10 @@ export interface PartitionEnd extends TopicPartition {
   readonly highWatermark: number;
 }
 
-/** Returns the partitions whose last stable offset is behind the high watermark. All partitions must have a leader. */
+/**
+ * Returns the partitions whose last stable offset is behind the high watermark. All partitions must have a
+ * leader.
+ */
 export async function unstablePartitions(
   admin: Admin,
   partitions: readonly PartitionEnd[],
@@ -71,7 +79,9 @@ function transactionOf(producer: ProducerInfo, info: TransactionInfo | undefined
   };
 }
 
-/** The producer of the oldest open transaction, by partition name. Empty if the user must not see producers. */
+/**
+ * The producer of the oldest open transaction, by partition name. Empty if the user must not see producers.
+ */
 async function oldestTransactions(
   admin: Admin,
   partitions: readonly TopicPartition[],

@@ -55,8 +55,8 @@ export async function jobOfRecord(
 }
 
 /**
- * Set if a waiting or retrying job has to wait for an earlier one with its key. `by` is the first such job, if it is among the oldest jobs of its
- * partition.
+ * Set if a waiting or retrying job has to wait for an earlier one with its key. `by` is the first such job,
+ * if it is among the oldest jobs of its partition.
  */
 export async function keyBlockOf(
   admin: Admin,

@@ -1,10 +1,14 @@
-// The options of a queue with one line of text for each value, as in the flags of `tidemark queue alter` and the fields of the console.
+// The options of a queue with one line of text for each value, as in the flags of `tidemark queue alter` and
+// the fields of the console.
 import type { Admin } from '@tidemark/client/admin';
 import { invalidInputError } from '../operation-error.ts';
 import { formatDuration, numberOf, parseQueueOptions, type QueueOptions } from './queue-options.ts';
 import { requireQueue } from './queues.ts';
 
-/** A flag that `parseQueueFlags` does not mention has the name and the value that the option has in a manifest. */
+/**
+ * A flag that `parseQueueFlags` does not mention has the name and the value that the option has in a
+ * manifest.
+ */
 export const queueFlagNames = [
   'attempts',
   'backoff',

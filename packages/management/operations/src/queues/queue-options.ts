@@ -1,4 +1,5 @@
-// The options of a queue as operators write and read them, in a manifest and on the command line. The brokers check their ranges.
+// The options of a queue as operators write and read them, in a manifest and on the command line. The brokers
+// check their ranges.
 import type { QueueDescription } from '@tidemark/client/admin';
 import { FINISHED_DEFAULTS, overflowPolicies, parseQuantity, type QueueOptionValues } from '@tidemark/config';
 import { fieldsOf, type Fields } from '../manifest/manifest-fields.ts';

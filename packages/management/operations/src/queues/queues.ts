@@ -127,7 +127,10 @@ async function workersOf(admin: Admin, name: string): Promise<readonly JobWorker
   }
 }
 
-/** Like `admin.queues.describe`, with the error of an operation. By default, it needs no controller, and the options can be outdated. */
+/**
+ * Like `admin.queues.describe`, with the error of an operation. By default, it needs no controller, and the
+ * options can be outdated.
+ */
 export async function requireQueue(
   admin: Admin,
   name: string,

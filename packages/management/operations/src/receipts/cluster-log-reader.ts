@@ -1,5 +1,5 @@
-// Reads committed records to verify receipts. Batch CRCs are not checked, so that a damaged batch does not end the verification. The checksums of
-// the affected records show the damage.
+// Reads committed records to verify receipts. Batch CRCs are not checked, so that a damaged batch does not
+// end the verification. The checksums of the affected records show the damage.
 import { Consumer, type ConsumerBatch } from '@tidemark/client';
 import { MAX_UNROUTABLE_HOPS, UNROUTABLE_ORIGIN_HEADER, UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { partitionName, TidemarkError } from '@tidemark/core';
@@ -156,8 +156,8 @@ export class ClusterLogReader implements LogReader {
   }
 
   /**
-   * Returns the first readable offset after the damaged batch at `badOffset`. The end of the batch is unknown, so the search doubles the
-   * distance until it finds a readable offset, and then uses bisection.
+   * Returns the first readable offset after the damaged batch at `badOffset`. The end of the batch is
+   * unknown, so the search doubles the distance until it finds a readable offset, and then uses bisection.
    */
   async #firstReadable(
     topic: string,

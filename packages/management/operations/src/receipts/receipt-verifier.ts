@@ -1,6 +1,6 @@
-// Compares receipts with the current contents of the partitions. Each window of receipts is sorted by partition and offset, so that
-// partitions are read sequentially and about once. Records that are not at their offset are then searched for nearby. Only the counts are
-// kept between windows.
+// Compares receipts with the current contents of the partitions. Each window of receipts is sorted by
+// partition and offset, so that partitions are read sequentially and about once. Records that are not at
+// their offset are then searched for nearby. Only the counts are kept between windows.
 import { partitionName, TidemarkError } from '@tidemark/core';
 import { MAX_RECORDS_PER_LINE } from './receipt-line.ts';
 import type { NumberedReceipt } from './receipt-windows.ts';
@@ -12,8 +12,9 @@ export interface LogReader {
   /** Returns the log start offset and the high watermark. */
   bounds(topic: string, partition: number): Promise<LogBounds>;
   /**
-   * Yields the records from `fromOffset` (inclusive) to `toOffset` (exclusive) in order. Unreadable records have the checksum -1. Throws
-   * OFFSET_OUT_OF_RANGE if the log start has passed `fromOffset` in the meantime.
+   * Yields the records from `fromOffset` (inclusive) to `toOffset` (exclusive) in order. Unreadable records
+   * have the checksum -1. Throws OFFSET_OUT_OF_RANGE if the log start has passed `fromOffset` in the
+   * meantime.
    */
   read(
     topic: string,
@@ -21,7 +22,10 @@ export interface LogReader {
     fromOffset: number,
     toOffset: number,
   ): AsyncIterable<RecordChecksums>;
-  /** Yields the checksums of the records that were forwarded to the topics for the unroutable records of this partition, as they were sent. */
+  /**
+   * Yields the checksums of the records that were forwarded to the topics for the unroutable records of this
+   * partition, as they were sent.
+   */
   forwarded?(topic: string, partition: number): AsyncIterable<readonly number[]>;
 }
 
@@ -44,7 +48,10 @@ export type ReceiptVerdict =
   | 'moved'
   /** The offset has different content. */
   | 'changed'
-  /** The offset is below the log start. The record was deleted by retention or on request, so it cannot be verified. */
+  /**
+   * The offset is below the log start. The record was deleted by retention or on request, so it cannot be
+   * verified.
+   */
   | 'expired'
   /** The receipt has no offset. */
   | 'unplaced';
@@ -90,7 +97,10 @@ export interface VerifyResult {
   readonly records: Readonly<Record<ReceiptVerdict, number>>;
 }
 
-/** If the gap between two receipts is at most this many offsets, the reader reads through it. Otherwise it skips the gap. */
+/**
+ * If the gap between two receipts is at most this many offsets, the reader reads through it. Otherwise it
+ * skips the gap.
+ */
 const READ_THROUGH = 2_000;
 /** Maximum range of receipts in one search, in offsets. */
 const SEARCH_TOGETHER = 20_000;
@@ -243,7 +253,10 @@ export class ReceiptVerifier {
     }
   }
 
-  /** Searches nearby offsets for records that are not at their place. Receipts close to each other share one search. */
+  /**
+   * Searches nearby offsets for records that are not at their place. Receipts close to each other share one
+   * search.
+   */
   async #search(checks: readonly Check[], { startOffset, endOffset }: LogBounds): Promise<void> {
     const { searchOffsets, reader } = this.#options;
     const isDamaged = ({ receipt, states }: Check): boolean =>

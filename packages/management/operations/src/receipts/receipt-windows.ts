@@ -1,5 +1,5 @@
-// Reads a receipt file in windows of limited size. A window is large enough to read the partitions efficiently, and small enough that the
-// memory does not depend on the length of the file.
+// Reads a receipt file in windows of limited size. A window is large enough to read the partitions
+// efficiently, and small enough that the memory does not depend on the length of the file.
 import { invalidInputError, OperationError } from '../operation-error.ts';
 import { parseReceiptLine, type ReceiptLine } from './receipt-line.ts';
 

@@ -1,6 +1,7 @@
-// The checksum of a record's content in a receipt: the CRC-32 (as in zlib) of key, value and headers. Each field is preceded by its length,
-// so that moving bytes between fields changes the checksum. Timestamp and offset are excluded, because the broker can set them. The
-// checksum detects errors, not manipulation. Two different records have the same one with a probability of 2^-32.
+// The checksum of a record's content in a receipt: the CRC-32 (as in zlib) of key, value and headers. Each
+// field is preceded by its length, so that moving bytes between fields changes the checksum. Timestamp and
+// offset are excluded, because the broker can set them. The checksum detects errors, not manipulation. Two
+// different records have the same one with a probability of 2^-32.
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import type { HeaderView } from '../records/record-view.ts';
@@ -11,8 +12,8 @@ export class RecordChecksum {
   readonly #length = Buffer.alloc(4);
 
   /**
-   * Covers the int32 key length, the key, the int32 value length, the value, the int32 number of headers, and the name and value of each
-   * header in the same form.
+   * Covers the int32 key length, the key, the int32 value length, the value, the int32 number of headers, and
+   * the name and value of each header in the same form.
    */
   of(key: Uint8Array | null, value: Uint8Array | null, headers: readonly HeaderView[]): number {
     let sum = this.#bytes(0, key);

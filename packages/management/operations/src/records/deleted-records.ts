@@ -1,4 +1,5 @@
-// Explains why the first records of partitions are missing: when the oldest remaining ones were written, and the topic's retention.
+// Explains why the first records of partitions are missing: when the oldest remaining ones were written, and
+// the topic's retention.
 import type { TopicPartition } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
 import { undefinedOnError } from '../operation-context.ts';

@@ -1,4 +1,5 @@
-// Merges the scans of partitions by time, within a budget of time and bytes. The records of each partition keep the order of their offsets.
+// Merges the scans of partitions by time, within a budget of time and bytes. The records of each partition
+// keep the order of their offsets.
 import { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import type { UnreadablePartition } from './partition-bounds.ts';
@@ -10,7 +11,10 @@ import { isSearch, type PartitionScan, type ScannedRecord, type ScanOptions } fr
 const AT_ONCE = 4;
 const MAX_RECEIVED_BYTES = 32 * 1024 * 1024;
 
-/** Returns the newest record first. Errors that are not retriable, such as a missing permission, concern all partitions and are thrown. */
+/**
+ * Returns the newest record first. Errors that are not retriable, such as a missing permission, concern all
+ * partitions and are thrown.
+ */
 export async function mergeScans<Content>(
   scans: readonly PartitionScan<Content>[],
   options: ScanOptions<Content>,
@@ -47,7 +51,8 @@ export async function mergeScans<Content>(
       if (signal.aborted) throw new OperationError({ type: 'aborted' }, 'interrupted while reading records');
       await Promise.all(unread.splice(0, AT_ONCE).map(read));
     }
-    // The next record may be in an unread partition. A short page is better than the wrong order, but an empty page is not.
+    // The next record may be in an unread partition. A short page is better than the wrong order, but an
+    // empty page is not.
     if (unread.length > 0 && records.length === 0) isOrdered = false;
     const next = unread.length > 0 && isOrdered ? undefined : nextOf(scans, options.direction);
     if (next === undefined) break;

@@ -1,4 +1,5 @@
-// The offsets between which partitions can be read. A partition whose leader does not respond has an error instead.
+// The offsets between which partitions can be read. A partition whose leader does not respond has an error
+// instead.
 import type { TopicPartition } from '@tidemark/client';
 import type { TopicDescription } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';

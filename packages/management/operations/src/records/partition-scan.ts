@@ -33,7 +33,10 @@ export interface ScannedRecord<Content> extends Pick<
  * and the scan filters them.
  */
 const TEXT_SEARCH_RECORDS = 2_000;
-/** After a smaller response, the next request may read twice as many offsets, and its records are still likely to fit into one response. */
+/**
+ * After a smaller response, the next request may read twice as many offsets, and its records are still likely
+ * to fit into one response.
+ */
 const SMALL_RESPONSE_BYTES = 256 * 1024;
 
 export const isSearch = ({ selectors, text }: ScanOptions<unknown>): boolean =>

@@ -23,9 +23,9 @@ export interface StoredRecord {
 }
 
 /**
- * Throws if the record was deleted or does not exist yet. Returns undefined if there is no record at this offset,
- * because of compaction or because it is a transaction marker or the placeholder of a scheduled record. With `read_committed`, also if its
- * transaction was aborted.
+ * Throws if the record was deleted or does not exist yet. Returns undefined if there is no record at this
+ * offset, because of compaction or because it is a transaction marker or the placeholder of a scheduled
+ * record. With `read_committed`, also if its transaction was aborted.
  */
 export async function readRecord(
   context: OperationContext,
@@ -66,7 +66,10 @@ export async function readRecord(
   }
 }
 
-/** Lets the broker apply the bindings and the filter of a group to an existing record. The consumer neither joins nor commits. */
+/**
+ * Lets the broker apply the bindings and the filter of a group to an existing record. The consumer neither
+ * joins nor commits.
+ */
 export async function isRecordForGroup(
   context: OperationContext,
   name: RecordAddress,

@@ -7,7 +7,10 @@ import { partitionBounds, type PartitionBounds, type UnreadablePartition } from 
 import { isSearch, PartitionScan, type ScannedRecord, type ScanOptions } from './partition-scan.ts';
 import { requirePartitions } from './record-range.ts';
 
-/** An offset for each partition that is read, in order. Undefined for one that has been unavailable since the first page. */
+/**
+ * An offset for each partition that is read, in order. Undefined for one that has been unavailable since the
+ * first page.
+ */
 export type BrowseCursor = readonly (number | undefined)[];
 
 export interface BrowseOptions<Content> extends ScanOptions<Content> {

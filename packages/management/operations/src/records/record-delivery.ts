@@ -1,5 +1,5 @@
-// What has become of a record in each group, in the same terms for all types of groups. It adds what a trace lacks: filters, the errors of
-// attempts, and groups that have never had a member.
+// What has become of a record in each group, in the same terms for all types of groups. It adds what a trace
+// lacks: filters, the errors of attempts, and groups that have never had a member.
 import { SELECTOR_SETTING, TAGS_SETTING } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { undefinedOnError, type OperationContext } from '../operation-context.ts';
@@ -10,7 +10,10 @@ import { withinBrokerTimeout } from './partition-bounds.ts';
 import { isRecordForGroup } from './read-record.ts';
 import type { RecordTrace } from './record-trace.ts';
 
-/** `done` includes records that were written before the group began. `filtered` is based on the filter settings that the group has now. */
+/**
+ * `done` includes records that were written before the group began. `filtered` is based on the filter
+ * settings that the group has now.
+ */
 export const deliveryStates = [
   'not-started',
   'waiting',

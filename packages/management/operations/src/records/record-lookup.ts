@@ -1,5 +1,5 @@
-// Finds the newest records with a key or job ID, in one topic after the other. Each topic gets a limited time, so that a large one does not
-// delay the others.
+// Finds the newest records with a key or job ID, in one topic after the other. Each topic gets a limited
+// time, so that a large one does not delay the others.
 import type { Admin } from '@tidemark/client/admin';
 import { isInternalTopic, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';

@@ -16,7 +16,10 @@ export interface PartitionReadRange {
   readonly endOffset: number;
 }
 
-/** The start and end of the range. Without `to`, reading continues indefinitely, or with `stopsAtEnd` up to the current end. */
+/**
+ * The start and end of the range. Without `to`, reading continues indefinitely, or with `stopsAtEnd` up to
+ * the current end.
+ */
 export interface RangeOptions {
   readonly from: OffsetSpec;
   readonly to?: OffsetSpec | undefined;

@@ -4,7 +4,10 @@ import type { RecordAddress } from '../partitions/partition-names.ts';
 import { readRecord, type StoredRecord } from './read-record.ts';
 
 export interface RecordTransaction {
-  /** `ended`: committed or aborted. Consumers learn the outcome when an earlier transaction in the partition has ended. */
+  /**
+   * `ended`: committed or aborted. Consumers learn the outcome when an earlier transaction in the partition
+   * has ended.
+   */
   readonly outcome: 'open' | 'ended' | 'committed' | 'aborted';
   /** Undefined if the producer has a new ID since, or the user must not see it. */
   readonly transactionalId: string | undefined;

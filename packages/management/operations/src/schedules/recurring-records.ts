@@ -1,4 +1,5 @@
-// Changes and runs a recurring record without the caller knowing its content. Both need permission to read and write its topic.
+// Changes and runs a recurring record without the caller knowing its content. Both need permission to read
+// and write its topic.
 import { Producer } from '@tidemark/client';
 import type { Admin, RecurringRecord, ScheduledContent } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
@@ -21,7 +22,10 @@ export async function requireRecurring(
   return record;
 }
 
-/** Keeps the content, and by default the time zone. The caller becomes the owner. Returns the next time, in ms since the Unix epoch. */
+/**
+ * Keeps the content, and by default the time zone. The caller becomes the owner. Returns the next time, in ms
+ * since the Unix epoch.
+ */
 export async function rescheduleRecurring(
   admin: Admin,
   id: RecurringId,
@@ -37,7 +41,9 @@ export async function rescheduleRecurring(
   });
 }
 
-/** Writes one extra copy and returns its offset. The next and the last time of the schedule stay as they are. */
+/**
+ * Writes one extra copy and returns its offset. The next and the last time of the schedule stay as they are.
+ */
 export async function runRecurring(context: OperationContext, id: RecurringId): Promise<number> {
   const { topic, partition, content } = await requireRecurring(context.admin, id);
   context.signal.throwIfAborted();

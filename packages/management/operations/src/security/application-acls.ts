@@ -1,4 +1,5 @@
-// The ACLs of an application, derived from what it does. They cover the Node client, plain gRPC and Kafka clients.
+// The ACLs of an application, derived from what it does. They cover the Node client, plain gRPC and Kafka
+// clients.
 import type { AclEntry } from '@tidemark/client/admin';
 import { groupTransactionPrefix, userTransactionPrefix } from '@tidemark/client/internal';
 import {

@@ -1,5 +1,5 @@
-// Creates the topics, queues, ACLs and password of an application, which then needs no permission to create anything.
-// Contract: it only adds what is missing, so it can be repeated after a failure, or to allow more.
+// Creates the topics, queues, ACLs and password of an application, which then needs no permission to create
+// anything. Contract: it only adds what is missing, so it can be repeated after a failure, or to allow more.
 import type { AclEntry, Admin } from '@tidemark/client/admin';
 import {
   deadLetterTopicSpec,

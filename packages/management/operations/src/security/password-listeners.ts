@@ -67,7 +67,10 @@ async function readProtocols(
   return parseProtocolMap(entries.flatMap(({ value }) => value.split(',')));
 }
 
-/** A configuration that was written for Kafka has other names than the brokers register; see broker-listeners.ts. */
+/**
+ * A configuration that was written for Kafka has other names than the brokers register; see
+ * broker-listeners.ts.
+ */
 function listenerProtocol(protocols: ReadonlyMap<string, SecurityProtocol>, name: string): SecurityProtocol {
   const alias = name.replace(/^CLIENT/, 'GRPC').replace(/^KAFKA_/, '');
   return protocols.get(alias) ?? protocols.get(name) ?? (isSecurityProtocol(alias) ? alias : 'PLAINTEXT');

@@ -26,7 +26,10 @@ export async function generatePasswords(
   }
 }
 
-/** Sets the passwords of users for all mechanisms. Sessions with an unchanged password continue, and so does the overlap of a rotation. */
+/**
+ * Sets the passwords of users for all mechanisms. Sessions with an unchanged password continue, and so does
+ * the overlap of a rotation.
+ */
 export async function setPasswords(
   { security }: Admin,
   passwords: ReadonlyMap<string, string>,

@@ -1,4 +1,5 @@
-// Which changes of topic and group settings delete records, keep them from a group, or weaken their durability.
+// Which changes of topic and group settings delete records, keep them from a group, or weaken their
+// durability.
 import { RETENTION_GROUPS_CONFIG, DEAD_LETTER_TOPIC_CONFIG, type ConfigValue } from '@tidemark/config';
 
 type Condition = (before: ConfigValue, after: ConfigValue) => boolean;

@@ -1,4 +1,5 @@
-// Describes the settings of a topic, group or broker, and previews a change. Values stay text, so that 64-bit numbers are exact.
+// Describes the settings of a topic, group or broker, and previews a change. Values stay text, so that 64-bit
+// numbers are exact.
 import type { Admin, ConfigItem, ConfigResourceRef } from '@tidemark/client/admin';
 import {
   brokerConfigs,
@@ -67,7 +68,10 @@ export interface SettingChange {
   readonly warning: string | undefined;
 }
 
-/** Without `value`, the override is removed. Rejects an invalid value, but does not check it against other settings. */
+/**
+ * Without `value`, the override is removed. Rejects an invalid value, but does not check it against other
+ * settings.
+ */
 export async function planSettingChange(
   admin: Admin,
   resource: ConfigResourceRef & { readonly type: 'topic' | 'group' },

@@ -16,8 +16,8 @@ const NOT_COPIED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Creates or checks the target topic and returns the partitions of the source. Fails if the target has fewer partitions, because records
- * could not keep their partition.
+ * Creates or checks the target topic and returns the partitions of the source. Fails if the target has fewer
+ * partitions, because records could not keep their partition.
  */
 export async function prepareTopicCopy(
   admin: Admin,

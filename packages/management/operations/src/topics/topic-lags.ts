@@ -1,5 +1,6 @@
-// The lag of groups on topics. A difference of offsets includes transaction markers and compacted records, so an idle group would seem to be behind.
-// The leaders therefore count short ranges. The cost of that is limited, and the remaining lags are upper bounds.
+// The lag of groups on topics. A difference of offsets includes transaction markers and compacted records, so
+// an idle group would seem to be behind. The leaders therefore count short ranges. The cost of that is
+// limited, and the remaining lags are upper bounds.
 import type { RecordCount, RecordsToCount, TopicGroupInfo } from '@tidemark/client/admin';
 import { undefinedOnError, type OperationContext } from '../operation-context.ts';
 import { formatPartition } from '../partitions/partition-names.ts';

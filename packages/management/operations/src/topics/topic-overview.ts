@@ -75,7 +75,10 @@ const UNKNOWN_RATES = {
 /** The maximum number of entries that a broker returns. */
 const MAX_RATES = 10_000;
 
-/** Fetches sizes and traffic from all brokers that respond, and the lag of consumer groups. Without names, for all topics. */
+/**
+ * Fetches sizes and traffic from all brokers that respond, and the lag of consumer groups. Without names, for
+ * all topics.
+ */
 async function topicDetails(
   admin: Admin,
   names: readonly string[],

@@ -1,10 +1,14 @@
-// Waits until the brokers have applied a change of a topic. Any broker may serve the next read, so it could otherwise show the previous state.
+// Waits until the brokers have applied a change of a topic. Any broker may serve the next read, so it could
+// otherwise show the previous state.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { undefinedOnError, type OperationContext } from '../operation-context.ts';
 
 const POLL_MS = 50;
 
-/** `partitionCount` is 0 for a deleted topic. Resolves after about `brokerTimeoutMs` in any case, because the change itself has succeeded. */
+/**
+ * `partitionCount` is 0 for a deleted topic. Resolves after about `brokerTimeoutMs` in any case, because the
+ * change itself has succeeded.
+ */
 export async function awaitPartitionCount(
   { admin, brokerTimeoutMs: timeoutMs }: OperationContext,
   name: string,

@@ -1,4 +1,5 @@
-// The state, size and backlog of some topics. The number of requests does not grow with topics or groups. DESCRIBE on a topic is enough.
+// The state, size and backlog of some topics. The number of requests does not grow with topics or groups.
+// DESCRIBE on a topic is enough.
 import type { ReplicaInfo, TopicDescription, UnreachableBroker } from '@tidemark/client/admin';
 import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
@@ -29,7 +30,9 @@ export interface TopicSummary extends TopicRow {
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-/** In the order of `names`, which must be distinct. It never creates a topic, and needs no controller quorum. */
+/**
+ * In the order of `names`, which must be distinct. It never creates a topic, and needs no controller quorum.
+ */
 export async function summarizeTopics(
   context: Pick<OperationContext, 'admin' | 'brokerTimeoutMs'>,
   names: readonly string[],

@@ -5,7 +5,10 @@ import { isInternalTopic } from '@tidemark/core';
 import { formatPartition } from '../partitions/partition-names.ts';
 import { fetchOffsetRanges } from '../partitions/partition-selection.ts';
 
-/** The number of offsets from the first record of the producer's open transaction to the high watermark. Undefined if it is unknown. */
+/**
+ * The number of offsets from the first record of the producer's open transaction to the high watermark.
+ * Undefined if it is unknown.
+ */
 export type BlockedOffsets = (partition: TopicPartition, producerId: number) => number | undefined;
 
 /** Needs permission to read the topics. Skips internal topics, and partitions without a leader. */

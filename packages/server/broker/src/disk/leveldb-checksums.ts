@@ -1,6 +1,7 @@
-// Verifies the checksums of a LevelDB database before it is opened, because the library has no option for that. LevelDB would return damaged
-// values from a table, and would skip a damaged part of its write-ahead log and apply the writes after it. Contract: a database that passes
-// contains the result of a prefix of its writes. The formats are those of LevelDB's doc/log_format.md and doc/table_format.md.
+// Verifies the checksums of a LevelDB database before it is opened, because the library has no option for
+// that. LevelDB would return damaged values from a table, and would skip a damaged part of its write-ahead
+// log and apply the writes after it. Contract: a database that passes contains the result of a prefix of its
+// writes. The formats are those of LevelDB's doc/log_format.md and doc/table_format.md.
 
 import { FieldReader, MalformedRecord } from '@tidemark/codec';
 import { decodeUtf8, DiskError, type Disk } from '@tidemark/core';
@@ -18,9 +19,10 @@ const BLOCK_TRAILER_BYTES = 5;
 const FOOTER_BYTES = 48;
 
 /**
- * The database is at the root of `disk`, and `folder` is its path for errors. The caller has locked the data directory. The newest
- * write-ahead log is cut at its first invalid record, because a power failure can leave one among unsynced writes. The original is kept as
- * `NAME.damaged`. Rejects with EBADMSG if another file is damaged.
+ * The database is at the root of `disk`, and `folder` is its path for errors. The caller has locked the data
+ * directory. The newest write-ahead log is cut at its first invalid record, because a power failure can leave
+ * one among unsynced writes. The original is kept as `NAME.damaged`. Rejects with EBADMSG if another file is
+ * damaged.
  */
 export async function verifyChecksums(disk: Disk, folder: string): Promise<void> {
   const read = (name: string): Promise<Uint8Array | undefined> => readWholeFile(disk, name, MAX_FILE_BYTES);

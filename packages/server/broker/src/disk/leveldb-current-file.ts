@@ -1,5 +1,6 @@
-// Restores LevelDB's CURRENT file, which contains only the name of the manifest. LevelDB does not open a database with a damaged one. Without
-// one, it creates an empty database and deletes the files of the old one.
+// Restores LevelDB's CURRENT file, which contains only the name of the manifest. LevelDB does not open a
+// database with a damaged one. Without one, it creates an empty database and deletes the files of the old
+// one.
 
 import { decodeUtf8, DiskError, encodeUtf8, type Disk } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '@tidemark/log';
@@ -7,7 +8,10 @@ import { readWholeFile, replaceFile } from '@tidemark/log';
 const CURRENT = 'CURRENT';
 const MAX_CURRENT_BYTES = 1024 * 1024;
 
-/** The database is at the root of `disk`, and `folder` is its path for errors. Rejects with EBADMSG if the manifest cannot be determined. */
+/**
+ * The database is at the root of `disk`, and `folder` is its path for errors. Rejects with EBADMSG if the
+ * manifest cannot be determined.
+ */
 export async function restoreCurrentFile(disk: Disk, folder: string): Promise<void> {
   const names = (await disk.list('')).map(({ name }) => name);
   if (!names.some((name) => /^\d+\.(log|ldb)$/.test(name))) return;

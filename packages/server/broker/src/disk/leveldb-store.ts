@@ -1,9 +1,11 @@
-// LevelDbStore implements core's KeyValueStore with LevelDB. LevelDB runs calls on a thread pool in any order. This class starts a call only
-// when the previous one has taken effect, which preserves the callers' order. Queued writes are combined into one batch with one sync.
+// LevelDbStore implements core's KeyValueStore with LevelDB. LevelDB runs calls on a thread pool in any
+// order. This class starts a call only when the previous one has taken effect, which preserves the callers'
+// order. Queued writes are combined into one batch with one sync.
 //
-// After a write has failed for lack of disk space, LevelDB must not append to the same log file: a record after a partial record is lost at
-// the next start. The next write therefore reopens the database, which copies the readable part of that log into a new file and syncs it.
-// A write that finds no free file descriptor is repeated in the same way until it succeeds.
+// After a write has failed for lack of disk space, LevelDB must not append to the same log file: a record
+// after a partial record is lost at the next start. The next write therefore reopens the database, which
+// copies the readable part of that log into a new file and syncs it. A write that finds no free file
+// descriptor is repeated in the same way until it succeeds.
 //
 // Loading the library takes about 25 ms once. Opening a store with 10,000 small entries takes a few ms.
 
@@ -70,8 +72,9 @@ export class LevelDbStore implements KeyValueStore {
   }
 
   /**
-   * Opens the store in its own folder and creates the folder if needed. Throws ELOCKED if this or another process has the store open, and
-   * EBADMSG if its files are damaged. When this method resolves, the store is durable.
+   * Opens the store in its own folder and creates the folder if needed. Throws ELOCKED if this or another
+   * process has the store open, and EBADMSG if its files are damaged. When this method resolves, the store is
+   * durable.
    */
   static async open(folder: string): Promise<LevelDbStore> {
     const disk = new NodeDisk(folder);
@@ -221,8 +224,8 @@ export class LevelDbStore implements KeyValueStore {
       ),
     );
     const sync = gathered.some((waiting) => waiting.sync);
-    // The library ignores an empty batch, and LevelDB only syncs its log after a record. Deleting the empty key writes a record without any
-    // effect.
+    // The library ignores an empty batch, and LevelDB only syncs its log after a record. Deleting the empty
+    // key writes a record without any effect.
     if (operations.length === 0 && sync) operations.push({ type: 'del', key: EMPTY_KEY });
     try {
       if (this.#isOutdated) {

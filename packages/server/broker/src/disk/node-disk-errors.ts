@@ -1,5 +1,5 @@
-// Converts Node's errors into the Disk port's DiskError. Codes unknown to the port are mapped to a similar one or to EIO. The original
-// error is kept as the cause.
+// Converts Node's errors into the Disk port's DiskError. Codes unknown to the port are mapped to a similar
+// one or to EIO. The original error is kept as the cause.
 
 import { DiskError, type DiskErrorCode } from '@tidemark/core';
 

@@ -1,6 +1,7 @@
-// An open file of a NodeDisk. It uses a file descriptor and the callback API, because a small read or write takes 21 µs this way and 29 µs
-// with a FileHandle (Node 20). From 64 KiB on there is no difference. The descriptor is closed only when all operations on it have
-// finished: the system reuses its number immediately, so a late write could go to another file.
+// An open file of a NodeDisk. It uses a file descriptor and the callback API, because a small read or write
+// takes 21 µs this way and 29 µs with a FileHandle (Node 20). From 64 KiB on there is no difference. The
+// descriptor is closed only when all operations on it have finished: the system reuses its number
+// immediately, so a late write could go to another file.
 
 import { close, fdatasync, fstat, ftruncate, read, write, writev } from 'node:fs';
 import { DiskError, type DiskFile } from '@tidemark/core';
@@ -28,7 +29,8 @@ export class NodeDiskFile implements DiskFile {
   async read(into: Uint8Array, position: number): Promise<number> {
     this.#check('read', position);
     let done = 0;
-    // The kernel may return fewer bytes than requested before the end of the file, for example above 2 GiB or after a signal.
+    // The kernel may return fewer bytes than requested before the end of the file, for example above 2 GiB or
+    // after a signal.
     while (done < into.length) {
       const length = await this.#call<number>('read', (settled) =>
         read(this.#descriptor, into, done, into.length - done, position + done, settled),
@@ -44,7 +46,8 @@ export class NodeDiskFile implements DiskFile {
     const filled = parts.filter((part) => part.length > 0);
     const [first] = filled;
     if (first === undefined) return Promise.resolve(0);
-    // Even small writes use the thread pool. On the event loop, a write that hangs would keep the node from reporting its disk.
+    // Even small writes use the thread pool. On the event loop, a write that hangs would keep the node from
+    // reporting its disk.
     return this.#call<number>('write', (settled) => {
       if (filled.length === 1) write(this.#descriptor, first, 0, first.length, position, settled);
       else writev(this.#descriptor, filled, position, settled);

@@ -1,6 +1,7 @@
-// Locks a folder by keeping an empty LevelDB open in `<folder>/.lock`. Node has no API for fcntl locks, but LevelDB acquires one on its LOCK
-// file. The kernel releases it when the process exits for any reason, so that locks never become stale. LevelDB itself rejects a second
-// opener in the same process. Loading the library takes about 25 ms once, and opening the database about 4 ms.
+// Locks a folder by keeping an empty LevelDB open in `<folder>/.lock`. Node has no API for fcntl locks, but
+// LevelDB acquires one on its LOCK file. The kernel releases it when the process exits for any reason, so
+// that locks never become stale. LevelDB itself rejects a second opener in the same process. Loading the
+// library takes about 25 ms once, and opening the database about 4 ms.
 
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';

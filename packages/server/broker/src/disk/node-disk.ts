@@ -1,5 +1,6 @@
-// NodeDisk implements core's Disk on a folder of the file system. Paths that leave the folder are rejected before any system call. Symbolic
-// links inside the folder are followed, because only the operator can create them. Every failure is a DiskError.
+// NodeDisk implements core's Disk on a folder of the file system. Paths that leave the folder are rejected
+// before any system call. Symbolic links inside the folder are followed, because only the operator can create
+// them. Every failure is a DiskError.
 
 import { close, constants, fsync, open } from 'node:fs';
 import { lstat, mkdir, readdir, rename, rm, stat, unlink, utimes, statfs } from 'node:fs/promises';

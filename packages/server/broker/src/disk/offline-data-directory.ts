@@ -1,5 +1,5 @@
-// The data directory of a stopped node, for `tidemark quorum recover` and `rejoin`. It is locked while it is open, so the node cannot start
-// in between. Only `recover` and `rejoin` change it.
+// The data directory of a stopped node, for `tidemark quorum recover` and `rejoin`. It is locked while it is
+// open, so the node cannot start in between. Only `recover` and `rejoin` change it.
 
 import { constants } from 'node:fs';
 import { cp, mkdir, mkdtemp, open, readdir, rm } from 'node:fs/promises';
@@ -94,7 +94,10 @@ export class OfflineDataDirectory {
     return withStore(this.directory, isExcludedByRecovery);
   }
 
-  /** Copies the whole directory durably to `backup`, which must be empty or new, and then lets the node join at its next start. */
+  /**
+   * Copies the whole directory durably to `backup`, which must be empty or new, and then lets the node join
+   * at its next start.
+   */
   async rejoin(backup: string): Promise<void> {
     const target = resolve(backup);
     if (relative(this.directory, target).split(sep)[0] !== '..') {

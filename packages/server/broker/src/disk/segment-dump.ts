@@ -1,5 +1,6 @@
-// Decodes the files in a partition's folder for display: `.log`, `.index`, `.timeindex`, `.txnindex` and `.snapshot`, in Kafka's formats.
-// Only reads the files, so it can run while the server is running. Keeps one batch in memory. Reports damage as entries and continues where possible.
+// Decodes the files in a partition's folder for display: `.log`, `.index`, `.timeindex`, `.txnindex` and
+// `.snapshot`, in Kafka's formats. Only reads the files, so it can run while the server is running. Keeps one
+// batch in memory. Reports damage as entries and continues where possible.
 import { nodeCodecs } from '@tidemark/compression';
 import { ABORTED_TRANSACTION_BYTES, decodeProducerSnapshot, readAbortedTransaction } from '@tidemark/log';
 import {
@@ -114,7 +115,10 @@ export async function* dumpSegmentFile(
   }
 }
 
-/** Returns the base offset from the file name, e.g. 42 for `00000000000000000042.index`. Offsets in the indexes are relative to it. */
+/**
+ * Returns the base offset from the file name, e.g. 42 for `00000000000000000042.index`. Offsets in the
+ * indexes are relative to it.
+ */
 function baseOffsetOf(path: string): number {
   const digits = /^\d+/.exec(basename(path))?.[0];
   return digits === undefined ? 0 : Number(digits);

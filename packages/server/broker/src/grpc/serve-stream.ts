@@ -1,4 +1,5 @@
-// Runs the handler of a stream, whatever its transport: counts the stream, and ends it when the node shuts down.
+// Runs the handler of a stream, whatever its transport: counts the stream, and ends it when the node shuts
+// down.
 
 import { shuttingDownError, type MessageStream, type OnDenied, type StreamDefinition } from '@tidemark/api';
 import type { ProcessContext } from './grpc-context.ts';
@@ -32,8 +33,8 @@ export function serveStream<Context extends ProcessContext, Received, Sent>(
 const streamEnds = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Returns the callbacks that end the open streams when the node closes. They share one abort listener, because an event target scans all
- * its listeners on every add and remove, which is slow with 10,000 streams.
+ * Returns the callbacks that end the open streams when the node closes. They share one abort listener,
+ * because an event target scans all its listeners on every add and remove, which is slow with 10,000 streams.
  */
 function findEndings(closing: AbortSignal): Set<() => void> {
   const known = streamEnds.get(closing);

@@ -85,7 +85,9 @@ export function publicServiceNames(
   return PUBLIC_SERVICES.filter((name) => context.replicas !== undefined || !BROKER_SERVICES.has(name));
 }
 
-/** The services of a client listener. Nodes without the broker role do not serve those of `BROKER_SERVICES`. */
+/**
+ * The services of a client listener. Nodes without the broker role do not serve those of `BROKER_SERVICES`.
+ */
 export function clientServices(
   context: ProcessContext,
   health: HealthRegistry,

@@ -1,5 +1,5 @@
-// Serves a request of the API as a unary gRPC call: passes it on and converts thrown errors into a gRPC status. Bugs are reported to the
-// process.
+// Serves a request of the API as a unary gRPC call: passes it on and converts thrown errors into a gRPC
+// status. Bugs are reported to the process.
 
 import { randomBytes } from 'node:crypto';
 import type { handleUnaryCall, Metadata, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
@@ -17,8 +17,8 @@ import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
 
 /**
- * Converts a thrown error into a gRPC status. Anything other than an operating error is a bug: it is reported to `onFatal`, and the client
- * receives only a request id.
+ * Converts a thrown error into a gRPC status. Anything other than an operating error is a bug: it is reported
+ * to `onFatal`, and the client receives only a request id.
  */
 export function errorToGrpcStatus(
   context: Pick<ProcessContext, 'log' | 'onFatal'>,
@@ -94,8 +94,8 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
 }
 
 /**
- * Identifies a request in this node's log and in the response for an internal error. Uses the client's `x-request-id` if it is valid, or
- * else generates a random id when one is needed.
+ * Identifies a request in this node's log and in the response for an internal error. Uses the client's
+ * `x-request-id` if it is valid, or else generates a random id when one is needed.
  */
 const REQUEST_ID_KEY = 'x-request-id';
 

@@ -1,4 +1,5 @@
-// Connects to a CLIENT or KAFKA listener as a client would, up to the first response. It sends no credentials.
+// Connects to a CLIENT or KAFKA listener as a client would, up to the first response. It sends no
+// credentials.
 
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';

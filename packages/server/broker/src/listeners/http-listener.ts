@@ -1,12 +1,19 @@
-// The HTTP listener for operators: `/healthz` (the process runs and its disk responds), `/readyz` (the node serves and has caught up;
-// otherwise JSON with the reasons) and `/metrics` (Prometheus text format). All endpoints are read-only.
+// The HTTP listener for operators: `/healthz` (the process runs and its disk responds), `/readyz` (the node
+// serves and has caught up; otherwise JSON with the reasons) and `/metrics` (Prometheus text format). All
+// endpoints are read-only.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 
-/** Maximum number of connections. A new connection above the limit closes the one that has been idle the longest. */
+/**
+ * Maximum number of connections. A new connection above the limit closes the one that has been idle the
+ * longest.
+ */
 const MAX_CONNECTIONS = 256;
-/** Maximum number of different metrics pages in memory, up to a few MB each. Any number of connections can read the same page. */
+/**
+ * Maximum number of different metrics pages in memory, up to a few MB each. Any number of connections can
+ * read the same page.
+ */
 export const MAX_METRICS_PAGES = 8;
 /**
  * When `MAX_METRICS_PAGES` is reached, a new request gets the newest page if that page is younger than this.
@@ -29,8 +36,8 @@ export interface HttpListenerOptions {
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
   readonly onError: (cause: unknown) => void;
   /**
-   * Called when a connection cannot be accepted, for example because the process has no file descriptors left. The listener keeps accepting
-   * connections.
+   * Called when a connection cannot be accepted, for example because the process has no file descriptors
+   * left. The listener keeps accepting connections.
    */
   readonly onNotAccepted: (cause: Error) => void;
   /** Time to read a metrics page, in ms. Default: 10,000. */
@@ -89,7 +96,10 @@ export class HttpListener {
     await closed;
   }
 
-  /** At the limit, closes the least recently used connection, so that slow clients do not lock out health probes. */
+  /**
+   * At the limit, closes the least recently used connection, so that slow clients do not lock out health
+   * probes.
+   */
   #connected(socket: Socket): void {
     const [oldest] = this.#connections;
     if (this.#connections.size >= MAX_CONNECTIONS) {

@@ -1,5 +1,6 @@
-// The node's listening sockets. They are bound first, so that a port conflict is found before any data is touched, and so that the ports
-// are known when the broker registers. They start serving when the node is ready.
+// The node's listening sockets. They are bound first, so that a port conflict is found before any data is
+// touched, and so that the ports are known when the broker registers. They start serving when the node is
+// ready.
 
 import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
@@ -73,7 +74,10 @@ export interface ListenersOptions {
   readonly metrics: SecurityMetrics;
 }
 
-/** Memory for requests that are being received. CLIENT includes the Kafka protocol. Peers have a separate budget, so that client traffic cannot block traffic between nodes. */
+/**
+ * Memory for requests that are being received. CLIENT includes the Kafka protocol. Peers have a separate
+ * budget, so that client traffic cannot block traffic between nodes.
+ */
 export type ListenerMemoryPools = Readonly<
   Record<'CLIENT' | 'PEER', ReceiveMemory> & { openCalls: OpenCalls }
 >;
@@ -166,7 +170,10 @@ export class Listeners {
     this.#bound = bound;
   }
 
-  /** Binds all listeners or none. Throws `StartupError`. The HTTP listener responds immediately and reports that the node is starting. */
+  /**
+   * Binds all listeners or none. Throws `StartupError`. The HTTP listener responds immediately and reports
+   * that the node is starting.
+   */
   static async bind(options: ListenersOptions): Promise<Listeners> {
     const { config } = options;
     const bound: Bound[] = [];
@@ -250,8 +257,8 @@ export class Listeners {
   }
 
   /**
-   * Returns the current TLS certificate and trusted CAs for connections to peers. Call it for each connection, because the files can be
-   * reloaded. Undefined if the PEER listener does not use TLS.
+   * Returns the current TLS certificate and trusted CAs for connections to peers. Call it for each
+   * connection, because the files can be reloaded. Undefined if the PEER listener does not use TLS.
    */
   get peerTls(): (() => TlsMaterial) | undefined {
     const tls = this.#bound.find(({ listener }) => listener.kind === 'PEER')?.tls;
@@ -278,14 +285,18 @@ export class Listeners {
   }
 
   /**
-   * Called when the node withdraws because its disk hangs. Requests that wait for the disk end with their connection, so that clients do not
-   * wait for their timeout. Clients may connect again, and are then sent to other nodes.
+   * Called when the node withdraws because its disk hangs. Requests that wait for the disk end with their
+   * connection, so that clients do not wait for their timeout. Clients may connect again, and are then sent
+   * to other nodes.
    */
   disconnectClients(): void {
     for (const { grpc, kafka } of this.#clients) (grpc ?? kafka)?.disconnect();
   }
 
-  /** Closes the client listeners before the PEER listener, because pending client requests may need other nodes. */
+  /**
+   * Closes the client listeners before the PEER listener, because pending client requests may need other
+   * nodes.
+   */
   async closeClients(graceMs: number): Promise<void> {
     await Promise.all(this.#clients.map(async ({ grpc, kafka }) => (grpc ?? kafka)?.close(graceMs)));
   }
@@ -295,8 +306,8 @@ export class Listeners {
   }
 
   /**
-   * Stops accepting connections and lets pending calls finish for up to `graceMs`. The HTTP listener closes last, so that it can report the
-   * shutdown.
+   * Stops accepting connections and lets pending calls finish for up to `graceMs`. The HTTP listener closes
+   * last, so that it can report the shutdown.
    */
   async close(graceMs: number): Promise<void> {
     for (const { tls } of this.#bound) tls?.close();

@@ -1,6 +1,7 @@
-// Checks periodically whether a running node can still serve: it must be in contact with the controller and up to date with the metadata.
-// The result goes to `Readiness` and from there to `/readyz` and grpc.health.v1. An election, or a controller that is unavailable for less
-// than the session timeout, does not change the result. Otherwise every election would mark all nodes as not ready.
+// Checks periodically whether a running node can still serve: it must be in contact with the controller and
+// up to date with the metadata. The result goes to `Readiness` and from there to `/readyz` and
+// grpc.health.v1. An election, or a controller that is unavailable for less than the session timeout, does
+// not change the result. Otherwise every election would mark all nodes as not ready.
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { Clock, Timer } from '@tidemark/core';

@@ -1,6 +1,6 @@
-// Tracks whether the node is ready, and the reasons if not. grpc.health.v1 is for clients and load balancers: it reports whether the node
-// can serve requests. `/readyz` is for supervisors, which stop the next node when this one is ready: it also requires that the node has
-// caught up.
+// Tracks whether the node is ready, and the reasons if not. grpc.health.v1 is for clients and load balancers:
+// it reports whether the node can serve requests. `/readyz` is for supervisors, which stop the next node when
+// this one is ready: it also requires that the node has caught up.
 
 import type { HealthRegistry } from '@tidemark/grpc';
 import type { CatchUpTracker } from '@tidemark/node';

@@ -25,7 +25,10 @@ export class SocketListener {
     this.#acceptor.replaceTls(material);
   }
 
-  /** Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is EADDRINUSE, EACCES etc.). */
+  /**
+   * Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is
+   * EADDRINUSE, EACCES etc.).
+   */
   listen(host: string, port: number): Promise<number> {
     return this.#acceptor.listen(host, port);
   }

@@ -1,7 +1,8 @@
-// Keeps the throughput, latency and backlog of this broker for one hour in memory, for the charts of the console.
+// Keeps the throughput, latency and backlog of this broker for one hour in memory, for the charts of the
+// console.
 //
-// Contract: it has no timer and no samples unless it is enabled. Samples are taken at multiples of the interval on the wall clock, so that those of
-// different brokers can be added up.
+// Contract: it has no timer and no samples unless it is enabled. Samples are taken at multiples of the
+// interval on the wall clock, so that those of different brokers can be added up.
 
 import type { ActivityHistory, TrafficTotals } from '@tidemark/api';
 import { withTimeout } from '@tidemark/async';

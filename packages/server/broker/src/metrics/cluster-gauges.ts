@@ -7,7 +7,8 @@ import { singleSample, type AddGauge, type GaugeSample } from './gauge.ts';
 export function addClusterGauges(add: AddGauge, { metadata, config }: ProcessContext): void {
   const whenActive = (read: () => Iterable<GaugeSample>) => (): Iterable<GaugeSample> =>
     metadata.isActive ? read() : [];
-  // Caches the result of the pass over all partitions for the gauges of one scrape. The image object changes with every metadata change.
+  // Caches the result of the pass over all partitions for the gauges of one scrape. The image object changes
+  // with every metadata change.
   let evaluated:
     | { readonly image: unknown; readonly reports: number; readonly health: PartitionHealth }
     | undefined;

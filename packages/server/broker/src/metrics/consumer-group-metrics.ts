@@ -1,9 +1,10 @@
-// Metrics for each consumer group that this broker coordinates, with the names of kafka_exporter. Clients choose the group names, so the
-// number of groups is limited and omitted groups are counted. The values are collected during the scrape. Commits have no extra cost.
+// Metrics for each consumer group that this broker coordinates, with the names of kafka_exporter. Clients
+// choose the group names, so the number of groups is limited and omitted groups are counted. The values are
+// collected during the scrape. Commits have no extra cost.
 //
-// The coordinator has all committed offsets, but only the high watermarks of partitions for which it has an in-sync replica. For other
-// partitions it reports no lag, and no lag sum for the topic. The leaders' pages contain all high watermarks
-// (`kafka_topic_partition_current_offset`).
+// The coordinator has all committed offsets, but only the high watermarks of partitions for which it has an
+// in-sync replica. For other partitions it reports no lag, and no lag sum for the topic. The leaders' pages
+// contain all high watermarks (`kafka_topic_partition_current_offset`).
 
 import { setImmediate } from 'node:timers/promises';
 import { isBrokerContext, type BrokerContext, type NodeContext } from '@tidemark/api';

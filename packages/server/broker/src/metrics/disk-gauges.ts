@@ -1,4 +1,5 @@
-// Gauges for the disk of `log.dirs`. Contract: a scrape waits for the disk only briefly, because it has to report a disk that hangs.
+// Gauges for the disk of `log.dirs`. Contract: a scrape waits for the disk only briefly, because it has to
+// report a disk that hangs.
 
 import { setTimeout } from 'node:timers/promises';
 import type { LogDirSpace } from '@tidemark/api';

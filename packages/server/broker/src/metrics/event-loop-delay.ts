@@ -1,4 +1,5 @@
-// Gauges for the event loop delay since the last scrape. Measurement starts with the node, so that the first scrape has data.
+// Gauges for the event loop delay since the last scrape. Measurement starts with the node, so that the first
+// scrape has data.
 
 import { monitorEventLoopDelay, type IntervalHistogram } from 'node:perf_hooks';
 import type { AddGauge } from './gauge.ts';

@@ -1,4 +1,5 @@
-// Totals over the groups that this broker coordinates. `consumer-group-metrics.ts` has the metrics for each group.
+// Totals over the groups that this broker coordinates. `consumer-group-metrics.ts` has the metrics for each
+// group.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
 import { singleSample, type AddGauge } from './gauge.ts';

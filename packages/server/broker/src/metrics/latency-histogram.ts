@@ -1,4 +1,5 @@
-// A latency histogram in plain arrays, because every request updates it. It is formatted as text only during a scrape.
+// A latency histogram in plain arrays, because every request updates it. It is formatted as text only during
+// a scrape.
 
 /** Upper bounds in seconds: 0.5 ms to 30 s, which is the default timeout of a produce request. */
 export const LATENCY_BOUNDS_SECONDS = [
@@ -31,7 +32,9 @@ export class LatencyHistogram {
     return [...this.#buckets];
   }
 
-  /** Returns the samples of the metric family `name`. `label` is empty or a single pair such as `rpc="Fetch"`. */
+  /**
+   * Returns the samples of the metric family `name`. `label` is empty or a single pair such as `rpc="Fetch"`.
+   */
   rows(name: string, label: string): readonly string[] {
     const labels = label === '' ? '' : `{${label}}`;
     const before = label === '' ? '' : `${label},`;

@@ -1,6 +1,6 @@
-// The Prometheus page. Uses the metric names and labels of kafka_exporter where they exist, so that Kafka dashboards work. Gauges are read
-// during the scrape. Cluster-wide metrics are reported only by the active controller, so that sums over all nodes are correct. Other nodes
-// list them without values.
+// The Prometheus page. Uses the metric names and labels of kafka_exporter where they exist, so that Kafka
+// dashboards work. Gauges are read during the scrape. Cluster-wide metrics are reported only by the active
+// controller, so that sums over all nodes are correct. Other nodes list them without values.
 
 import type * as PromClientModule from 'prom-client';
 import type { TcpNetwork } from '@tidemark/net';
@@ -38,7 +38,10 @@ export interface MetricsSources extends NodeGaugeSources {
   readonly network: TcpNetwork;
 }
 
-/** Excluded from prom-client's default metrics: gauges named like counters, and the event loop lag, which `EventLoopDelay` measures. */
+/**
+ * Excluded from prom-client's default metrics: gauges named like counters, and the event loop lag, which
+ * `EventLoopDelay` measures.
+ */
 const UNWANTED = /^nodejs_(active_|eventloop_lag_)/;
 
 export class MetricsPage {
@@ -69,7 +72,8 @@ export class MetricsPage {
   }
 
   async #render(): Promise<{ readonly contentType: string; readonly text: string }> {
-    // Node's own metrics are collected from the first scrape on, so that nodes without monitoring do not pay for them.
+    // Node's own metrics are collected from the first scrape on, so that nodes without monitoring do not pay
+    // for them.
     this.#registry ??= this.#load();
     const registry = await this.#registry;
     const { context, storage, replication, network } = this.#sources;
@@ -118,7 +122,8 @@ function gaugeAdder(client: PromClient, registry: Registry): AddGauge {
       async collect() {
         const readings = await read();
         this.reset();
-        // After a reset, a gauge without labels has the value 0. It is removed, so that a gauge without a reading has no sample.
+        // After a reset, a gauge without labels has the value 0. It is removed, so that a gauge without a
+        // reading has no sample.
         if (labelNames.length === 0) this.remove();
         for (const { labels, value } of readings) this.set(labels, value);
       },

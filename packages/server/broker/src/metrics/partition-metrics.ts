@@ -1,6 +1,7 @@
-// Metrics for each partition, unless there are more than `metrics.max.partitions`. Metrics with Kafka's names are reported only by the
-// leader, so that sums over all nodes count each partition once. The active controller reports partitions without a leader. The event loop
-// runs between two metric families, so that a page with 10,000 partitions does not delay requests.
+// Metrics for each partition, unless there are more than `metrics.max.partitions`. Metrics with Kafka's names
+// are reported only by the leader, so that sums over all nodes count each partition once. The active
+// controller reports partitions without a leader. The event loop runs between two metric families, so that a
+// page with 10,000 partitions does not delay requests.
 
 import { setImmediate } from 'node:timers/promises';
 import { NO_LEADER } from '@tidemark/controller';
@@ -132,7 +133,8 @@ const HELD: readonly Family<HeldReplica>[] = [
 ];
 
 /**
- * The largest number of records that a follower is missing. A follower that has not contacted the leader yet counts as missing all records.
+ * The largest number of records that a follower is missing. A follower that has not contacted the leader yet
+ * counts as missing all records.
  */
 export function followerLag({ roleState, logEndOffset, localLogStartOffset }: ReplicaDescription): number {
   if (roleState.role !== 'leader') return 0;

@@ -1,4 +1,5 @@
-// Metrics for the message queues to other nodes. There is one label value for each node that this node has sent messages to.
+// Metrics for the message queues to other nodes. There is one label value for each node that this node has
+// sent messages to.
 
 import type { PeerQueueStats, TcpNetwork } from '@tidemark/net';
 import type { PrometheusWriter } from './prometheus-writer.ts';

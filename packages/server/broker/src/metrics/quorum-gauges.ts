@@ -1,4 +1,5 @@
-// Gauges for this node's view of the metadata quorum. The names are Tidemark's own, because Kafka exposes these metrics only through JMX.
+// Gauges for this node's view of the metadata quorum. The names are Tidemark's own, because Kafka exposes
+// these metrics only through JMX.
 
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import { singleSample, type AddGauge } from './gauge.ts';

@@ -1,5 +1,5 @@
-// Metrics for the stages of produce requests, ISR changes and reads from followers. The replica manager reports each stage once for every
-// request and partition.
+// Metrics for the stages of produce requests, ISR changes and reads from followers. The replica manager
+// reports each stage once for every request and partition.
 
 import type { BrokerId } from '@tidemark/core';
 import type { IsrChange, ProduceStage, ReplicaObserver } from '@tidemark/replica';

@@ -1,4 +1,5 @@
-// Metrics for each RPC: requests, bytes, errors and latencies. The set of RPC names is small and fixed, which limits the number of labels.
+// Metrics for each RPC: requests, bytes, errors and latencies. The set of RPC names is small and fixed, which
+// limits the number of labels.
 
 import { LatencyHistogram } from './latency-histogram.ts';
 import type { PrometheusWriter, MetricType } from './prometheus-writer.ts';

@@ -1,5 +1,5 @@
-// Counts authentications, rejected calls and throttled calls. Each rejection reason is reported from the start, even if its count is 0.
-// Also reports when the certificates in use expire.
+// Counts authentications, rejected calls and throttled calls. Each rejection reason is reported from the
+// start, even if its count is 0. Also reports when the certificates in use expire.
 
 import type { ReloadingTls } from '../security/reloading-tls.ts';
 import type { PrometheusWriter } from './prometheus-writer.ts';

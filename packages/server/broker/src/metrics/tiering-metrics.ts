@@ -1,4 +1,5 @@
-// Metrics of tiered storage and backups. Each broker reports the partitions that it leads, so that sums over all nodes are correct.
+// Metrics of tiered storage and backups. Each broker reports the partitions that it leads, so that sums over
+// all nodes are correct.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
 import { isInternalTopic } from '@tidemark/core';

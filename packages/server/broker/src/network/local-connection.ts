@@ -1,7 +1,8 @@
 // Connects a client in this process to the handlers of this node, without HTTP/2.
 //
-// Contract: a call passes the same ACLs, quotas and codecs as one that another node forwards, and fails with the
-// same errors. Each message takes a turn of the event loop, so a busy client cannot starve sockets and timers.
+// Contract: a call passes the same ACLs, quotas and codecs as one that another node forwards, and fails with
+// the same errors. Each message takes a turn of the event loop, so a busy client cannot starve sockets and
+// timers.
 
 import { Metadata } from '@grpc/grpc-js';
 import { runRequest, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';

@@ -1,7 +1,7 @@
 // A stream between a client in this process and a handler of this node.
 //
-// Contract: messages arrive in order, and never during the call that sends them. They are serialized as on the
-// network, because that fills in defaults and copies bytes that the sender reuses.
+// Contract: messages arrive in order, and never during the call that sends them. They are serialized as on
+// the network, because that fills in defaults and copies bytes that the sender reuses.
 
 import type { Caller, MessageStream } from '@tidemark/api';
 import type { CallStream } from '@tidemark/client/internal';

@@ -1,6 +1,7 @@
-// gRPC calls from one node to another on behalf of clients, over the PEER listener. Unlike CLIENT listeners, it is reachable for every node,
-// and both sides know that the other one is a node. So the receiving node trusts the identity of the client that the calling node has
-// determined, and checks its permissions and quotas as if the client had called directly.
+// gRPC calls from one node to another on behalf of clients, over the PEER listener. Unlike CLIENT listeners,
+// it is reachable for every node, and both sides know that the other one is a node. So the receiving node
+// trusts the identity of the client that the calling node has determined, and checks its permissions and
+// quotas as if the client had called directly.
 //
 // All calls to a node share one HTTP/2 connection, whatever the number of clients.
 
@@ -47,7 +48,10 @@ export interface PeerCallsOptions {
 }
 
 export class PeerCalls {
-  /** Connects a client that runs in this node to the others, with the identity and the permissions of `caller`. */
+  /**
+   * Connects a client that runs in this node to the others, with the identity and the permissions of
+   * `caller`.
+   */
   readonly access: (caller: Caller) => ClusterAccess;
   readonly defer = new TurnQueue().add;
   readonly #options: PeerCallsOptions;

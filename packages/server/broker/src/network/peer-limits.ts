@@ -1,5 +1,6 @@
-// Size limits for messages between nodes. The send queue and the receiving listener must accept every message that a leader can create,
-// regardless of the limits for clients. A rejected message would be recreated and rejected forever, and the follower would never catch up.
+// Size limits for messages between nodes. The send queue and the receiving listener must accept every message
+// that a leader can create, regardless of the limits for clients. A rejected message would be recreated and
+// rejected forever, and the follower would never catch up.
 
 import { brokerConfigs, type BrokerConfig } from '@tidemark/config';
 
@@ -10,8 +11,8 @@ const USUAL_QUEUE_BYTES = 64 * MIB;
 const FRAME_BYTES = MIB;
 
 /**
- * Maximum size of a message between nodes, in bytes. A message ends with the read that fills it. Each read returns at least one batch,
- * which can be as large as the largest produce request.
+ * Maximum size of a message between nodes, in bytes. A message ends with the read that fills it. Each read
+ * returns at least one batch, which can be as large as the largest produce request.
  */
 export function largestPeerMessageBytes(config: BrokerConfig): number {
   const name = 'socket.request.max.bytes';
@@ -26,7 +27,10 @@ export function peerMessageBytes(config: BrokerConfig, batchBytes: number): numb
   return config.get('replica.fetch.response.max.bytes') + largestReadBytes + FRAME_BYTES;
 }
 
-/** Limit for the queue to one node and lane, in bytes. Messages above it are dropped, and the protocols above send them again. */
+/**
+ * Limit for the queue to one node and lane, in bytes. Messages above it are dropped, and the protocols above
+ * send them again.
+ */
 export function peerQueueBytes(config: BrokerConfig): number {
   return Math.max(USUAL_QUEUE_BYTES, largestPeerMessageBytes(config));
 }

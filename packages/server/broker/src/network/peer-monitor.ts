@@ -1,5 +1,5 @@
-// Ends the calls of all clients in this process to a broker as soon as the controller has fenced it. A remote client
-// has to watch other brokers for that, whereas this node has the metadata itself.
+// Ends the calls of all clients in this process to a broker as soon as the controller has fenced it. A remote
+// client has to watch other brokers for that, whereas this node has the metadata itself.
 
 import { clientEndpoint } from '@tidemark/api';
 import {

@@ -1,5 +1,6 @@
-// Opens the network to the other nodes and serves the PEER listener. If it uses TLS, both sides check that the other one's certificate
-// belongs to a node. A client certificate from the same CA is not sufficient (in CVE-2018-1288, a client could pose as a broker).
+// Opens the network to the other nodes and serves the PEER listener. If it uses TLS, both sides check that
+// the other one's certificate belongs to a node. A client certificate from the same CA is not sufficient (in
+// CVE-2018-1288, a client could pose as a broker).
 
 import type { Socket } from 'node:net';
 import type { Logger } from 'pino';

@@ -1,5 +1,5 @@
-// Runs the messages of local calls in order, but only some in each turn of the event loop. Thousands of streams
-// can wake at once, and a node that reads no socket meanwhile misses its heartbeats and is fenced.
+// Runs the messages of local calls in order, but only some in each turn of the event loop. Thousands of
+// streams can wake at once, and a node that reads no socket meanwhile misses its heartbeats and is fenced.
 
 const MAX_PER_TURN = 32;
 

@@ -12,7 +12,10 @@ export function backupCipherOf(config: BrokerConfig): Cipher | undefined {
   return secret === '' ? undefined : secretCipher(secret);
 }
 
-/** Sends no request, so a broker also starts while its store is down. The store holds no resources until its first call. */
+/**
+ * Sends no request, so a broker also starts while its store is down. The store holds no resources until its
+ * first call.
+ */
 export async function brokerObjectStore(
   config: BrokerConfig,
   environment: NodeJS.ProcessEnv = {},

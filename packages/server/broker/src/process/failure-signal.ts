@@ -1,4 +1,5 @@
-// Signals the first fatal failure, such as a bug or a failed disk. This class logs the failure. The owner must shut the process down.
+// Signals the first fatal failure, such as a bug or a failed disk. This class logs the failure. The owner
+// must shut the process down.
 
 import type { Logger } from 'pino';
 

@@ -1,4 +1,5 @@
-// Divides the file descriptors of the process between log files, clients, and the rest, such as connections between nodes.
+// Divides the file descriptors of the process between log files, clients, and the rest, such as connections
+// between nodes.
 
 import { readFileSync } from 'node:fs';
 
@@ -11,7 +12,10 @@ const MAX_RESERVED = 1_000;
 /** Fraction of the open-files limit that the log directory may use. */
 const LOG_FILES = 0.25;
 
-/** The maximum number of descriptors for the log directory. Undefined if the limit of the process is not known. */
+/**
+ * The maximum number of descriptors for the log directory. Undefined if the limit of the process is not
+ * known.
+ */
 export function maxLogDescriptors(limits: string): number | undefined {
   const limit = openFilesLimit(limits);
   return limit === undefined ? undefined : Math.max(4, Math.floor(limit * LOG_FILES));

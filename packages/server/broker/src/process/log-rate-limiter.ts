@@ -1,6 +1,7 @@
-// Limits repeated log lines. Of lines with the same level and message, only the first few in a time window are written. The number of
-// suppressed lines is logged at the end of the window. Other fields are not compared. To bound the memory, at most `MAX_MESSAGES` different
-// messages are tracked in a window; further messages are not limited.
+// Limits repeated log lines. Of lines with the same level and message, only the first few in a time window
+// are written. The number of suppressed lines is logged at the end of the window. Other fields are not
+// compared. To bound the memory, at most `MAX_MESSAGES` different messages are tracked in a window; further
+// messages are not limited.
 
 export interface LogRateLimits {
   readonly windowMs: number;
@@ -26,8 +27,8 @@ export class LogRateLimiter {
   }
 
   /**
-   * Returns whether the line may be written. If lines are suppressed, `summary` is called once at the end of the window. The timer does not
-   * keep the process alive.
+   * Returns whether the line may be written. If lines are suppressed, `summary` is called once at the end of
+   * the window. The timer does not keep the process alive.
    */
   admits(level: number, message: string, summary: (withheld: number) => void): boolean {
     const key = `${level} ${message}`;

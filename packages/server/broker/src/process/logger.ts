@@ -1,5 +1,6 @@
-// The process log: JSON lines on stderr, which keeps stdout free for results. Repeated lines are limited (`log-rate-limiter.ts`), except for
-// fatal errors, the levels debug and trace, and lines with the field `audit`.
+// The process log: JSON lines on stderr, which keeps stdout free for results. Repeated lines are limited
+// (`log-rate-limiter.ts`), except for fatal errors, the levels debug and trace, and lines with the field
+// `audit`.
 
 import { destination, pino, type DestinationStream, type Logger } from 'pino';
 import { LogRateLimiter, type LogRateLimits } from './log-rate-limiter.ts';

@@ -1,5 +1,5 @@
-// Lowers the defaults of buffers and caches until they fit into the memory limit beside the heap.
-// Contract: an explicit setting never changes, no default grows, and the result passes the rules of the configuration.
+// Lowers the defaults of buffers and caches until they fit into the memory limit beside the heap. Contract:
+// an explicit setting never changes, no default grows, and the result passes the rules of the configuration.
 
 import type { BrokerConfig } from '@tidemark/config';
 import { heapLimitBytes, YOUNG_BYTES } from './heap-watch.ts';
@@ -72,7 +72,9 @@ const heapShares = {
 type BufferName = keyof typeof buffers;
 type HeapShareName = keyof typeof heapShares;
 
-/** Returns `config` with the largest defaults that fit, or with the minimums if none do. Sizes are in bytes. */
+/**
+ * Returns `config` with the largest defaults that fit, or with the minimums if none do. Sizes are in bytes.
+ */
 export function withMemoryDefaults(
   config: BrokerConfig,
   limitBytes = memoryShareBytes(config),

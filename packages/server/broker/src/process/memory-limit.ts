@@ -1,5 +1,6 @@
-// Finds out how much memory the process may use. `process.constrainedMemory` reads only the process's own control group, but the limit of
-// every group above it applies too, for example that of a systemd slice or a pod.
+// Finds out how much memory the process may use. `process.constrainedMemory` reads only the process's own
+// control group, but the limit of every group above it applies too, for example that of a systemd slice or a
+// pod.
 
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';

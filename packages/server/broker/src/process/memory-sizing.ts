@@ -1,5 +1,5 @@
-// Checks at startup whether the configured buffer limits fit into the available memory, and logs a warning if not. Otherwise the kernel
-// could kill a container under load without any message in the log.
+// Checks at startup whether the configured buffer limits fit into the available memory, and logs a warning if
+// not. Otherwise the kernel could kill a container under load without any message in the log.
 
 import type { Logger } from 'pino';
 import { maxThrottledBytes, STREAM_MEMORY_SHARES } from '@tidemark/api';
@@ -21,7 +21,8 @@ const METRICS_PAGE_BYTES = 2 * MIB;
 const OTHER_BROKERS = 2;
 
 /**
- * The maximum size of each part, in bytes, as explained in docs/reference/memory.md. Every new buffer with a limit must be added here.
+ * The maximum size of each part, in bytes, as explained in docs/reference/memory.md. Every new buffer with a
+ * limit must be added here.
  */
 export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readonly<Record<string, number>> {
   const requests = config.get('queued.max.request.bytes');

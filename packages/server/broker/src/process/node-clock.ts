@@ -1,6 +1,7 @@
-// NodeClock implements core's Clock with Node's timers. Node's own timers can fire out of order and up to 1 ms early, because Node keeps
-// one list for each duration and rounds to whole milliseconds. Here a heap defines the order, the monotonic clock decides when a timer is
-// due, and a single Node timer wakes the process.
+// NodeClock implements core's Clock with Node's timers. Node's own timers can fire out of order and up to 1
+// ms early, because Node keeps one list for each duration and rounds to whole milliseconds. Here a heap
+// defines the order, the monotonic clock decides when a timer is due, and a single Node timer wakes the
+// process.
 
 import { performance } from 'node:perf_hooks';
 import { type Clock, MAX_TIMER_MS, type Timer } from '@tidemark/core';
@@ -67,7 +68,8 @@ export class NodeClock implements Clock {
     const delayMs = first.dueMs - (nowMs ?? performance.now());
     // setTimeout waits at least 1 ms. A timer that is already due uses setImmediate instead.
     if (delayMs <= 0) this.#immediate = setImmediate(this.#onImmediate);
-    // An early wake-up is harmless, because it only reschedules. Only a wake-up after the first entry's due time must be replaced.
+    // An early wake-up is harmless, because it only reschedules. Only a wake-up after the first entry's due
+    // time must be replaced.
     else if (first.dueMs < this.#timeoutDueMs) {
       clearTimeout(this.#timeout);
       this.#timeout = setTimeout(this.#onTimeout, Math.min(Math.ceil(delayMs), MAX_TIMER_MS));
@@ -86,7 +88,8 @@ export class NodeClock implements Clock {
   };
 
   #runDue(): void {
-    // Timers set by these callbacks run in the next turn. Otherwise a chain of timers could block the event loop.
+    // Timers set by these callbacks run in the next turn. Otherwise a chain of timers could block the event
+    // loop.
     const nowMs = performance.now();
     const newest = this.#order;
     this.#running = true;

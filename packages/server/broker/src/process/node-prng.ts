@@ -1,5 +1,6 @@
-// NodePrng implements core's Prng with the operating system's generator. It fetches random bytes in blocks, because a system call for 4
-// bytes costs as much as one for thousands. Returned bytes are copies, not views of the block.
+// NodePrng implements core's Prng with the operating system's generator. It fetches random bytes in blocks,
+// because a system call for 4 bytes costs as much as one for thousands. Returned bytes are copies, not views
+// of the block.
 
 import { randomFillSync } from 'node:crypto';
 import { randomBelow, type Prng } from '@tidemark/core';

@@ -1,5 +1,6 @@
-// Ends the process, also while its disk hangs. `process.exit` waits for the threads of Node's pool. If one of them is stuck in a system call,
-// the process would keep its sockets open without responding, and ignore further signals.
+// Ends the process, also while its disk hangs. `process.exit` waits for the threads of Node's pool. If one of
+// them is stuck in a system call, the process would keep its sockets open without responding, and ignore
+// further signals.
 
 import type { Logger } from 'pino';
 import type { DiskStatus } from '@tidemark/node';

@@ -1,8 +1,9 @@
-// Implements `tidemark server`: loads the configuration, runs one broker, and handles signals and the exit code. This is the only place
-// that catches bugs, in order to log them before the process exits.
+// Implements `tidemark server`: loads the configuration, runs one broker, and handles signals and the exit
+// code. This is the only place that catches bugs, in order to log them before the process exits.
 //
-// Exit codes: 0 after SIGTERM or SIGINT, even during startup; 1 if the node refuses to start or its disk has failed; 70 (EX_SOFTWARE) for a
-// bug. If the disk hangs, the process ends with SIGKILL instead; see `process-exit.ts`.
+// Exit codes: 0 after SIGTERM or SIGINT, even during startup; 1 if the node refuses to start or its disk has
+// failed; 70 (EX_SOFTWARE) for a bug. If the disk hangs, the process ends with SIGKILL instead; see
+// `process-exit.ts`.
 
 import { setFlagsFromString } from 'node:v8';
 import {
@@ -20,7 +21,9 @@ import { ProcessExit } from './process-exit.ts';
 import { startBroker, type BrokerOptions, type RunningBroker } from './start-broker.ts';
 
 export interface ServerOptions extends ConfigInputs, Pick<BrokerOptions, 'onListening'> {
-  /** Print one line of JSON on stdout when the node is ready: node id, cluster id and addresses by listener. */
+  /**
+   * Print one line of JSON on stdout when the node is ready: node id, cluster id and addresses by listener.
+   */
   readonly announce?: boolean;
   /**
    * If true, a second signal does not interrupt the shutdown. A supervised broker can receive a signal twice:
@@ -38,7 +41,10 @@ const EXIT_BUG = 70;
 const STARTED_MS = 10_000;
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 
-/** Runs until a signal arrives and returns the exit code. Exits the process directly after a fatal failure. Never throws. */
+/**
+ * Runs until a signal arrives and returns the exit code. Exits the process directly after a fatal failure.
+ * Never throws.
+ */
 export async function runServer(options: ServerOptions): Promise<number> {
   const resolved = resolveConfig(brokerConfigs, options);
   if (!resolved.ok) return reject(describeProblems(resolved.problems));
@@ -73,8 +79,8 @@ export async function runServer(options: ServerOptions): Promise<number> {
     });
     const first = await Promise.race([starting, stopped]);
     if (first === 'signal') {
-      // The node may be waiting for other nodes indefinitely. It has not served any requests, and its files are in the same state as after
-      // a crash.
+      // The node may be waiting for other nodes indefinitely. It has not served any requests, and its files
+      // are in the same state as after a crash.
       log.info('stopped before it was ready');
       return exit.now(0);
     }
@@ -92,7 +98,8 @@ export async function runServer(options: ServerOptions): Promise<number> {
   const optimizing = setTimeout(optimizeSooner, STARTED_MS);
   const cause = await Promise.race([stopped, broker.failed]);
   if (cause !== 'signal') {
-    // Exit without flushing or closing anything: after a failed fsync or a bug, the state in memory cannot be trusted.
+    // Exit without flushing or closing anything: after a failed fsync or a bug, the state in memory cannot be
+    // trusted.
     return exit.now(exitCodeOf(cause));
   }
   clearTimeout(optimizing);
@@ -114,8 +121,8 @@ export async function runServer(options: ServerOptions): Promise<number> {
 }
 
 /**
- * Node 20 optimizes a function only after it has run for a long time: a broker that receives 2,000 records per second spends minutes in slow
- * code. Newer versions count calls instead.
+ * Node 20 optimizes a function only after it has run for a long time: a broker that receives 2,000 records
+ * per second spends minutes in slow code. Newer versions count calls instead.
  */
 function optimizeSooner(): void {
   if (Number(process.versions.node.split('.')[0]) < 22) setFlagsFromString('--interrupt-budget=10000');
@@ -136,7 +143,10 @@ function reject(line: string): number {
   return EXIT_REJECTED;
 }
 
-/** Resolves on the first SIGTERM or SIGINT. The second one exits the process immediately, unless it `isSupervised`. */
+/**
+ * Resolves on the first SIGTERM or SIGINT. The second one exits the process immediately, unless it
+ * `isSupervised`.
+ */
 function signalled(exit: ProcessExit, isSupervised: boolean): Promise<'signal'> {
   return new Promise((resolve) => {
     let seen = false;

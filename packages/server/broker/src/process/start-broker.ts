@@ -1,5 +1,6 @@
-// The composition root of the server process: binds the listeners, opens a node with the ports of this machine, and serves clients. It does
-// not read the environment, set exit codes or handle signals. This is up to the caller.
+// The composition root of the server process: binds the listeners, opens a node with the ports of this
+// machine, and serves clients. It does not read the environment, set exit codes or handle signals. This is up
+// to the caller.
 
 import { join, resolve } from 'node:path';
 import type { Tracer } from '@opentelemetry/api';
@@ -60,9 +61,14 @@ export interface BrokerOptions {
   readonly diskAt?: (folder: string) => Disk;
   /** Opens the metadata store in a folder. Default: LevelDB. */
   readonly storeAt?: (folder: string) => Promise<KeyValueStore>;
-  /** Called with the cause of a fatal failure, like `RunningBroker.failed`. If the node is still starting, its start may never end. */
+  /**
+   * Called with the cause of a fatal failure, like `RunningBroker.failed`. If the node is still starting, its
+   * start may never end.
+   */
   readonly onFailure?: (cause: unknown) => void;
-  /** Called before the first disk operation and when the disk's state changes, always with the same object. */
+  /**
+   * Called before the first disk operation and when the disk's state changes, always with the same object.
+   */
   readonly onDisk?: (status: DiskStatus) => void;
   /** Called when the ports are bound, before the node joins the quorum, with `host:port` by listener name. */
   readonly onListening?: (addresses: Readonly<Record<string, string>>) => void;
@@ -76,12 +82,13 @@ export interface RunningBroker {
   /** `host:port` by listener name. */
   readonly addresses: Readonly<Record<string, string>>;
   /**
-   * Resolves with the cause of a fatal failure, such as a bug or a failed disk. The caller must then close the node and exit the process.
+   * Resolves with the cause of a fatal failure, such as a bug or a failed disk. The caller must then close
+   * the node and exit the process.
    */
   readonly failed: Promise<unknown>;
   /**
-   * Completes pending requests, flushes the logs and closes the folder cleanly. `graceMs` limits the time for pending calls. Default:
-   * 5,000.
+   * Completes pending requests, flushes the logs and closes the folder cleanly. `graceMs` limits the time for
+   * pending calls. Default: 5,000.
    */
   close(graceMs?: number): Promise<void>;
 }

@@ -1,5 +1,5 @@
-// Implements `BatchWorker` with one thread, which starts with the first task and ends when it is idle. If the thread fails, only its current task
-// fails. The others continue on a new thread.
+// Implements `BatchWorker` with one thread, which starts with the first task and ends when it is idle. If the
+// thread fails, only its current task fails. The others continue on a new thread.
 
 import { failure, type Clock, type Timer } from '@tidemark/core';
 import { DEFAULT_INLINE_BYTES, type BatchWorker, type FinishedTask } from '@tidemark/log';
@@ -64,7 +64,8 @@ export class ThreadBatchWorker implements BatchWorker {
     while (this.#sent < this.#queue.length && this.#sentBytes < MAX_SENT_BYTES) {
       const { task } = this.#queue[this.#sent]!;
       try {
-        // The batch is a view of memory that belongs to the caller. Posting the view would copy all of that memory.
+        // The batch is a view of memory that belongs to the caller. Posting the view would copy all of that
+        // memory.
         const batch = new Uint8Array(task.batch);
         (this.#thread ??= this.#start()).postMessage({ ...task, batch }, [batch.buffer]);
         this.#sent += 1;

@@ -45,9 +45,9 @@ export class AuthenticationThrottle {
   );
 
   /**
-   * `credentialsOf` returns the credentials currently accepted for the user, as a list of constant length with undefined for missing ones.
-   * Failures before a change of the credentials are discarded. Otherwise clients with the old password would lock out a user with a new
-   * one.
+   * `credentialsOf` returns the credentials currently accepted for the user, as a list of constant length
+   * with undefined for missing ones. Failures before a change of the credentials are discarded. Otherwise
+   * clients with the old password would lock out a user with a new one.
    */
   constructor(clock: Clock, delayMs: number, credentialsOf: (user: string) => readonly unknown[]) {
     this.#clock = clock;
@@ -82,7 +82,10 @@ export class AuthenticationThrottle {
     if (window?.failures === 0 && window.passwords.size === 0) this.#windows.delete(key);
   }
 
-  /** Records a failure, with the digest of the password if that is known. Resolves when the error may be returned. */
+  /**
+   * Records a failure, with the digest of the password if that is known. Resolves when the error may be
+   * returned.
+   */
   failed(address: string, user: string, digest?: string): Promise<void> {
     const window = this.#openWindow(address, user);
     if (digest === undefined) window.failures += 1;

@@ -1,5 +1,5 @@
-// Identifies the client of a call by its TLS certificate or its `authorization` header. Listeners that require
-// authentication reject unknown clients, except on open calls.
+// Identifies the client of a call by its TLS certificate or its `authorization` header. Listeners that
+// require authentication reject unknown clients, except on open calls.
 
 import type { Caller, ClientConnections } from '@tidemark/api';
 import { ANONYMOUS, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/config';

@@ -1,5 +1,5 @@
-// The security gate of a client listener: identifies the client of every call and rejects unauthenticated ones. The request's own access rule
-// is checked by `api`.
+// The security gate of a client listener: identifies the client of every call and rejects unauthenticated
+// ones. The request's own access rule is checked by `api`.
 
 import { TidemarkError } from '@tidemark/core';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';

@@ -1,4 +1,5 @@
-// The identity of a client in the calls that a node makes for it. Only other nodes can connect to the PEER listener, which receives them.
+// The identity of a client in the calls that a node makes for it. Only other nodes can connect to the PEER
+// listener, which receives them.
 
 import type { Caller } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';

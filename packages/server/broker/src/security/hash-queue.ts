@@ -1,5 +1,5 @@
-// Limits the hashing of passwords, which any client can ask for and which shares Node's thread pool with the disk.
-// Contract: calls with the same password share one hash, and addresses take turns.
+// Limits the hashing of passwords, which any client can ask for and which shares Node's thread pool with the
+// disk. Contract: calls with the same password share one hash, and addresses take turns.
 
 import { Semaphore } from '@tidemark/async';
 

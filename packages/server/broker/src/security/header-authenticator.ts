@@ -1,5 +1,5 @@
-// Authenticates a gRPC call by its `authorization` header: a password (Basic, RFC 7617), or a token of AuthService
-// or of an identity provider (Bearer, RFC 6750).
+// Authenticates a gRPC call by its `authorization` header: a password (Basic, RFC 7617), or a token of
+// AuthService or of an identity provider (Bearer, RFC 6750).
 
 import { errorDetail } from '@tidemark/messages';
 import type { CallOrigin } from './call-origin.ts';

@@ -1,5 +1,6 @@
-// The public keys of an identity provider, in a local JSON Web Key Set (RFC 7517). A changed file is read again at the next use. If it is
-// unreadable or invalid, the old keys stay in use until a later attempt succeeds.
+// The public keys of an identity provider, in a local JSON Web Key Set (RFC 7517). A changed file is read
+// again at the next use. If it is unreadable or invalid, the old keys stay in use until a later attempt
+// succeeds.
 
 import { readFileSync, statSync } from 'node:fs';
 import type { LocalJWKSet } from 'jose';

@@ -1,4 +1,5 @@
-// Builds a node's security components from its configuration and shares them between the gates of its listeners.
+// Builds a node's security components from its configuration and shares them between the gates of its
+// listeners.
 
 import {
   aclAuthorizerOf,

@@ -1,5 +1,6 @@
-// Parses the client's message of an OAUTHBEARER exchange (RFC 7628, section 3.1): `n,a=USER,^Aauth=Bearer TOKEN^A^A`, where ^A is the byte 1
-// and `a=USER` is optional. Other pairs of names and values are ignored.
+// Parses the client's message of an OAUTHBEARER exchange (RFC 7628, section 3.1):
+// `n,a=USER,^Aauth=Bearer TOKEN^A^A`, where ^A is the byte 1 and `a=USER` is optional. Other pairs of names
+// and values are ignored.
 
 export interface OauthbearerMessage {
   /** Empty, or the user that the client expects to be. */

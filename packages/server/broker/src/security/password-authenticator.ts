@@ -1,6 +1,6 @@
 // Checks a clear password against the SCRAM credentials, for gRPC's Basic header, SASL/PLAIN and the console.
-// Contract: failures are limited, delayed and reported like those of SCRAM. A correct password is hashed once, and
-// is then recognized by a keyed digest until its credential changes.
+// Contract: failures are limited, delayed and reported like those of SCRAM. A correct password is hashed
+// once, and is then recognized by a keyed digest until its credential changes.
 
 import { createHmac, randomBytes } from 'node:crypto';
 import { userPrincipal } from '@tidemark/config';

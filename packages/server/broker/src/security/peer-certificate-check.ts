@@ -1,5 +1,5 @@
-// Refuses to start a node whose certificate the other nodes would reject because of its host name. Such a node
-// would wait for the quorum forever, and only the logs of the others would have the cause.
+// Refuses to start a node whose certificate the other nodes would reject because of its host name. Such a
+// node would wait for the quorum forever, and only the logs of the others would have the cause.
 
 import { checkServerIdentity } from 'node:tls';
 import { hasOtherNodes, nodeRole, type BrokerConfig } from '@tidemark/config';

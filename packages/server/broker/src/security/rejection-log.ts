@@ -1,5 +1,5 @@
-// Logs rejected connections and calls without letting clients flood the log: one line immediately, then at most one every 10 s with the
-// number of rejections since the last line.
+// Logs rejected connections and calls without letting clients flood the log: one line immediately, then at
+// most one every 10 s with the number of rejections since the last line.
 
 import type { Clock } from '@tidemark/core';
 import type { Logger } from 'pino';

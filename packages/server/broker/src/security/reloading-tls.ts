@@ -1,5 +1,6 @@
-// Reloads a listener's certificates when their files change. If the new files are unreadable or inconsistent (for example a new certificate
-// with the old key), the old certificates stay in use until a later attempt succeeds.
+// Reloads a listener's certificates when their files change. If the new files are unreadable or inconsistent
+// (for example a new certificate with the old key), the old certificates stay in use until a later attempt
+// succeeds.
 
 import type { X509Certificate } from 'node:crypto';
 import type { Logger } from 'pino';

@@ -1,5 +1,5 @@
-// The SASL mechanisms of KAFKA and CONSOLE listeners. PLAIN uses the same credentials, limits and delays as SCRAM.
-// OAUTHBEARER verifies a JWT.
+// The SASL mechanisms of KAFKA and CONSOLE listeners. PLAIN uses the same credentials, limits and delays as
+// SCRAM. OAUTHBEARER verifies a JWT.
 
 import { userPrincipal, type BrokerConfig } from '@tidemark/config';
 import { isScramMechanism, type ScramMechanism } from '@tidemark/core';
@@ -20,7 +20,10 @@ export interface SaslMechanismsOptions {
 }
 
 const NOTHING = new Uint8Array(0);
-/** Notifies an OAUTHBEARER client that its token is not accepted. The client responds with one more message before the exchange fails. */
+/**
+ * Notifies an OAUTHBEARER client that its token is not accepted. The client responds with one more message
+ * before the exchange fails.
+ */
 const INVALID_TOKEN = Buffer.from('{"status":"invalid_token"}');
 
 export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {

@@ -1,5 +1,5 @@
-// Authenticates users with SCRAM for every protocol. All failures return the same error after the same delay, so that a client cannot tell
-// what was wrong.
+// Authenticates users with SCRAM for every protocol. All failures return the same error after the same delay,
+// so that a client cannot tell what was wrong.
 
 import { TidemarkError, type ErrorName, type ScramMechanism } from '@tidemark/core';
 import { errorDetail, type ResponseError } from '@tidemark/messages';

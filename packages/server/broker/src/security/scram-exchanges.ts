@@ -1,7 +1,8 @@
-// The server side of SCRAM, which keeps the state between the two requests of an exchange. For an unknown user, the response looks like
-// that for a known one: its salt is derived from the user name and a cluster-wide secret, so that it is the same on every node and at every
-// attempt. Only the proof fails. Each proof is checked against two keys, so that the response time does not reveal whether the user exists
-// or whether a previous password is still valid.
+// The server side of SCRAM, which keeps the state between the two requests of an exchange. For an unknown
+// user, the response looks like that for a known one: its salt is derived from the user name and a
+// cluster-wide secret, so that it is the same on every node and at every attempt. Only the proof fails. Each
+// proof is checked against two keys, so that the response time does not reveal whether the user exists or
+// whether a previous password is still valid.
 
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import {
@@ -26,7 +27,9 @@ import {
 const DECOY_ITERATIONS = 4096;
 /** Time limit for the second request, in ms. */
 const EXCHANGE_MS = 10_000;
-/** Maximum number of pending exchanges, in total and for one address. Limits the memory that clients can use. */
+/**
+ * Maximum number of pending exchanges, in total and for one address. Limits the memory that clients can use.
+ */
 const MAX_EXCHANGES = 10_000;
 const MAX_PER_ADDRESS = 256;
 
@@ -96,7 +99,9 @@ export class ScramExchanges {
     return { exchangeId, serverFirst: Buffer.from(serverFirst) };
   }
 
-  /** Returns the user of a pending exchange. Throws `ScramError` if the exchange has ended or does not exist. */
+  /**
+   * Returns the user of a pending exchange. Throws `ScramError` if the exchange has ended or does not exist.
+   */
   userOf(exchangeId: string): string {
     this.#forgetOld();
     const exchange = this.#exchanges.get(exchangeId);
@@ -105,7 +110,10 @@ export class ScramExchanges {
     return exchange.user;
   }
 
-  /** Returns undefined if the authentication failed for any reason. Throws `ScramError` if the exchange has ended or does not exist. */
+  /**
+   * Returns undefined if the authentication failed for any reason. Throws `ScramError` if the exchange has
+   * ended or does not exist.
+   */
   finish(exchangeId: string, clientFinal: Uint8Array): FinishedScramExchange | undefined {
     this.#forgetOld();
     const exchange = this.#exchanges.get(exchangeId);
@@ -123,8 +131,8 @@ export class ScramExchanges {
   }
 
   /**
-   * Returns the credential that a clear password matches. A wrong password is hashed for each of the mechanisms, so
-   * that the response time does not reveal which of them the user has.
+   * Returns the credential that a clear password matches. A wrong password is hashed for each of the
+   * mechanisms, so that the response time does not reveal which of them the user has.
    */
   async findCredential(
     mechanisms: readonly ScramMechanism[],

@@ -1,5 +1,5 @@
-// Finds security gaps in a configuration that enables only part of the security features. The node logs them at startup. If security is
-// disabled completely, which is the default, nothing is reported.
+// Finds security gaps in a configuration that enables only part of the security features. The node logs them
+// at startup. If security is disabled completely, which is the default, nothing is reported.
 
 import {
   brokerListeners,

@@ -1,6 +1,6 @@
-// Ends streams whose session has expired or whose credential was changed, within a second. The status is UNAVAILABLE,
-// after which clients resume, unless the user was deleted. A client that does not read would miss the error and could
-// keep writing, so its stream is reset at the next check.
+// Ends streams whose session has expired or whose credential was changed, within a second. The status is
+// UNAVAILABLE, after which clients resume, unless the user was deleted. A client that does not read would
+// miss the error and could keep writing, so its stream is reset at the next check.
 
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';

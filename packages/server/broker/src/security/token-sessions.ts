@@ -1,6 +1,7 @@
-// Tokens of authenticated clients. Tokens that the broker issues are random, valid only in this process, and expire after their lifetime or
-// when their credential is changed or removed. JWTs that the broker has verified are remembered until they expire. Tokens are looked up by
-// their hash, so that the lookup time reveals nothing about them.
+// Tokens of authenticated clients. Tokens that the broker issues are random, valid only in this process, and
+// expire after their lifetime or when their credential is changed or removed. JWTs that the broker has
+// verified are remembered until they expire. Tokens are looked up by their hash, so that the lookup time
+// reveals nothing about them.
 
 import { createHash, randomBytes } from 'node:crypto';
 import type { ScramCredential } from '@tidemark/controller';
@@ -25,7 +26,10 @@ export interface TokenSessionsOptions {
   ) => readonly (ScramCredential | undefined)[];
 }
 
-/** Maximum number of sessions. The least recently used ones are removed first. A client has one session for each connection. */
+/**
+ * Maximum number of sessions. The least recently used ones are removed first. A client has one session for
+ * each connection.
+ */
 const MAX_SESSIONS = 100_000;
 
 const hashToken = (token: string): string => createHash('sha256').update(token).digest('base64');
@@ -40,8 +44,8 @@ export class TokenSessions {
   }
 
   /**
-   * Returns a new session without a token, for clients that are identified by their connection. It lasts at most `maxLifetimeMs`, even if
-   * sessions do not expire.
+   * Returns a new session without a token, for clients that are identified by their connection. It lasts at
+   * most `maxLifetimeMs`, even if sessions do not expire.
    */
   sessionOf(
     principal: string,

@@ -1,4 +1,5 @@
-// Verifies the JWTs of OAUTHBEARER clients with the identity provider's public keys. The same rules apply to all protocols.
+// Verifies the JWTs of OAUTHBEARER clients with the identity provider's public keys. The same rules apply to
+// all protocols.
 
 import { fileURLToPath } from 'node:url';
 import type { Logger } from 'pino';
@@ -24,8 +25,8 @@ export interface InvalidToken {
 export type TokenVerifier = (token: string) => Promise<VerifiedToken | InvalidToken>;
 
 /**
- * The accepted signatures. All of them are asymmetric. `none` and HMAC must never be in this list: the file with the keys is public, so
- * anyone could sign a token with its content.
+ * The accepted signatures. All of them are asymmetric. `none` and HMAC must never be in this list: the file
+ * with the keys is public, so anyone could sign a token with its content.
  */
 const ALGORITHMS = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],

@@ -6,7 +6,9 @@ import { Admin } from '@tidemark/client/admin';
 import { connectCaller } from '../caller-connection.ts';
 import type { GatewayContext } from '../context.ts';
 
-/** Returns a client that is closed when the call ends. Each of its operations keeps trying for `timeoutMs`. */
+/**
+ * Returns a client that is closed when the call ends. Each of its operations keeps trying for `timeoutMs`.
+ */
 export function openAdmin(context: GatewayContext, call: ApiCall, timeoutMs: number): Admin {
   const { connection, release } = connectCaller(context, call.caller, 'admin');
   const config = { 'default.api.timeout.ms': timeoutMs, 'request.timeout.ms': timeoutMs };

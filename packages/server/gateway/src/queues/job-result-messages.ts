@@ -1,4 +1,5 @@
-// Converts results and events from the client library to the messages of QueueService. Results and progress stay the bytes that the worker has sent.
+// Converts results and events from the client library to the messages of QueueService. Results and progress
+// stay the bytes that the worker has sent.
 
 import type { CompletedJob, FoundJob, JobEvent, JobFailure } from '@tidemark/client';
 import type { JobFailure as FailureMessage, JobInfo, QueueJobEvent } from '@tidemark/messages';

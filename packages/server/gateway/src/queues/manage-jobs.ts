@@ -1,4 +1,5 @@
-// The calls of QueueService that count, find, cancel, run, list, resend and discard jobs. None of them creates a queue.
+// The calls of QueueService that count, find, cancel, run, list, resend and discard jobs. None of them
+// creates a queue.
 
 import { fieldInRange } from '@tidemark/api';
 import type { Queue } from '@tidemark/client';

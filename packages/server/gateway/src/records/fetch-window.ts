@@ -44,7 +44,9 @@ export class FetchWindow {
     if (this.#sentBytes >= FAST_BYTES) this.#fastUntilMs = nowMs + FAST_MS;
   }
 
-  /** Returns true if the stream has slowed down, or reads from more leaders than it has reserved memory for. */
+  /**
+   * Returns true if the stream has slowed down, or reads from more leaders than it has reserved memory for.
+   */
   shouldShrink(leaderCount: number, nowMs: number): boolean {
     return nowMs >= this.#fastUntilMs || leaderCount > this.#leaderCount;
   }

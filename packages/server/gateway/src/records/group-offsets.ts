@@ -20,7 +20,10 @@ import { EARLIEST, findStart, partitionKey, type Start } from './start-position.
 
 type Condition = Pick<CommitOffsetsRequest, 'forwardOnly' | 'ifAbsent'>;
 
-/** All methods reject with a retriable error if the coordinator is unavailable or the member's epoch has changed. */
+/**
+ * All methods reject with a retriable error if the coordinator is unavailable or the member's epoch has
+ * changed.
+ */
 export class GroupOffsets {
   readonly #client: ReadingClient;
   readonly #groupId: string;

@@ -169,7 +169,10 @@ export class ReadingClient {
       : new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${missing} does not exist; create it first`);
   }
 
-  /** Calls `onChange` when one of the topics has changed, and ends the stream if the caller loses its permission. */
+  /**
+   * Calls `onChange` when one of the topics has changed, and ends the stream if the caller loses its
+   * permission.
+   */
   watchTopics(topics: readonly string[], onChange: () => void): void {
     this.#watch = { topics, onChange };
   }

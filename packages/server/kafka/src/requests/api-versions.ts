@@ -1,4 +1,5 @@
-// ApiVersions: the first request of most clients. Lists what this broker offers, and the features of the cluster.
+// ApiVersions: the first request of most clients. Lists what this broker offers, and the features of the
+// cluster.
 
 import { featuresOf } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -1,4 +1,5 @@
-// For requests whose items succeed or fail one by one: an item that cannot be translated gets its own error, and the others are still handled.
+// For requests whose items succeed or fail one by one: an item that cannot be translated gets its own error,
+// and the others are still handled.
 
 import { errorName, failure, TidemarkError } from '@tidemark/core';
 import { failureDetail, type ResponseError } from '@tidemark/messages';

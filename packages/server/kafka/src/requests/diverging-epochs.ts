@@ -1,5 +1,6 @@
-// `lastFetchedEpoch` of Fetch (KIP-595): the client names the leader epoch of the last record that it has read. If the log does not contain what
-// the client has read, the response has no records but reports where the two diverge.
+// `lastFetchedEpoch` of Fetch (KIP-595): the client names the leader epoch of the last record that it has
+// read. If the log does not contain what the client has read, the response has no records but reports where
+// the two diverge.
 
 import { requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';

@@ -1,7 +1,10 @@
 // Kafka accepts most requests that name a partition or group twice, but the `api` package rejects duplicates.
 // Handlers use these helpers to pass each item to `api` only once.
 
-/** A response has at most this many repeated results. Without a limit, a small request could ask for the same large result again and again. */
+/**
+ * A response has at most this many repeated results. Without a limit, a small request could ask for the same
+ * large result again and again.
+ */
 const MAX_REPEATS = 16;
 
 export const partitionKey = (topicPartition: {
@@ -10,7 +13,10 @@ export const partitionKey = (topicPartition: {
   partition: number;
 }): string => `${topicPartition.topicId || topicPartition.topic}/${topicPartition.partition}`;
 
-/** Keeps the last item with each key, at the position of the first. For APIs in which Kafka returns one result for each key. */
+/**
+ * Keeps the last item with each key, at the position of the first. For APIs in which Kafka returns one result
+ * for each key.
+ */
 export const dedupeKeepingLast = <Item>(items: readonly Item[], itemKey: (item: Item) => string): Item[] => [
   ...new Map(items.map((item) => [itemKey(item), item])).values(),
 ];

@@ -1,4 +1,5 @@
-// Fetch. `FetchSessionCache` adds the partitions that the client has named in earlier requests of its session.
+// Fetch. `FetchSessionCache` adds the partitions that the client has named in earlier requests of its
+// session.
 
 import { mayRepeatPartition, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -32,8 +32,9 @@ export const initProducerId = defineApi({
 const { COORDINATOR_LOAD_IN_PROGRESS } = errorTable;
 
 /**
- * For producers without a transactional ID. Like Kafka, returns COORDINATOR_LOAD_IN_PROGRESS for all transient errors, for example while there
- * is no active controller. Older Java producers fail for good after any other error.
+ * For producers without a transactional ID. Like Kafka, returns COORDINATOR_LOAD_IN_PROGRESS for all
+ * transient errors, for example while there is no active controller. Older Java producers fail for good after
+ * any other error.
  */
 const idempotentError = (error: Partial<ResponseError> | null | undefined): number =>
   error?.retriable === true ? COORDINATOR_LOAD_IN_PROGRESS.code : errorCode(error);

@@ -1,4 +1,5 @@
-// Names the current leader in errors of partitions (KIP-951), so that clients do not have to request metadata.
+// Names the current leader in errors of partitions (KIP-951), so that clients do not have to request
+// metadata.
 
 import type { BrokerContext } from '@tidemark/api';
 

@@ -60,7 +60,8 @@ export const metadata = defineApi({
 
 const LEADER_NOT_AVAILABLE = errorTable.LEADER_NOT_AVAILABLE.code;
 
-// No spreads here: V8 gives each such copy its own hidden class, which triples the memory of a response with many topics.
+// No spreads here: V8 gives each such copy its own hidden class, which triples the memory of a response with
+// many topics.
 const topicResponse = (
   { name = '', topicId = '', internal = false, error, partitions = [] }: TopicMetadata,
   topicAuthorizedOperations: number,

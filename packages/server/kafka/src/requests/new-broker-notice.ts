@@ -1,4 +1,5 @@
-// Makes a consumer that can be redirected refresh its metadata when a broker has joined or returned. See `KnownBrokers`.
+// Makes a consumer that can be redirected refresh its metadata when a broker has joined or returned. See
+// `KnownBrokers`.
 
 import { errorDetail, type FetchPartitionResponse, type FetchRequestOutput } from '@tidemark/messages';
 import type { KafkaCall } from '../server/handler.ts';

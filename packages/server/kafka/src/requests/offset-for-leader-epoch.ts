@@ -1,4 +1,5 @@
-// OffsetForLeaderEpoch: the end offset of a leader epoch. Consumers use it to detect log truncation after a failover.
+// OffsetForLeaderEpoch: the end offset of a leader epoch. Consumers use it to detect log truncation after a
+// failover.
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

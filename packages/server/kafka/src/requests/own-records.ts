@@ -1,5 +1,6 @@
-// Removes the records that only Tidemark knows from fetches of `__consumer_offsets`. Lag monitors decode every record of that topic, and log
-// an error for an unknown type. Contract: readers see gaps, as after compaction, and can continue after the last batch that was read.
+// Removes the records that only Tidemark knows from fetches of `__consumer_offsets`. Lag monitors decode
+// every record of that topic, and log an error for an unknown type. Contract: readers see gaps, as after
+// compaction, and can continue after the last batch that was read.
 
 import { NO_LIMIT } from '@tidemark/config';
 import { FIRST_OWN_KEY_VERSION, OFFSETS_TOPIC, readInt16, type Offset } from '@tidemark/core';

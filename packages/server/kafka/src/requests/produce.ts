@@ -76,7 +76,10 @@ const ACKS = new Map([
 /** From this version on, the broker adds the partitions to the transaction (KIP-890). */
 const ADDS_PARTITIONS = 12;
 
-/** If a request names a partition twice, Kafka drops all but the last batch without an error. Here all of them are appended, in order. */
+/**
+ * If a request names a partition twice, Kafka drops all but the last batch without an error. Here all of them
+ * are appended, in order.
+ */
 function partitionsOf({ topicData }: RequestOf<typeof produce>): ProducePartitionOutput[] {
   const partitions: ProducePartitionOutput[] = [];
   for (const { name, topicId, partitionData } of topicData) {

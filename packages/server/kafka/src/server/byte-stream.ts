@@ -1,5 +1,6 @@
-// The transport of a connection: ordered bytes in both directions, with flow control. `socket-stream.ts` implements it for TCP and TLS, and
-// the simulator for its network. No callback runs during a call of a method.
+// The transport of a connection: ordered bytes in both directions, with flow control. `socket-stream.ts`
+// implements it for TCP and TLS, and the simulator for its network. No callback runs during a call of a
+// method.
 
 import type { ChunkReceiver } from '@tidemark/net';
 

@@ -1,7 +1,8 @@
-// One connection of a Kafka client. Responses leave in the order of the requests, which clients rely on. As in Kafka, a request is handled
-// when the previous one has its response; only Produce requests overlap, because producers send several at a time. They use the same stream
-// as gRPC producers, with its limits and its flow control. While anything waits, the connection is not read. A response counts as sent when
-// the operating system has taken it, so a client that does not read cannot collect responses in memory.
+// One connection of a Kafka client. Responses leave in the order of the requests, which clients rely on. As
+// in Kafka, a request is handled when the previous one has its response; only Produce requests overlap,
+// because producers send several at a time. They use the same stream as gRPC producers, with its limits and
+// its flow control. While anything waits, the connection is not read. A response counts as sent when the
+// operating system has taken it, so a client that does not read cannot collect responses in memory.
 
 import { runRequest, type BrokerContext, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
 import { ProtocolError, WireReader, skipTaggedFields, WireWriter } from '@tidemark/codec';
@@ -159,7 +160,10 @@ export class Connection implements ReceiveAllocation {
     return this.#isClosed;
   }
 
-  /** Time since the last request, response or progress of a large request, in ms. 0 while a request is being handled. */
+  /**
+   * Time since the last request, response or progress of a large request, in ms. 0 while a request is being
+   * handled.
+   */
   idleMs(nowMs: number): number {
     return this.#isBusy || this.#slots.length > 0 ? 0 : nowMs - this.#activeAtMs;
   }
@@ -288,7 +292,8 @@ export class Connection implements ReceiveAllocation {
       header.apiVersion >= handler.api.versions[0] &&
       header.apiVersion <= handler.api.versions[1];
     if (!isOffered) {
-      // Clients start with the highest version that they know, and need this response to find one that both know.
+      // Clients start with the highest version that they know, and need this response to find one that both
+      // know.
       if (header.apiKey === API_VERSIONS && handler !== undefined) {
         const rejected = handler.errorResponse(undefined, errorDetail('UNSUPPORTED_VERSION', ''), 0);
         this.#sendResponse(this.#slot(), handler, { ...header, apiVersion: 0 }, rejected);
@@ -469,8 +474,8 @@ export class Connection implements ReceiveAllocation {
   }
 
   /**
-   * Handles what arrived before the client disconnected. Clients do not wait for the responses to their last requests, such as LeaveGroup or
-   * Produce with acks=0.
+   * Handles what arrived before the client disconnected. Clients do not wait for the responses to their last
+   * requests, such as LeaveGroup or Produce with acks=0.
    */
   #takeRest(isLargeNext: boolean): void {
     try {

@@ -1,5 +1,5 @@
-// The memory that a decoded request keeps until it has a response. Fields of bytes, such as the subscriptions in JoinGroup and the assignments
-// in SyncGroup, are views of the message and take nothing more.
+// The memory that a decoded request keeps until it has a response. Fields of bytes, such as the subscriptions
+// in JoinGroup and the assignments in SyncGroup, are views of the message and take nothing more.
 
 import type { WireReader } from '@tidemark/codec';
 

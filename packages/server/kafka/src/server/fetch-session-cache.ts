@@ -1,6 +1,7 @@
-// The fetch sessions of all Kafka clients of this broker (KIP-227). Clients without a session name all partitions in each request, so a session
-// can be declined or ended at any time. The number of sessions and of their partitions is limited. If there is no capacity for a new session, it
-// replaces another one by Kafka's rules: one that is not used anymore, or an old one that is smaller.
+// The fetch sessions of all Kafka clients of this broker (KIP-227). Clients without a session name all
+// partitions in each request, so a session can be declined or ended at any time. The number of sessions and
+// of their partitions is limited. If there is no capacity for a new session, it replaces another one by
+// Kafka's rules: one that is not used anymore, or an old one that is smaller.
 
 import { randomInt } from 'node:crypto';
 import type { ErrorName } from '@tidemark/core';
@@ -52,7 +53,10 @@ export class FetchSessionCache {
   readonly #sessions = new Map<number, FetchSession>();
   #partitionCount = 0;
 
-  /** `maxSessions`: `max.incremental.fetch.session.cache.slots`. `drawId` returns a random session ID from 1 to 2^31 - 2. */
+  /**
+   * `maxSessions`: `max.incremental.fetch.session.cache.slots`. `drawId` returns a random session ID from 1
+   * to 2^31 - 2.
+   */
   constructor(maxSessions: number, maxPartitions = MAX_PARTITIONS, drawId = () => randomInt(1, MAX_INT32)) {
     this.#drawId = drawId;
     this.#maxSessions = maxSessions;
@@ -120,7 +124,10 @@ export class FetchSessionCache {
     return { sessionId: id, results };
   }
 
-  /** Evicts sessions until there is capacity for a new one. Returns false if there are not enough that may be evicted. */
+  /**
+   * Evicts sessions until there is capacity for a new one. Returns false if there are not enough that may be
+   * evicted.
+   */
   #freeUpSpace(partitions: number, nowMs: number): boolean {
     if (partitions > this.#maxPartitions) return false;
     while (

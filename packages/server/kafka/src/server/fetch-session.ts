@@ -1,5 +1,5 @@
-// A fetch session of a client (KIP-227): the partitions that it reads, and what it knows about them. Requests contain only the partitions that
-// the client adds, changes or forgets, and responses only those with news.
+// A fetch session of a client (KIP-227): the partitions that it reads, and what it knows about them. Requests
+// contain only the partitions that the client adds, changes or forgets, and responses only those with news.
 
 import type { FetchPartitionOutput, FetchPartitionResponse } from '@tidemark/messages';
 
@@ -65,8 +65,8 @@ export class FetchSession {
   }
 
   /**
-   * Moves the partitions that have returned records to the end, because the client cannot reorder those of a session. There is one result for
-   * each partition, in the same order.
+   * Moves the partitions that have returned records to the end, because the client cannot reorder those of a
+   * session. There is one result for each partition, in the same order.
    */
   rotate(partitions: readonly SessionPartition[], results: readonly FetchResult[]): void {
     if (results.every(({ sizeBytes }) => sizeBytes > 0)) return;

@@ -4,7 +4,10 @@ import { ProtocolError } from '@tidemark/codec';
 import { BufferPool, occupiedBytesOf, releaseBytes } from '@tidemark/core';
 import { FrameAssembler, LengthPrefix } from '@tidemark/net';
 
-/** Estimated memory of a chunk besides its bytes. Counts for clients that send a large message in tiny packets. */
+/**
+ * Estimated memory of a chunk besides its bytes. Counts for clients that send a large message in tiny
+ * packets.
+ */
 const CHUNK_OVERHEAD_BYTES = 256;
 
 /** The maximum length of a message, and the setting that it comes from. */
@@ -63,7 +66,10 @@ export class FrameDecoder {
     this.#backlogBytes = 0;
   }
 
-  /** Memory of everything that has been received but not returned by `next`, in bytes. Announced lengths do not count. */
+  /**
+   * Memory of everything that has been received but not returned by `next`, in bytes. Announced lengths do
+   * not count.
+   */
   get heldBytes(): number {
     return (
       (this.#message?.occupiedBytes ?? 0) + this.#backlogBytes + CHUNK_OVERHEAD_BYTES * this.#backlog.length
@@ -71,8 +77,8 @@ export class FrameDecoder {
   }
 
   /**
-   * Returns the length of the next message in bytes, or undefined if it is not complete. Throws `ProtocolError` if it is longer than `limit`, which
-   * can lower the usual one.
+   * Returns the length of the next message in bytes, or undefined if it is not complete. Throws
+   * `ProtocolError` if it is longer than `limit`, which can lower the usual one.
    */
   nextBytes(limit = this.#limit): number | undefined {
     if (this.#message === undefined) this.#assembleBacklog();

@@ -1,4 +1,5 @@
-// How an API of the Kafka protocol is served: its handler translates the request to one of `api`, runs it, and translates the response back.
+// How an API of the Kafka protocol is served: its handler translates the request to one of `api`, runs it,
+// and translates the response back.
 
 import type { BrokerContext, Caller, RequestDefinition } from '@tidemark/api';
 import { errorTable, type ErrorName } from '@tidemark/core';
@@ -33,7 +34,9 @@ export interface Handler {
   readonly api: Api<unknown, unknown>;
   /** Returns the response or a promise of it. May throw. */
   handle(call: KafkaCall, request: unknown): unknown;
-  /** The response if the request fails as a whole, for example because the client may not alter the cluster. */
+  /**
+   * The response if the request fails as a whole, for example because the client may not alter the cluster.
+   */
   errorResponse(request: unknown, error: ResponseError, version: number): unknown;
 }
 
@@ -77,7 +80,10 @@ export function groupByTopic<Item, Partition>(
   return [...topics.values()];
 }
 
-/** Like `errorCode`, but returns `instead` for errors that Kafka does not return in this place, and that clients handle badly there. */
+/**
+ * Like `errorCode`, but returns `instead` for errors that Kafka does not return in this place, and that
+ * clients handle badly there.
+ */
 export function errorCodeReplacing(unexpected: readonly ErrorName[], instead: ErrorName): typeof errorCode {
   const codes: ReadonlySet<number> = new Set(unexpected.map((name) => errorTable[name].code));
   return (error) => {

@@ -1,5 +1,5 @@
-// The maximum number of array elements in a request. Kafka's clients cannot split a request, so the limit grows with the cluster: a request
-// that names every partition always fits.
+// The maximum number of array elements in a request. Kafka's clients cannot split a request, so the limit
+// grows with the cluster: a request that names every partition always fits.
 
 import { MAX_ITEMS, type ItemLimit } from '@tidemark/codec';
 import { offsetFetch } from '../requests/groups/offset-fetch.ts';

@@ -1,4 +1,5 @@
-// Serves the connections of one listener, whatever their transport. `KafkaListener` passes sockets to it, and the simulator its own streams.
+// Serves the connections of one listener, whatever their transport. `KafkaListener` passes sockets to it, and
+// the simulator its own streams.
 
 import type { BrokerContext, OnDenied } from '@tidemark/api';
 import type { Timer } from '@tidemark/core';
@@ -12,7 +13,10 @@ import { SaslSession, type SaslMechanisms } from './sasl.ts';
 import { ShareSessionCache } from './share-session-cache.ts';
 
 export interface RequestLimits {
-  /** Maximum size of a request in bytes (`socket.request.max.bytes`). Connections with larger ones are closed before they are read. */
+  /**
+   * Maximum size of a request in bytes (`socket.request.max.bytes`). Connections with larger ones are closed
+   * before they are read.
+   */
   readonly maxRequestBytes: number;
   /** Connections without requests are closed after this time, in ms (`connections.max.idle.ms`). */
   readonly maxIdleMs: number;

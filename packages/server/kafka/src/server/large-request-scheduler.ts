@@ -1,4 +1,5 @@
-// Large requests of all connections wait for each other, and take at most half of the event loop's time. Small requests are served in between.
+// Large requests of all connections wait for each other, and take at most half of the event loop's time.
+// Small requests are served in between.
 
 export class LargeRequestScheduler {
   readonly #waiting: (() => void)[] = [];

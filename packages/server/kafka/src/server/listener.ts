@@ -54,7 +54,10 @@ export class KafkaListener {
     this.#acceptor.limitConnections(counts);
   }
 
-  /** Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is EADDRINUSE, EACCES etc.). */
+  /**
+   * Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is
+   * EADDRINUSE, EACCES etc.).
+   */
   listen(host: string, port: number): Promise<number> {
     return this.#acceptor.listen(host, port);
   }
@@ -71,7 +74,10 @@ export class KafkaListener {
     this.#acceptor.destroyConnections();
   }
 
-  /** Stops accepting connections, responds to pending requests for up to `graceMs`, and then closes the remaining connections. */
+  /**
+   * Stops accepting connections, responds to pending requests for up to `graceMs`, and then closes the
+   * remaining connections.
+   */
   async close(graceMs: number): Promise<void> {
     if (!this.#acceptor.isListening) return;
     const server = this.#server;

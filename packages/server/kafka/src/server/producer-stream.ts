@@ -1,4 +1,5 @@
-// The Produce requests of a Kafka connection use the same stream as gRPC producers, with its limits and its flow control.
+// The Produce requests of a Kafka connection use the same stream as gRPC producers, with its limits and its
+// flow control.
 
 import {
   streams,

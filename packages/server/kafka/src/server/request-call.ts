@@ -7,7 +7,9 @@ interface CallConnection {
   destroy(): void;
 }
 
-/** One request that is not Produce. It ends when its response has been sent or the client has disconnected. */
+/**
+ * One request that is not Produce. It ends when its response has been sent or the client has disconnected.
+ */
 export class RequestCall implements ApiCall {
   readonly traceParent = undefined;
   readonly caller: Caller;

@@ -1,5 +1,5 @@
-// SASL on a connection: until the client has authenticated, only the requests that lead there are served. When the session expires, the
-// client must authenticate again on the same connection (KIP-368).
+// SASL on a connection: until the client has authenticated, only the requests that lead there are served.
+// When the session expires, the client must authenticate again on the same connection (KIP-368).
 
 import { TidemarkError } from '@tidemark/core';
 import type { FrameLimit } from './frame-decoder.ts';
@@ -15,7 +15,10 @@ export interface SaslLogin {
 
 /** One authentication exchange. */
 export interface SaslExchange {
-  /** Continues the exchange with a message of the client. Throws SASL_AUTHENTICATION_FAILED, after a delay that slows down guessing. */
+  /**
+   * Continues the exchange with a message of the client. Throws SASL_AUTHENTICATION_FAILED, after a delay
+   * that slows down guessing.
+   */
   next(message: Uint8Array): Promise<{
     readonly message: Uint8Array;
     /** Set when the client has authenticated. */
@@ -25,7 +28,9 @@ export interface SaslExchange {
 
 export interface SaslMechanisms {
   readonly enabled: readonly string[];
-  /** Maximum size of a request before the client has authenticated, in bytes (`sasl.server.max.receive.size`). */
+  /**
+   * Maximum size of a request before the client has authenticated, in bytes (`sasl.server.max.receive.size`).
+   */
   readonly maxReceiveBytes: number;
   /** `host` is the client's address. */
   start(mechanism: string, host: string): SaslExchange;
@@ -73,7 +78,10 @@ export class SaslSession {
     return this.#isBare && this.#exchange !== undefined;
   }
 
-  /** Begins an exchange. Clients that predate SaslAuthenticate (KIP-152) send its messages bare, without a request around them. */
+  /**
+   * Begins an exchange. Clients that predate SaslAuthenticate (KIP-152) send its messages bare, without a
+   * request around them.
+   */
   start(mechanism: string, isBare: boolean): void {
     this.#exchange = this.mechanisms.start(mechanism, this.#host);
     this.#isBare = isBare;

@@ -1,7 +1,8 @@
-// The share sessions of all Kafka clients of a listener (KIP-932): which partitions a member reads. Requests contain only the partitions that
-// the client adds or forgets.
+// The share sessions of all Kafka clients of a listener (KIP-932): which partitions a member reads. Requests
+// contain only the partitions that the client adds or forgets.
 //
-// Contract: a session belongs to the connection that has used it last. When that connection ends, the session ends, too.
+// Contract: a session belongs to the connection that has used it last. When that connection ends, the session
+// ends, too.
 
 import { type ErrorName, SharedCapacity } from '@tidemark/core';
 import type { PartitionRefOutput } from '@tidemark/messages';

@@ -28,7 +28,10 @@ export class SocketStream implements ByteStream {
     this.#socket.once('close', listener);
   }
 
-  /** Takes effect with the next chunk, because a socket that is not read does not notice that its client has disconnected. */
+  /**
+   * Takes effect with the next chunk, because a socket that is not read does not notice that its client has
+   * disconnected.
+   */
   pause(): void {
     this.#isPaused = true;
   }

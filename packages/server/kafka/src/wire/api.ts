@@ -1,4 +1,5 @@
-// One API of the Kafka protocol: its key, the versions that this broker offers, and the schemas of request and response.
+// One API of the Kafka protocol: its key, the versions that this broker offers, and the schemas of request
+// and response.
 
 import {
   kafkaTypes,

@@ -1,4 +1,5 @@
-// Record batches as JSON. They have their own encoder, because requests also contain batches that `BatchBuilder` never builds.
+// Record batches as JSON. They have their own encoder, because requests also contain batches that
+// `BatchBuilder` never builds.
 
 import { createHash } from 'node:crypto';
 import { nodeCodecs } from '@tidemark/compression';
@@ -84,7 +85,10 @@ export function encodeBatch(batch: Batch, producerId: number): Buffer {
   return bytes;
 }
 
-/** Every header field of each batch, and a digest of its uncompressed records. Clients ignore an incomplete batch at the end, and so does this. */
+/**
+ * Every header field of each batch, and a digest of its uncompressed records. Clients ignore an incomplete
+ * batch at the end, and so does this.
+ */
 export function describeBatches(bytes: Uint8Array): Record<string, number | string | boolean>[] {
   const batches = [];
   for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length;) {

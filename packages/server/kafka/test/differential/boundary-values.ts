@@ -1,5 +1,6 @@
-// The values that a field of a request is tried with, by its type and name. All of them can be encoded in the field, and none makes a broker
-// allocate or wait without bounds. Scenarios replace them where they know the limits of a field better.
+// The values that a field of a request is tried with, by its type and name. All of them can be encoded in the
+// field, and none makes a broker allocate or wait without bounds. Scenarios replace them where they know the
+// limits of a field better.
 
 import type { FieldDescription } from '@tidemark/codec';
 import { isList, type Json } from './sequence.ts';

@@ -1,4 +1,5 @@
-// Writes the section "Differences" of docs/reference/kafka.md from intended-differences.ts. With `--check`, fails if it is out of date.
+// Writes the section "Differences" of docs/reference/kafka.md from intended-differences.ts. With `--check`,
+// fails if it is out of date.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { intendedDifferences } from './intended-differences.ts';

@@ -1,5 +1,5 @@
-// Generates sequences from scenarios and the message schemas. A scenario has a usual request. It is sent in every version, and then with one
-// field at a time set to a boundary value.
+// Generates sequences from scenarios and the message schemas. A scenario has a usual request. It is sent in
+// every version, and then with one field at a time set to a boundary value.
 
 import type { FieldDescription } from '@tidemark/codec';
 import { boundaryValues } from './boundary-values.ts';
@@ -34,7 +34,9 @@ export interface Scenario {
   /** With the fields of all versions. */
   readonly request: object;
   readonly after?: readonly Step[];
-  /** Varies only the fields whose paths match. Default: all, and the request is also sent without permissions. */
+  /**
+   * Varies only the fields whose paths match. Default: all, and the request is also sent without permissions.
+   */
   readonly varies?: RegExp;
   /** Values by path, instead of the usual boundary values. */
   readonly values?: Readonly<Record<string, readonly unknown[]>>;
@@ -51,7 +53,10 @@ function valueAt(value: Json | undefined, path: readonly string[]): Json | undef
   return isStruct(value) ? valueAt(value[path[0]!], path.slice(1)) : undefined;
 }
 
-/** The value of a field in a request, which is its default if it is omitted. Undefined if the struct that has the field is not sent. */
+/**
+ * The value of a field in a request, which is its default if it is omitted. Undefined if the struct that has
+ * the field is not sent.
+ */
 export function sentValue(request: Struct, path: string, field: FieldDescription): Json | undefined {
   const names = path.split('.');
   const around = valueAt(request, names.slice(0, -1));
@@ -87,8 +92,8 @@ export const step = (api: string, version: number, request: object, repeatWhile?
 });
 
 /**
- * Sequences with state of their own are slow. So they have all values of a field only in its first and last version, and take turns in the
- * versions between.
+ * Sequences with state of their own are slow. So they have all values of a field only in its first and last
+ * version, and take turns in the versions between.
  */
 function fieldInputs(scenario: Scenario, api: AnyApi, version: number, versions: readonly number[]) {
   const usual = inVersion(api, version, scenario.request);

@@ -16,7 +16,10 @@ export interface Match {
 export interface IntendedDifference {
   /** For docs/reference/kafka.md, in Markdown: what Tidemark does, and what Kafka does instead. */
   readonly text: string;
-  /** Missing if the sequences cannot show the difference, for example because it needs several brokers or a restart. */
+  /**
+   * Missing if the sequences cannot show the difference, for example because it needs several brokers or a
+   * restart.
+   */
   readonly matches?: readonly Match[];
 }
 

@@ -1,5 +1,6 @@
-// Every intended difference between Tidemark and Apache Kafka. The section "Differences" of docs/reference/kafka.md is generated from the texts, and the
-// differential test fails for a difference that no match explains, and for a match that explains none.
+// Every intended difference between Tidemark and Apache Kafka. The section "Differences" of
+// docs/reference/kafka.md is generated from the texts, and the differential test fails for a difference that
+// no match explains, and for a match that explains none.
 
 import { match, type IntendedDifference } from './intended-difference.ts';
 

@@ -30,7 +30,8 @@ const settingsFor = (logDir: string, [plain, sasl, controller]: readonly number[
   'share.coordinator.state.topic.min.isr': 1,
   'group.consumer.max.session.timeout.ms': 1_800_000,
   'group.share.max.session.timeout.ms': 1_800_000,
-  // Responses must not depend on timing: assignments are computed at once, and a busy machine does not fence the broker.
+  // Responses must not depend on timing: assignments are computed at once, and a busy machine does not fence
+  // the broker.
   'group.consumer.assignment.interval.ms': 0,
   'group.share.assignment.interval.ms': 0,
   'broker.session.timeout.ms': 600_000,
@@ -41,8 +42,9 @@ const settingsFor = (logDir: string, [plain, sasl, controller]: readonly number[
 const CHANGES_METADATA = /^(Create|Alter|IncrementalAlter|Delete(Topics|Acls)|UpdateFeatures|Metadata)/;
 
 /**
- * Kafka's controller acknowledges a change before the broker has applied it. The epoch of the features is the offset of the broker's metadata,
- * which it publishes before it acts on them. So this waits for the record after the change, which an idle controller writes by itself.
+ * Kafka's controller acknowledges a change before the broker has applied it. The epoch of the features is the
+ * offset of the broker's metadata, which it publishes before it acts on them. So this waits for the record
+ * after the change, which an idle controller writes by itself.
  */
 async function settle(api: string, connection: Connection): Promise<void> {
   if (!CHANGES_METADATA.test(api)) return;

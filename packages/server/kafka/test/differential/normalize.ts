@@ -1,5 +1,6 @@
-// Converts between the JSON of sequences and the messages on the wire. This file and symbols.ts have every rule that hides a difference
-// between two responses: add one only for a value that also differs between two runs of the same broker, or between two installations.
+// Converts between the JSON of sequences and the messages on the wire. This file and symbols.ts have every
+// rule that hides a difference between two responses: add one only for a value that also differs between two
+// runs of the same broker, or between two installations.
 
 import { errorTable } from '@tidemark/core';
 import { describeBatches, encodeBatch, type Batch } from './batches.ts';
@@ -23,12 +24,16 @@ export const isErrorCode = (name: string): boolean => /[eE]rrorCode$/.test(name)
 /** Texts for people. */
 const PROSE = /^(errorMessage|acknowledgeErrorMessage|batchIndexErrorMessage|documentation)$/;
 
-/** Sizes of the disk, positions in the metadata log and ports of controllers, by API. It is only compared whether they are positive. */
+/**
+ * Sizes of the disk, positions in the metadata log and ports of controllers, by API. It is only compared
+ * whether they are positive.
+ */
 const AMOUNTS: Readonly<Record<string, readonly string[]>> = {
   ApiVersions: ['finalizedFeaturesEpoch'],
   DescribeLogDirs: ['totalBytes', 'usableBytes'],
   DescribeQuorum: ['highWatermark', 'logEndOffset', 'port'],
-  // Kafka raises the epoch once more when the partitions have been initialized, at some time between two heartbeats.
+  // Kafka raises the epoch once more when the partitions have been initialized, at some time between two
+  // heartbeats.
   ShareGroupHeartbeat: ['memberEpoch'],
   ShareGroupDescribe: ['memberEpoch', 'groupEpoch', 'assignmentEpoch'],
 };

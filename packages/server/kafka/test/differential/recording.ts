@@ -1,4 +1,5 @@
-// The sequences with Kafka's responses, as `make test-all` replays them: one JSON object in each line, compressed with Brotli.
+// The sequences with Kafka's responses, as `make test-all` replays them: one JSON object in each line,
+// compressed with Brotli.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';

@@ -103,7 +103,8 @@ async function runStep(step: Step, connection: Connection, symbols: Symbols, tar
   const request = requestOf(step, symbols, target);
   if (step.api === 'Produce' && step.request['acks'] === 0) {
     connection.send(api, step.version, request);
-    // A broker that rejects the request closes the connection, possibly after it has responded to the next one.
+    // A broker that rejects the request closes the connection, possibly after it has responded to the next
+    // one.
     await connection.call(messages.apiVersions, 0, {});
     return (await connection.call(messages.apiVersions, 0, {})) === undefined ? CLOSED : 'no response';
   }
@@ -111,7 +112,10 @@ async function runStep(step: Step, connection: Connection, symbols: Symbols, tar
   return received === undefined ? CLOSED : normalized(step, received, symbols, target);
 }
 
-/** A step that cannot be completed ends the sequence, with the reason as its response. `connections` stay open for the next sequence. */
+/**
+ * A step that cannot be completed ends the sequence, with the reason as its response. `connections` stay open
+ * for the next sequence.
+ */
 async function runSequence(
   sequence: Sequence,
   symbols: Symbols,

@@ -1,7 +1,9 @@
-// A sequence of requests, in the form in which it is generated, sent to both brokers and recorded. Sequences are plain JSON.
+// A sequence of requests, in the form in which it is generated, sent to both brokers and recorded. Sequences
+// are plain JSON.
 //
-// In strings, `~` stands for a prefix that is unique to the sequence. Values that a broker chooses are symbols such as `$memberId1`
-// (symbols.ts). Bytes are hexadecimal, and records are lists of `Batch` (batches.ts).
+// In strings, `~` stands for a prefix that is unique to the sequence. Values that a broker chooses are
+// symbols such as `$memberId1` (symbols.ts). Bytes are hexadecimal, and records are lists of `Batch`
+// (batches.ts).
 
 import type { FieldDescription } from '@tidemark/codec';
 import * as messages from '../../src/generated/apis.ts';
@@ -12,7 +14,10 @@ export interface Struct {
   readonly [name: string]: Json;
 }
 
-/** `admin` is a super user, and `guest` a user without permissions. `newcomer` is a connection to the SASL listener before its login. */
+/**
+ * `admin` is a super user, and `guest` a user without permissions. `newcomer` is a connection to the SASL
+ * listener before its login.
+ */
 export type Sender = 'admin' | 'guest' | 'newcomer';
 
 export interface Step {
@@ -21,13 +26,17 @@ export interface Step {
   readonly request: Struct;
   /** Default: `admin`. */
   readonly sender?: Sender;
-  /** The request is repeated while the JSON of its response matches this regular expression. Only the last response is compared. */
+  /**
+   * The request is repeated while the JSON of its response matches this regular expression. Only the last
+   * response is compared.
+   */
   readonly repeatWhile?: string;
 }
 
 /**
- * The order in which sequences run. `world` creates the topics, groups and transactions that all others can use. `reading` sequences change
- * nothing. `serial` ones could disturb each other, so they run one at a time. `isolated` ones change only names that begin with `~`.
+ * The order in which sequences run. `world` creates the topics, groups and transactions that all others can
+ * use. `reading` sequences change nothing. `serial` ones could disturb each other, so they run one at a time.
+ * `isolated` ones change only names that begin with `~`.
  */
 export const phases = ['world', 'reading', 'serial', 'isolated'] as const;
 export type Phase = (typeof phases)[number];
@@ -82,7 +91,10 @@ export function pathsOf(field: FieldDescription, version: number, prefix = ''): 
   ]);
 }
 
-/** Copies a message without the fields that the version lacks, and converts each value that is neither an array nor a struct. */
+/**
+ * Copies a message without the fields that the version lacks, and converts each value that is neither an
+ * array nor a struct.
+ */
 export function mapMessage(
   field: FieldDescription,
   version: number,

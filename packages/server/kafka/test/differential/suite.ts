@@ -1,5 +1,5 @@
-// `make suite NAME=differential`: sends all sequences to Apache Kafka and to Tidemark, and compares the responses. With `--record`, also replaces the
-// recording that `make test-all` replays. See README.md.
+// `make suite NAME=differential`: sends all sequences to Apache Kafka and to Tidemark, and compares the
+// responses. With `--record`, also replaces the recording that `make test-all` replays. See README.md.
 
 import { KAFKA_VERSION, requireKafka } from '@tidemark/bench';
 import { defineScenario, option, print, type OptionValues, type Verdict } from '@tidemark/harness';

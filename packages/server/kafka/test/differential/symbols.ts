@@ -1,6 +1,7 @@
-// Symbols for the values that a broker chooses freely: IDs of topics, members, producers, fetch sessions and directories. A response is normalized by
-// replacing such a value with its symbol, and later requests name it by the symbol. Equal values get the same symbol, so the comparison still
-// shows whether a broker returned the earlier ID or a new one.
+// Symbols for the values that a broker chooses freely: IDs of topics, members, producers, fetch sessions and
+// directories. A response is normalized by replacing such a value with its symbol, and later requests name it
+// by the symbol. Equal values get the same symbol, so the comparison still shows whether a broker returned
+// the earlier ID or a new one.
 
 /** The kind of ID in the fields with these names. */
 const KINDS: Readonly<Record<string, string>> = {
@@ -46,7 +47,10 @@ export class Symbols {
     return this.#world.#valueOf(symbol);
   }
 
-  /** The value to compare for a field of a response. A new topic ID is named after `topic`: `$id:orders`. Others are numbered: `$memberId1`. */
+  /**
+   * The value to compare for a field of a response. A new topic ID is named after `topic`: `$id:orders`.
+   * Others are numbered: `$memberId1`.
+   */
   abstract(name: string, value: unknown, topic: unknown): unknown {
     // `$memberEpoch` is the latest epoch of a member. Epochs themselves are compared.
     if (name === 'memberEpoch' && (value as number) > 0) this.#values.set('$memberEpoch', value);

@@ -1,5 +1,6 @@
-// Keeps credentials, and refreshes them in the background after half of their lifetime. So requests neither wait for the source nor notice
-// a short outage of it. Requests trigger the refresh; an idle broker loads nothing.
+// Keeps credentials, and refreshes them in the background after half of their lifetime. So requests neither
+// wait for the source nor notice a short outage of it. Requests trigger the refresh; an idle broker loads
+// nothing.
 
 import { Deadlines } from '../deadlines.ts';
 import type { HttpClient } from '../http-client.ts';

@@ -1,5 +1,6 @@
-// The sources of credentials, in the order of AWS's SDKs. The environment selects one. There is no fallback if it fails, because the
-// broker would then act under another identity. Token files are read for each load, because Kubernetes rotates them.
+// The sources of credentials, in the order of AWS's SDKs. The environment selects one. There is no fallback
+// if it fails, because the broker would then act under another identity. Token files are read for each load,
+// because Kubernetes rotates them.
 
 import { readFile } from 'node:fs/promises';
 import type { AwsEnvironment } from '../aws-environment.ts';

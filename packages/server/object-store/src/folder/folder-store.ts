@@ -1,5 +1,5 @@
-// An ObjectStore with one file per object. An object is written to a temporary file, synced and renamed, so several processes can share
-// the folder.
+// An ObjectStore with one file per object. An object is written to a temporary file, synced and renamed, so
+// several processes can share the folder.
 
 import { open, readdir, rm, stat, type FileHandle } from 'node:fs/promises';
 import { Semaphore } from '@tidemark/async';

@@ -1,5 +1,5 @@
-// Computes Content-MD5, the only checksum that all stores verify. It takes about 2 ms per MiB, so the event loop only copies large objects
-// to a thread, one slice at a time.
+// Computes Content-MD5, the only checksum that all stores verify. It takes about 2 ms per MiB, so the event
+// loop only copies large objects to a thread, one slice at a time.
 
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

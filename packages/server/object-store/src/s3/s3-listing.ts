@@ -1,4 +1,5 @@
-// Parses the response to ListObjectsV2. Callers draw conclusions from absent keys, so a doubtful response is an error and not an empty page.
+// Parses the response to ListObjectsV2. Callers draw conclusions from absent keys, so a doubtful response is
+// an error and not an empty page.
 
 import type { ObjectPage } from '@tidemark/core';
 import { isValidFolder, isValidKey } from '../store-calls.ts';

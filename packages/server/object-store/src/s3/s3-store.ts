@@ -1,5 +1,5 @@
-// An ObjectStore in a bucket of Amazon S3 or a compatible store. The signature covers Content-MD5 instead of the payload, which saves a
-// second pass over each object.
+// An ObjectStore in a bucket of Amazon S3 or a compatible store. The signature covers Content-MD5 instead of
+// the payload, which saves a second pass over each object.
 
 import { stringify } from 'node:querystring';
 import aws4 from 'aws4';

@@ -77,6 +77,9 @@ export function backedUpImage(image: MetadataImage): BackedUpImage {
   return { entries, credentials };
 }
 
-/** The records that a restore takes over unchanged, in an order in which they can be replayed. Throws like `decodeEntry`. */
+/**
+ * The records that a restore takes over unchanged, in an order in which they can be replayed. Throws like
+ * `decodeEntry`.
+ */
 export const restoredRecords = (entries: readonly KeyValueEntry[]): readonly MetadataRecord[] =>
   entries.map((entry) => decodeEntry(entry)).filter(({ type }) => parts[type] !== 'own');

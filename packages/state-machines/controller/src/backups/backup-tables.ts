@@ -1,4 +1,5 @@
-// What the cluster knows about its backups in the object store, and about the backup from which it was restored.
+// What the cluster knows about its backups in the object store, and about the backup from which it was
+// restored.
 
 import { flag, listOf, optional, struct, text, type CodecValue, type FieldsOf } from '@tidemark/codec';
 import type { PartitionIndex, TopicId } from '@tidemark/core';
@@ -19,12 +20,17 @@ export const backupFields = {
    */
   isPartial: flag,
 };
-/** A backup that this cluster has begun and not deleted. `prefix` is `CLUSTER/backups=HISTORY/TIME-RANDOM/`. */
+/**
+ * A backup that this cluster has begun and not deleted. `prefix` is `CLUSTER/backups=HISTORY/TIME-RANDOM/`.
+ */
 export type Backup = FieldsOf<typeof backupFields> & { readonly prefix: string };
 
 export const backupTable = new ImageTable<Backup>('backups', ({ prefix }) => prefix);
 
-/** The folder with all backups of one history. A cluster that starts without metadata begins a new history, even if it has the same ID. */
+/**
+ * The folder with all backups of one history. A cluster that starts without metadata begins a new history,
+ * even if it has the same ID.
+ */
 export const historyOf = (prefix: string): string => `${prefix.split('/', 2).join('/')}/`;
 
 /**
@@ -83,7 +89,10 @@ const restoredTailCodec = struct({
   /** From `fromOffset` up to this offset, there can be scheduled records that `__schedules` lacked. */
   scheduledEndOffset: offset,
 });
-/** The last records of a restored partition, which can be newer than the backup. See `restored-tail.ts` in `replica`. */
+/**
+ * The last records of a restored partition, which can be newer than the backup. See `restored-tail.ts` in
+ * `replica`.
+ */
 export type RestoredTail = CodecValue<typeof restoredTailCodec>;
 
 const logCopyFields = {
@@ -104,7 +113,9 @@ export const restoredCopyCodec = struct({
   ...logCopyFields,
   /** The transactions that are rolled back. */
   undecided: listOf(openTransactionCodec),
-  /** Each of these producers gets a commit marker after the copy, with the following leader epoch and time. */
+  /**
+   * Each of these producers gets a commit marker after the copy, with the following leader epoch and time.
+   */
   committedProducerIds: listOf(int64<number>()),
   leaderEpoch: signedVarint,
   takenMs: int64<number>(),
@@ -123,7 +134,10 @@ export const restoredEndOffset = ({ endOffset, committedProducerIds, moved }: Re
   endOffset + committedProducerIds.length + (moved?.offsetCount ?? 0);
 
 export const restoredPartitionFields = {
-  /** The log does not end below this offset, even if its records were lost. So no stored position points beyond its end. */
+  /**
+   * The log does not end below this offset, even if its records were lost. So no stored position points
+   * beyond its end.
+   */
   minEndOffset: offset,
   /** One tail for each restore that the partition's records have been through, oldest first. */
   tails: listOf(restoredTailCodec),

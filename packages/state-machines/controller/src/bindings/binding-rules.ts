@@ -1,4 +1,5 @@
-// Which bindings may be added. Removing a binding is always allowed, so its size includes what the removal will store.
+// Which bindings may be added. Removing a binding is always allowed, so its size includes what the removal
+// will store.
 
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
 import { failure, isInternalTopic, type Failure, type TopicId } from '@tidemark/core';
@@ -70,7 +71,10 @@ export const groupsBoundTo = (image: MetadataImage, { id }: TopicImage): readonl
     activeBindings(bindings).length > 0 ? [groupId] : [],
   );
 
-/** The topics that a record can reach if it fails in this group, and then in each group that is bound to its dead-letter topic. */
+/**
+ * The topics that a record can reach if it fails in this group, and then in each group that is bound to its
+ * dead-letter topic.
+ */
 function deadLetterReach(image: MetadataImage, groupId: string): ReadonlySet<string> {
   const topicOf = (group: string): string => image.groupConfigs(group).get(DEAD_LETTER_TOPIC_CONFIG) ?? '';
   const reached = new Set([topicOf(groupId)]);
@@ -127,7 +131,10 @@ function storedSize(groupId: string, bindings: GroupBindings, topic: TopicImage)
   return knownSizes.get(bindings)!.bytes;
 }
 
-/** Whether the group is that of a deleted queue that was bound to the topic, and has not been bound to it since. */
+/**
+ * Whether the group is that of a deleted queue that was bound to the topic, and has not been bound to it
+ * since.
+ */
 export function hasOnlyPlaceholder(image: MetadataImage, topicId: TopicId, groupId: string): boolean {
   const bindings = image.bindings(topicId)?.get(groupId);
   return bindings !== undefined && [...bindings.values()].every(isPlaceholder);

@@ -1,8 +1,9 @@
-// Broker sessions of the active controller (KIP-631). They are soft state and not part of the metadata log. A newly active controller
-// starts with `reset`, which grants each broker a full session.
+// Broker sessions of the active controller (KIP-631). They are soft state and not part of the metadata log. A
+// newly active controller starts with `reset`, which grants each broker a full session.
 //
-// The owner calls `touch` for each accepted registration and heartbeat, and `onConnectionRefused` for each refused connection. Handlers and periodic
-// tasks only read. A session that expires too early only causes a leader change, because broker epochs and leader epochs fence the broker.
+// The owner calls `touch` for each accepted registration and heartbeat, and `onConnectionRefused` for each
+// refused connection. Handlers and periodic tasks only read. A session that expires too early only causes a
+// leader change, because broker epochs and leader epochs fence the broker.
 
 import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
 import type { OfflineReplica } from '../field-codecs.ts';
@@ -11,17 +12,23 @@ import type { MetadataImage } from '../image/metadata-image.ts';
 /** Read access to the sessions for handlers and periodic tasks. */
 export interface SessionsView {
   /**
-   * Whether the broker has a valid session and has not refused a connection since it was last heard from. Otherwise, a new incarnation
-   * may register at once, since a supervisor may restart a process before enough connections were refused to fence it.
+   * Whether the broker has a valid session and has not refused a connection since it was last heard from.
+   * Otherwise, a new incarnation may register at once, since a supervisor may restart a process before enough
+   * connections were refused to fence it.
    */
   isAlive(id: BrokerId, nowMs: number): boolean;
   /** How long this controller has not heard from the broker in ms, at most since it became active. */
   silentMs(id: BrokerId, nowMs: number): number;
   /** When the broker's session expires. Undefined if it has none. */
   deadlineMs(id: BrokerId): number | undefined;
-  /** The broker has applied all metadata below this offset. Undefined until it has reported this to the current controller. */
+  /**
+   * The broker has applied all metadata below this offset. Undefined until it has reported this to the
+   * current controller.
+   */
   appliedOffset(id: BrokerId): Offset | undefined;
-  /** False if the broker is known to be unresponsive, even if its heartbeats arrive. It must then stay fenced. */
+  /**
+   * False if the broker is known to be unresponsive, even if its heartbeats arrive. It must then stay fenced.
+   */
   isReachable(id: BrokerId, epoch: BrokerEpoch, nowMs: number): boolean;
 }
 
@@ -61,8 +68,8 @@ export class BrokerSessions implements SessionsView {
   readonly #reports = new Map<BrokerId, ReplicaReport>();
 
   /**
-   * `broker.session.timeout.ms` and `broker.refused.timeout.ms`; 0 ignores refused connections. `isReachable` is determined by round
-   * trips to the broker. By default, all brokers are reachable.
+   * `broker.session.timeout.ms` and `broker.refused.timeout.ms`; 0 ignores refused connections. `isReachable`
+   * is determined by round trips to the broker. By default, all brokers are reachable.
    */
   constructor(
     sessionTimeoutMs: number,
@@ -75,8 +82,8 @@ export class BrokerSessions implements SessionsView {
   }
 
   /**
-   * Records a message from the broker. Messages of earlier incarnations are ignored. A heartbeat only proves that the broker can send, so
-   * it does not extend the session of an unresponsive broker.
+   * Records a message from the broker. Messages of earlier incarnations are ignored. A heartbeat only proves
+   * that the broker can send, so it does not extend the session of an unresponsive broker.
    */
   touch(id: BrokerId, epoch: BrokerEpoch, nowMs: number, appliedOffset?: Offset): void {
     const before = this.#sessions.get(id);
@@ -132,8 +139,9 @@ export class BrokerSessions implements SessionsView {
   }
 
   /**
-   * Records a refused connection. The session ends if connections are refused for the whole timeout without a message from the broker. A
-   * single refused connection only allows another incarnation to register. Returns true if this call has ended the session.
+   * Records a refused connection. The session ends if connections are refused for the whole timeout without a
+   * message from the broker. A single refused connection only allows another incarnation to register. Returns
+   * true if this call has ended the session.
    */
   onConnectionRefused(id: BrokerId, nowMs: number): boolean {
     const session = this.#sessions.get(id);
@@ -182,7 +190,10 @@ export class BrokerSessions implements SessionsView {
       .sort((a, b) => a - b);
   }
 
-  /** Brokers with a valid session that were not heard from for `silentMs`, or not at all since the last `reset`. */
+  /**
+   * Brokers with a valid session that were not heard from for `silentMs`, or not at all since the last
+   * `reset`.
+   */
   silent(nowMs: number, silentMs: number): readonly BrokerId[] {
     return [...this.#sessions]
       .filter(([, { heardMs, deadlineMs }]) => deadlineMs > nowMs && nowMs - heardMs >= silentMs)
@@ -198,12 +209,13 @@ export class BrokerSessions implements SessionsView {
   }
 
   /**
-   * Call this when the controller becomes active. Grants each unfenced broker a full session from `nowMs` on and discards all earlier
-   * reports. There are three exceptions. A session of `self`, the broker in this process, belongs to its incarnation before the restart
-   * and does not prevent a new registration. A broker that has recently refused connections gets a shorter session or none, since it
-   * often is the previous controller whose failure caused the election. The session of `before`, the previous controller, started when it
-   * was last heard from, because its silence caused the election. It keeps at least half a session, since it may only have lost the
-   * election.
+   * Call this when the controller becomes active. Grants each unfenced broker a full session from `nowMs` on
+   * and discards all earlier reports. There are three exceptions. A session of `self`, the broker in this
+   * process, belongs to its incarnation before the restart and does not prevent a new registration. A broker
+   * that has recently refused connections gets a shorter session or none, since it often is the previous
+   * controller whose failure caused the election. The session of `before`, the previous controller, started
+   * when it was last heard from, because its silence caused the election. It keeps at least half a session,
+   * since it may only have lost the election.
    */
   reset(image: MetadataImage, nowMs: number, known: InitialBrokerLiveness = {}): void {
     const { self, refusals, before } = known;
@@ -227,8 +239,9 @@ export class BrokerSessions implements SessionsView {
 }
 
 /**
- * Refused connections seen by an inactive controller, in case it becomes active. Refused connections to a broker form a series as long as the gaps
- * are shorter than the timeout. Older ones are irrelevant, since the broker may be listening again.
+ * Refused connections seen by an inactive controller, in case it becomes active. Refused connections to a
+ * broker form a series as long as the gaps are shorter than the timeout. Older ones are irrelevant, since the
+ * broker may be listening again.
  */
 export class RefusedConnections {
   readonly #refusedTimeoutMs: number;

@@ -1,5 +1,6 @@
-// Determines which brokers monitor each other, similar to SWIM's indirect probes, but with fixed groups. All nodes compute the same
-// groups from the metadata, so no coordination is needed. The cost per broker does not grow with the cluster.
+// Determines which brokers monitor each other, similar to SWIM's indirect probes, but with fixed groups. All
+// nodes compute the same groups from the metadata, so no coordination is needed. The cost per broker does not
+// grow with the cluster.
 
 import { hostOf, type HostedNode, type HostKey } from '@tidemark/core';
 
@@ -7,8 +8,8 @@ import { hostOf, type HostedNode, type HostKey } from '@tidemark/core';
 export const MAX_WITNESSES = 5;
 
 /**
- * Whether `witness` monitors `broker`. `brokers` contains all unfenced brokers. The brokers of a host share its network, so the broker and
- * its witnesses are all on different hosts.
+ * Whether `witness` monitors `broker`. `brokers` contains all unfenced brokers. The brokers of a host share
+ * its network, so the broker and its witnesses are all on different hosts.
  */
 export function isWitness(witness: HostedNode, broker: HostedNode, brokers: readonly HostedNode[]): boolean {
   if (hostOf(witness) === hostOf(broker)) return false;
@@ -25,8 +26,8 @@ export function isWitness(witness: HostedNode, broker: HostedNode, brokers: read
 }
 
 /**
- * Rendezvous hashing (Thaler and Ravishankar): distributes witnesses over the cluster, and changes few groups when a broker joins or
- * leaves.
+ * Rendezvous hashing (Thaler and Ravishankar): distributes witnesses over the cluster, and changes few groups
+ * when a broker joins or leaves.
  */
 function rank(broker: number, witness: number): number {
   let mixed = Math.imul(broker + 1, 0x9e3779b1) ^ Math.imul(witness + 1, 0x85ebca6b);

@@ -1,9 +1,10 @@
-// Decides which brokers to fence before their session expires, because other nodes get no responses from them. This is soft state like the
-// sessions. A wrong decision moves leaders, but loses no data.
+// Decides which brokers to fence before their session expires, because other nodes get no responses from
+// them. This is soft state like the sessions. A wrong decision moves leaders, but loses no data.
 //
-// A broker is unreachable if most of its witnesses, and at least two, have had no response from it for `broker.unreachable.timeout.ms`. The
-// controller's own node is one of the witnesses. A witness only counts while it responds to the controller. A node that is cut off itself
-// therefore cannot accuse others, and in a cluster of two brokers only the session decides. Each host has one vote.
+// A broker is unreachable if most of its witnesses, and at least two, have had no response from it for
+// `broker.unreachable.timeout.ms`. The controller's own node is one of the witnesses. A witness only counts
+// while it responds to the controller. A node that is cut off itself therefore cannot accuse others, and in a
+// cluster of two brokers only the session decides. Each host has one vote.
 
 import { hostOf, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
@@ -33,9 +34,15 @@ interface Hold {
   readonly holdMs: number;
 }
 
-/** Fraction of the timeout within which a witness must have responded to the controller. Reports are valid for the same time. */
+/**
+ * Fraction of the timeout within which a witness must have responded to the controller. Reports are valid for
+ * the same time.
+ */
 const FRESH_PART = 0.5;
-/** The hold time is reset if the broker has served for this multiple of its last hold without becoming unreachable. */
+/**
+ * The hold time is reset if the broker has served for this multiple of its last hold without becoming
+ * unreachable.
+ */
 const FORGIVEN_AFTER_HOLDS = 10;
 const MIN_ACCUSERS = 2;
 
@@ -51,7 +58,10 @@ export class UnreachableBrokers {
     this.#maxHoldMs = Math.max(timeoutMs, maxHoldMs);
   }
 
-  /** Replaces the witness's previous report. An empty list withdraws it. Reports are also stored while this controller is inactive. */
+  /**
+   * Replaces the witness's previous report. An empty list withdraws it. Reports are also stored while this
+   * controller is inactive.
+   */
   reported(witness: BrokerId, silent: readonly UnresponsiveBroker[], nowMs: number): void {
     if (silent.length === 0) this.#reports.delete(witness);
     else {
@@ -92,7 +102,10 @@ export class UnreachableBrokers {
     return unreachable.map(({ id }) => id);
   }
 
-  /** Whether the broker may serve again. The hold time doubles each time the broker becomes unreachable, so that leaders do not flap. */
+  /**
+   * Whether the broker may serve again. The hold time doubles each time the broker becomes unreachable, so
+   * that leaders do not flap.
+   */
   mayServe(id: BrokerId, epoch: BrokerEpoch | undefined, nowMs: number): boolean {
     const hold = this.#holds.get(id);
     return hold?.epoch !== epoch || hold === undefined || nowMs >= hold.untilMs;

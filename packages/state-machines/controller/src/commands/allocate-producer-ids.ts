@@ -1,5 +1,5 @@
-// AllocateProducerIds: assigns the next block of producer ids to a broker incarnation (KIP-730). A block is never assigned twice, even if
-// its ids were not used.
+// AllocateProducerIds: assigns the next block of producer ids to a broker incarnation (KIP-730). A block is
+// never assigned twice, even if its ids were not used.
 
 import { failure, type ProducerId } from '@tidemark/core';
 import { brokerIncarnation, int32, int64 } from '../field-codecs.ts';

@@ -1,5 +1,6 @@
-// The commands with which a broker registers a backup before it writes the first object, and forgets it after it has deleted the last one.
-// So the cluster knows all of its backups, and never deletes one of another cluster.
+// The commands with which a broker registers a backup before it writes the first object, and forgets it after
+// it has deleted the last one. So the cluster knows all of its backups, and never deletes one of another
+// cluster.
 
 import { flag, text } from '@tidemark/codec';
 import { failure, topicIdFromBytes } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// The steps in the life of a binding: add, remove, end, prune. The coordinator of the group sends them, with positions from the leaders of the
-// topic. Each command is idempotent.
+// The steps in the life of a binding: add, remove, end, prune. The coordinator of the group sends them, with
+// positions from the leaders of the topic. Each command is idempotent.
 
 import { flag, listOf, struct, text, uuid } from '@tidemark/codec';
 import { failure, type TopicId } from '@tidemark/core';
@@ -112,7 +112,10 @@ export const endBindings = defineCommand({
     ),
 });
 
-/** Deletes ended bindings. The last binding of a group stays, because an unbound group would get all records, unless the command names only the placeholder of a deleted queue. */
+/**
+ * Deletes ended bindings. The last binding of a group stays, because an unbound group would get all records,
+ * unless the command names only the placeholder of a deleted queue.
+ */
 export const pruneBindings = defineCommand({
   type: 'pruneBindings',
   code: 53,

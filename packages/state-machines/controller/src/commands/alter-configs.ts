@@ -1,5 +1,5 @@
-// AlterConfigs: sets and removes overrides of topics, brokers and groups, atomically for each resource (KIP-339). The resulting config is
-// validated with the same descriptors as a node's config file.
+// AlterConfigs: sets and removes overrides of topics, brokers and groups, atomically for each resource
+// (KIP-339). The resulting config is validated with the same descriptors as a node's config file.
 
 import { flag, listOf, ownerCodec, struct, text, type Owner, type CodecValue } from '@tidemark/codec';
 import {
@@ -160,7 +160,9 @@ function alterTiering(
   );
 }
 
-/** Applies the rules for dead-letter topics to the valid `changes` of a resource, whose effects are `records`. */
+/**
+ * Applies the rules for dead-letter topics to the valid `changes` of a resource, whose effects are `records`.
+ */
 function deadLetterRecords(
   image: MetadataImage,
   { type, name }: ConfigResource,
@@ -178,8 +180,9 @@ function deadLetterRecords(
 }
 
 /**
- * Eligible replicas have all committed records only because nothing is committed below min.insync.replicas. If that is lowered to the
- * current ISR size, the guarantee ends with the same records that lower it (KIP-966).
+ * Eligible replicas have all committed records only because nothing is committed below min.insync.replicas.
+ * If that is lowered to the current ISR size, the guarantee ends with the same records that lower it
+ * (KIP-966).
  */
 function endedEligibility(
   configs: readonly MetadataRecord[],
@@ -283,7 +286,10 @@ const itemsOf = (list: string): string[] =>
     .map((item) => item.trim())
     .filter((item) => item !== '');
 
-/** Removes the overrides that the changes do not name. Tidemark's own settings stay, because Kafka's tools leave out what is marked as read-only. */
+/**
+ * Removes the overrides that the changes do not name. Tidemark's own settings stay, because Kafka's tools
+ * leave out what is marked as read-only.
+ */
 function unnamed({ table, current }: Target, changes: readonly ConfigChange[]): readonly ConfigChange[] {
   const named = new Set(changes.map(({ name }) => name));
   return [...current.keys()]

@@ -39,7 +39,10 @@ const MAX_USERS = 1_000;
 /** An undefined `value` removes the default. */
 const defaultChanges = listOf(struct({ name: text, value: optional(text) }));
 
-/** Errors: DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND, INVALID_REQUEST, INVALID_CONFIG, INVALID_TOPIC_EXCEPTION, POLICY_VIOLATION. */
+/**
+ * Errors: DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND, INVALID_REQUEST, INVALID_CONFIG, INVALID_TOPIC_EXCEPTION,
+ * POLICY_VIOLATION.
+ */
 export const alterNamespace = defineCommand({
   type: 'alterNamespace',
   code: 70,

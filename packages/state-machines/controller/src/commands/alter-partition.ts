@@ -1,6 +1,6 @@
-// AlterPartition: a leader proposes a new ISR. The proposal is accepted if the leader knows the current leader and partition epochs, and
-// if all members are active in the incarnation that caught up (KIP-497, KIP-841, KIP-903; Kafka's
-// ReplicationControlManager.validateAlterPartitionData).
+// AlterPartition: a leader proposes a new ISR. The proposal is accepted if the leader knows the current
+// leader and partition epochs, and if all members are active in the incarnation that caught up (KIP-497,
+// KIP-841, KIP-903; Kafka's ReplicationControlManager.validateAlterPartitionData).
 
 import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import { failure, type BrokerId, type Failure, type LeaderEpoch, type PartitionEpoch } from '@tidemark/core';
@@ -33,9 +33,10 @@ const proposal = struct({
 export type AlterPartition = CodecValue<typeof proposal>;
 
 /**
- * The partition's state after the change, or a failure. After FENCED_LEADER_EPOCH or INVALID_UPDATE_VERSION, the leader must refresh its
- * metadata and propose again. NOT_CONTROLLER means that the leader has newer metadata than this controller. Other errors:
- * INELIGIBLE_REPLICA, INVALID_REQUEST, NEW_LEADER_ELECTED, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
+ * The partition's state after the change, or a failure. After FENCED_LEADER_EPOCH or INVALID_UPDATE_VERSION,
+ * the leader must refresh its metadata and propose again. NOT_CONTROLLER means that the leader has newer
+ * metadata than this controller. Other errors: INELIGIBLE_REPLICA, INVALID_REQUEST, NEW_LEADER_ELECTED,
+ * UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
  */
 const altered = resultCodec(
   {
@@ -49,7 +50,9 @@ const altered = resultCodec(
   partitionId,
 );
 
-/** Maximum number of partitions that one request can change. Clients get OPERATION_NOT_ATTEMPTED for the rest. */
+/**
+ * Maximum number of partitions that one request can change. Clients get OPERATION_NOT_ATTEMPTED for the rest.
+ */
 export const MAX_CHANGED_PARTITIONS = 10_000;
 
 /** A leader proposes a new ISR for partitions that it leads (KIP-497, KIP-841, KIP-903). */
@@ -83,7 +86,8 @@ export const alterPartition = defineCommand({
       const record = changePartition(topicId, before, { isr, recovered: true }, rules.of(topic));
       if (record !== undefined) records.push(record);
       const after = record === undefined ? before : applyPartitionChange(before, record);
-      // The proposal has completed a reassignment that removes the leader. The change is applied, and the proposing broker no longer leads.
+      // The proposal has completed a reassignment that removes the leader. The change is applied, and the
+      // proposing broker no longer leads.
       if (after.leader !== proposer) return reject(failure('NEW_LEADER_ELECTED'));
       return { ok: true, topicId, ...stateOf(after) };
     });

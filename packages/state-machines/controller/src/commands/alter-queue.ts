@@ -1,5 +1,5 @@
-// AlterQueue: an operator, a manifest or a call changes options of a queue. `alterConfigs` for its group has the same effect, but would not
-// notice that the queue does not exist.
+// AlterQueue: an operator, a manifest or a call changes options of a queue. `alterConfigs` for its group has
+// the same effect, but would not notice that the queue does not exist.
 
 import { flag, listOf, text } from '@tidemark/codec';
 import { isFailure } from '@tidemark/core';

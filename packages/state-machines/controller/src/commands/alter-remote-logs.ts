@@ -1,5 +1,6 @@
-// Leaders commit their uploads and deletions here. The controller fences the earlier leaders of this cluster. It cannot fence a copy of
-// the cluster, so leaders also mark their commits in the bucket. Both commands can be repeated.
+// Leaders commit their uploads and deletions here. The controller fences the earlier leaders of this cluster.
+// It cannot fence a copy of the cluster, so leaders also mark their commits in the bucket. Both commands can
+// be repeated.
 
 import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import { failure, isFailure, type Failure, type LeaderEpoch } from '@tidemark/core';
@@ -27,7 +28,9 @@ const change = struct({
 });
 export type RemoteLogChange = CodecValue<typeof change>;
 
-/** Errors of a change: FENCED_LEADER_EPOCH, and INVALID_UPDATE_VERSION if it is based on an outdated state. */
+/**
+ * Errors of a change: FENCED_LEADER_EPOCH, and INVALID_UPDATE_VERSION if it is based on an outdated state.
+ */
 export const alterRemoteLogs = defineCommand({
   type: 'alterRemoteLogs',
   code: 80,

@@ -16,8 +16,8 @@ import type { MetadataRecord } from '../metadata-record.ts';
 import { defineCommand, commandResult } from './command.ts';
 
 /**
- * Kafka's limits (ScramMechanism). Fewer iterations make stolen credentials easy to crack. More would allow denial-of-service attacks
- * through logins.
+ * Kafka's limits (ScramMechanism). Fewer iterations make stolen credentials easy to crack. More would allow
+ * denial-of-service attacks through logins.
  */
 const MIN_ITERATIONS = 4096;
 const MAX_ITERATIONS = 16384;
@@ -30,7 +30,10 @@ const MAX_CREDENTIALS = 100_000;
 export const scramResult = resultCodec(scramName, scramName);
 export type ScramResult = CodecValue<typeof scramResult>;
 
-/** Returns a function that creates the result for one credential. Each credential may occur only once in a request. */
+/**
+ * Returns a function that creates the result for one credential. Each credential may occur only once in a
+ * request.
+ */
 export function scramResultBuilder(
   names: readonly ScramName[],
 ): (name: ScramName, rejected: () => Failure | undefined) => ScramResult {

@@ -1,4 +1,5 @@
-// BalanceLeaders: the active controller returns leadership to preferred leaders, broker by broker, if the imbalance is too large.
+// BalanceLeaders: the active controller returns leadership to preferred leaders, broker by broker, if the
+// imbalance is too large.
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
@@ -35,7 +36,10 @@ export const balanceLeaders = defineCommand({
   },
 });
 
-/** Active brokers that lack the leadership of more than leader.imbalance.per.broker.percentage of the partitions that prefer them. */
+/**
+ * Active brokers that lack the leadership of more than leader.imbalance.per.broker.percentage of the
+ * partitions that prefer them.
+ */
 export function imbalancedBrokers(image: MetadataImage, config: BrokerConfig): readonly BrokerId[] {
   const percentage = config.get('leader.imbalance.per.broker.percentage');
   return image

@@ -1,7 +1,9 @@
-// Defines a command: its fields, its response, and the handler. The binary formats are derived from it; see controller-command.ts.
+// Defines a command: its fields, its response, and the handler. The binary formats are derived from it; see
+// controller-command.ts.
 //
-// A handler changes nothing. It returns the records that make the change when they are replayed, and the response to send once they are
-// committed. A command for several topics has a result for each, in request order. A rejected topic does not affect the others.
+// A handler changes nothing. It returns the records that make the change when they are replayed, and the
+// response to send once they are committed. A command for several topics has a result for each, in request
+// order. A rejected topic does not affect the others.
 
 import type { FieldCodecs, FieldsOf } from '@tidemark/codec';
 import type { BrokerConfig } from '@tidemark/config';

@@ -1,5 +1,6 @@
-// CreatePartitions: adds partitions with the topic's replication factor. Removing partitions is not supported, since their records would
-// be lost. New records with a key may go to another partition than before, as in Kafka. So it is refused if a queue depends on the order of keys.
+// CreatePartitions: adds partitions with the topic's replication factor. Removing partitions is not
+// supported, since their records would be lost. New records with a key may go to another partition than
+// before, as in Kafka. So it is refused if a queue depends on the order of keys.
 
 import { flag, listOf, struct, text, type CodecValue } from '@tidemark/codec';
 import { failure, isInternalTopic, type Failure } from '@tidemark/core';

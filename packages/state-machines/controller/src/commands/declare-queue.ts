@@ -1,7 +1,8 @@
-// DeclareQueue: creates a queue with everything that it needs, or merges the options in the code of a process into an existing one. It can be repeated.
+// DeclareQueue: creates a queue with everything that it needs, or merges the options in the code of a process
+// into an existing one. It can be repeated.
 //
-// Existing topics and bindings become part of a new queue only with `adopt`, because their records become jobs, and
-// deleting the queue deletes them. The event log is always new, because brokers trust its records.
+// Existing topics and bindings become part of a new queue only with `adopt`, because their records become
+// jobs, and deleting the queue deletes them. The event log is always new, because brokers trust its records.
 
 import { flag, listOf, text } from '@tidemark/codec';
 import {
@@ -38,7 +39,10 @@ import { hasTieredJobs, queueTieringRecords } from '../queues/queue-tiering.ts';
 import { commandResult, defineCommand, type CommandContext } from './command.ts';
 import { createTopics, generateTopicId } from './create-topics.ts';
 
-/** Errors: INVALID_TOPIC_EXCEPTION, INVALID_CONFIG, TOPIC_AUTHORIZATION_FAILED, POLICY_VIOLATION, and those of `createTopics`. */
+/**
+ * Errors: INVALID_TOPIC_EXCEPTION, INVALID_CONFIG, TOPIC_AUTHORIZATION_FAILED, POLICY_VIOLATION, and those of
+ * `createTopics`.
+ */
 export const declareQueue = defineCommand({
   type: 'declareQueue',
   code: 91,
@@ -236,7 +240,10 @@ function missingTopics(
     : withEventsBesideJobs(name, created.records);
 }
 
-/** Gives the event log the replicas of the first partition of a new topic for jobs. Its events then need no call to another broker. */
+/**
+ * Gives the event log the replicas of the first partition of a new topic for jobs. Its events then need no
+ * call to another broker.
+ */
 function withEventsBesideJobs(queue: string, records: readonly MetadataRecord[]): readonly MetadataRecord[] {
   const firstPartition = (name: string) => {
     const topicId = records.flatMap((each) =>
@@ -251,7 +258,10 @@ function withEventsBesideJobs(queue: string, records: readonly MetadataRecord[])
   return records.map((each) => (each === events ? { ...jobs, topicId: events.topicId } : each));
 }
 
-/** The queue record replaces the settings of the group. Bindings to its own topics would hide jobs or repeat dead ones. */
+/**
+ * The queue record replaces the settings of the group. Bindings to its own topics would hide jobs or repeat
+ * dead ones.
+ */
 function groupRemovals(image: MetadataImage, groupId: string): readonly MetadataRecord[] {
   const obsolete = image
     .boundTopics(groupId)

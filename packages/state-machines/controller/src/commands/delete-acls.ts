@@ -40,8 +40,8 @@ type Field = keyof AclFilter;
 const FIELDS = Object.keys(aclFields) as readonly Field[];
 
 /**
- * Returns a function that finds the index of the first filter that an ACL matches, or Infinity. Filters are indexed by the fields that they
- * set, so the time per ACL does not grow with their number.
+ * Returns a function that finds the index of the first filter that an ACL matches, or Infinity. Filters are
+ * indexed by the fields that they set, so the time per ACL does not grow with their number.
  */
 function firstMatchOf(filters: readonly AclFilter[]): (binding: AclBinding) => number {
   const indexKey = (fields: readonly Field[], acl: AclFilter): string =>

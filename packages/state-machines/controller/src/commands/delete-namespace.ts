@@ -1,5 +1,6 @@
-// The deletion of a namespace. `closeNamespace` locks its users, brokers then delete its groups and transactional IDs, and `purgeNamespace` deletes
-// its metadata. The namespace itself goes last, so an interrupted deletion leaves nothing accessible and can be repeated.
+// The deletion of a namespace. `closeNamespace` locks its users, brokers then delete its groups and
+// transactional IDs, and `purgeNamespace` deletes its metadata. The namespace itself goes last, so an
+// interrupted deletion leaves nothing accessible and can be repeated.
 import { flag, text } from '@tidemark/codec';
 import { failure, isFailure, isInNamespace } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';

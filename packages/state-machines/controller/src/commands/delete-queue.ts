@@ -1,4 +1,5 @@
-// DeleteQueue: deletes a queue with its topics and bindings, and stops other topics from keeping records for it.
+// DeleteQueue: deletes a queue with its topics and bindings, and stops other topics from keeping records for
+// it.
 
 import { text, uuid } from '@tidemark/codec';
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
@@ -12,8 +13,8 @@ import { commandResult, defineCommand } from './command.ts';
 import { topicDeletionRecords } from './delete-topics.ts';
 
 /**
- * The ID keeps a repeated command from deleting a new queue with the same name. Errors: RESOURCE_NOT_FOUND, TOPIC_DELETION_DISABLED, and
- * POLICY_VIOLATION while another queue is bound to one of its topics.
+ * The ID keeps a repeated command from deleting a new queue with the same name. Errors: RESOURCE_NOT_FOUND,
+ * TOPIC_DELETION_DISABLED, and POLICY_VIOLATION while another queue is bound to one of its topics.
  */
 export const deleteQueue = defineCommand({
   type: 'deleteQueue',
@@ -33,7 +34,8 @@ export const deleteQueue = defineCommand({
       return failure('POLICY_VIOLATION', message);
     }
     const stays = (topic: TopicImage): boolean => !own.includes(topic);
-    // Workers that still run are members of the group. Without any binding, they would get all records of a topic that was bound.
+    // Workers that still run are members of the group. Without any binding, they would get all records of a
+    // topic that was bound.
     const unbound = image
       .boundTopics(name)
       .filter(stays)

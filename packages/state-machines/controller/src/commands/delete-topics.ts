@@ -1,5 +1,5 @@
-// DeleteTopics: deletes topics by name, id or both, which must match. A client that gives the id cannot accidentally delete a new topic
-// with the same name (KIP-516).
+// DeleteTopics: deletes topics by name, id or both, which must match. A client that gives the id cannot
+// accidentally delete a new topic with the same name (KIP-516).
 
 import { listOf, optional, struct, text, topicName, uuid, type CodecValue } from '@tidemark/codec';
 import { failure, isInternalTopic, type Failure, type TopicId, type TopicName } from '@tidemark/core';

@@ -17,12 +17,18 @@ export type TopicPartitionName = CodecValue<typeof topicPartitionName>;
 export const topicPartitionResult = resultCodec(topicPartition, topicPartition);
 export type TopicPartitionResult = CodecValue<typeof topicPartitionResult>;
 
-/** Errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION. */
+/**
+ * Errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE,
+ * UNKNOWN_TOPIC_OR_PARTITION.
+ */
 export const electLeaders = defineCommand({
   type: 'electLeaders',
   code: 8,
   fields: {
-    /** `preferred` elects the first replica if it is in sync. `unclean` elects any replica for partitions without a leader. */
+    /**
+     * `preferred` elects the first replica if it is in sync. `unclean` elects any replica for partitions
+     * without a leader.
+     */
     election: enumOf('preferred', 'unclean'),
   },
   /** Default: all partitions. The response then omits partitions that need no election. */

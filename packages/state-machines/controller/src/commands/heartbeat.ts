@@ -1,5 +1,6 @@
-// Heartbeat: a broker reports its applied metadata offset and its requested state, and receives its actual state. The states match Kafka's
-// BrokerHeartbeatManager (KIP-631): fenced, unfenced, in controlled shutdown, and free to stop.
+// Heartbeat: a broker reports its applied metadata offset and its requested state, and receives its actual
+// state. The states match Kafka's BrokerHeartbeatManager (KIP-631): fenced, unfenced, in controlled shutdown,
+// and free to stop.
 
 import { flag, type FieldsOf } from '@tidemark/codec';
 import type { BrokerId, Offset } from '@tidemark/core';
@@ -30,7 +31,10 @@ const response = {
 export type HeartbeatCommand = FieldsOf<typeof fields> & { readonly type: 'heartbeat' };
 export type HeartbeatResponse = FieldsOf<typeof response>;
 
-/** Sent by each broker every broker.heartbeat.interval.ms. Errors: STALE_BROKER_EPOCH, BROKER_ID_NOT_REGISTERED. */
+/**
+ * Sent by each broker every broker.heartbeat.interval.ms. Errors: STALE_BROKER_EPOCH,
+ * BROKER_ID_NOT_REGISTERED.
+ */
 export const heartbeat = defineCommand({
   type: 'heartbeat',
   code: 5,
@@ -60,7 +64,8 @@ function nextState(
   const { image, sessions, nowMs } = context;
   if (broker.fenced) {
     if (wantShutDown || broker.inControlledShutdown) return MAY_STOP;
-    // The broker must know its own registration, so that it does not act on an outdated state. Its previous partitions must be settled.
+    // The broker must know its own registration, so that it does not act on an outdated state. Its previous
+    // partitions must be settled.
     const isReady =
       appliedOffset > broker.epoch &&
       !needsReconciliation(image, broker.id) &&

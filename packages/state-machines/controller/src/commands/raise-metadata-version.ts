@@ -1,4 +1,5 @@
-// RaiseMetadataVersion: lets all nodes use the formats of a higher level (KIP-778). The level never decreases.
+// RaiseMetadataVersion: lets all nodes use the formats of a higher level (KIP-778). The level never
+// decreases.
 
 import { flag, listOf, struct } from '@tidemark/codec';
 import { failure, METADATA_VERSION } from '@tidemark/core';
@@ -6,8 +7,8 @@ import { brokerIncarnation, int32 } from '../field-codecs.ts';
 import { defineCommand, commandResult } from './command.ts';
 
 /**
- * The sender has confirmed that every node supports `level`. Idempotent.
- * Errors: INVALID_UPDATE_VERSION; FEATURE_UPDATE_FAILED if a broker has registered since the confirmation, possibly with another version.
+ * The sender has confirmed that every node supports `level`. Idempotent. Errors: INVALID_UPDATE_VERSION;
+ * FEATURE_UPDATE_FAILED if a broker has registered since the confirmation, possibly with another version.
  */
 export const raiseMetadataVersion = defineCommand({
   type: 'raiseMetadataVersion',

@@ -1,5 +1,5 @@
-// ReassignPartitions (KIP-455): changes the replicas of partitions, or cancels a reassignment. A new target replaces the ongoing one, and
-// replicas added only by the old one are removed at once.
+// ReassignPartitions (KIP-455): changes the replicas of partitions, or cancels a reassignment. A new target
+// replaces the ongoing one, and replicas added only by the old one are removed at once.
 
 import { flag, listOf, optional, struct, type CodecValue } from '@tidemark/codec';
 import { failure, type BrokerId, type Failure } from '@tidemark/core';
@@ -25,7 +25,10 @@ export type PartitionReassignment = CodecValue<typeof reassignment>;
 
 type Planned = { readonly ok: true; readonly wanted: RequestedPartitionChange } | Failure;
 
-/** Errors: NO_REASSIGNMENT_IN_PROGRESS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR, UNKNOWN_TOPIC_OR_PARTITION. */
+/**
+ * Errors: NO_REASSIGNMENT_IN_PROGRESS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR,
+ * UNKNOWN_TOPIC_OR_PARTITION.
+ */
 export const reassignPartitions = defineCommand({
   type: 'reassignPartitions',
   code: 10,
@@ -86,9 +89,11 @@ function withReplicas(
   removing: readonly BrokerId[],
 ): Planned {
   const isr = before.isr.filter((id) => replicas.includes(id));
-  // The replicas from which a clean election would choose now. Any other replica may lack some of their records.
+  // The replicas from which a clean election would choose now. Any other replica may lack some of their
+  // records.
   const holders = [before.isr, before.elr, before.lastKnownElr].find((ids) => ids.length > 0) ?? [];
-  // Kafka rejects this too, unless unclean elections are enabled. The operator can add one of these replicas to the target.
+  // Kafka rejects this too, unless unclean elections are enabled. The operator can add one of these replicas
+  // to the target.
   if (holders.length > 0 && !holders.some((id) => replicas.includes(id))) {
     return failure(
       'INVALID_REPLICA_ASSIGNMENT',

@@ -1,8 +1,9 @@
 // RegisterBroker. Each broker incarnation gets its own epoch and loses the leaderships of its predecessor.
-// The leader epoch, and with it all followers and clients, has then advanced before the new incarnation leads again (KIP-841, KIP-903).
-// After an unclean shutdown, unsynced records may be lost, so the broker leaves the ISR and ELR of partitions where they counted as
-// stored (KIP-966). With flush.policy=ack, no acknowledged records are lost, and a broker with its previous disk keeps its place.
-// Otherwise, a power failure of the whole cluster would leave no replica that may lead.
+// The leader epoch, and with it all followers and clients, has then advanced before the new incarnation leads
+// again (KIP-841, KIP-903). After an unclean shutdown, unsynced records may be lost, so the broker leaves the
+// ISR and ELR of partitions where they counted as stored (KIP-966). With flush.policy=ack, no acknowledged
+// records are lost, and a broker with its previous disk keeps its place. Otherwise, a power failure of the
+// whole cluster would leave no replica that may lead.
 
 import { listOf, text, uuid, type FieldsOf } from '@tidemark/codec';
 import { failure, isTopicId, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
@@ -26,8 +27,9 @@ const fields = {
   /** A UUID of the broker's log directory. */
   directoryId: text,
   /**
-   * The broker epoch from the clean shutdown marker; -1 without one. If it differs from the registered epoch, the broker may have lost
-   * unsynced records. It then leaves the ISR and ELR of partitions where such records counted as stored.
+   * The broker epoch from the clean shutdown marker; -1 without one. If it differs from the registered epoch,
+   * the broker may have lost unsynced records. It then leaves the ISR and ELR of partitions where such
+   * records counted as stored.
    */
   previousBrokerEpoch: int64<BrokerEpoch | -1>(-1),
   /** `flush.policy` from the broker's config file. Applies if no dynamic value is set. */
@@ -41,9 +43,9 @@ type Registration = FieldsOf<typeof fields> & OptionalFields<typeof optional>;
 export type RegisterBrokerCommand = Registration & { readonly type: 'registerBroker' };
 
 /**
- * Registers a broker after its start. It stays fenced until a heartbeat shows that it has applied its own registration. Fails with
- * DUPLICATE_BROKER_REGISTRATION while another incarnation is alive, and with INVALID_REQUEST if a new `host.id` would put two replicas of
- * a partition on one host.
+ * Registers a broker after its start. It stays fenced until a heartbeat shows that it has applied its own
+ * registration. Fails with DUPLICATE_BROKER_REGISTRATION while another incarnation is alive, and with
+ * INVALID_REQUEST if a new `host.id` would put two replicas of a partition on one host.
  */
 export const registerBroker = defineCommand({
   type: 'registerBroker',
@@ -137,8 +139,9 @@ function rejectRegistration(
 const SILENT_INTERVALS = 2;
 
 /**
- * A process that restarts quickly accepts connections and responds to probes at the addresses of its predecessor, so nothing else shows that
- * the predecessor has ended. The addresses alone do not prove it, because a copy of the configuration on another machine has the same ones.
+ * A process that restarts quickly accepts connections and responds to probes at the addresses of its
+ * predecessor, so nothing else shows that the predecessor has ended. The addresses alone do not prove it,
+ * because a copy of the configuration on another machine has the same ones.
  */
 function hasTakenOver(
   { endpoints }: Registration,

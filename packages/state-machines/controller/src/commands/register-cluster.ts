@@ -1,4 +1,5 @@
-// RegisterCluster: sets the cluster id and feature level of an empty metadata log. The cluster id never changes.
+// RegisterCluster: sets the cluster id and feature level of an empty metadata log. The cluster id never
+// changes.
 
 import { text } from '@tidemark/codec';
 import { failure, METADATA_VERSION } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// All commands to the controller, with the types that callers need. A command that is not listed here cannot be sent.
+// All commands to the controller, with the types that callers need. A command that is not listed here cannot
+// be sent.
 
 export { registerCluster } from './register-cluster.ts';
 export { raiseMetadataVersion } from './raise-metadata-version.ts';

@@ -1,11 +1,13 @@
-// ReportOfflineReplicas: handles replicas that a broker cannot open, like Kafka's controller does for a failed log directory. The log is
-// damaged or does not belong to the broker, and may lack records when it is opened again. The replica therefore leaves the ISR and ELR.
+// ReportOfflineReplicas: handles replicas that a broker cannot open, like Kafka's controller does for a
+// failed log directory. The log is damaged or does not belong to the broker, and may lack records when it is
+// opened again. The replica therefore leaves the ISR and ELR.
 //
-// A partition is changed only if another replica can then lead without data loss. Each change thus reduces the number of candidates, so
-// that brokers cannot pass a partition back and forth forever.
+// A partition is changed only if another replica can then lead without data loss. Each change thus reduces
+// the number of candidates, so that brokers cannot pass a partition back and forth forever.
 //
-// An open replica with a damaged batch leaves in the same way, but only while an intact replica is in sync. It has fetched in the current
-// leader epoch, so the leader would add it to the ISR again while it replaces its log. The change therefore begins a new epoch.
+// An open replica with a damaged batch leaves in the same way, but only while an intact replica is in sync.
+// It has fetched in the current leader epoch, so the leader would add it to the ISR again while it replaces
+// its log. The change therefore begins a new epoch.
 
 import { listOf } from '@tidemark/codec';
 import type { BrokerId } from '@tidemark/core';
@@ -19,9 +21,10 @@ import { defineCommand, commandResult, type CommandOf, type ResponseOf } from '.
 import { checkBrokerEpoch } from './fence-broker.ts';
 
 /**
- * All replicas that the broker cannot open, up to a limit; empty once it has opened all of them. They leave the ISR and ELR and lose
- * leadership if another replica can lead without data loss. Otherwise, the metadata stays unchanged, and the controller only records why
- * the partition is unavailable. The replicas return like any other, after they are opened and have caught up with the leader.
+ * All replicas that the broker cannot open, up to a limit; empty once it has opened all of them. They leave
+ * the ISR and ELR and lose leadership if another replica can lead without data loss. Otherwise, the metadata
+ * stays unchanged, and the controller only records why the partition is unavailable. The replicas return like
+ * any other, after they are opened and have caught up with the leader.
  */
 export const reportOfflineReplicas = defineCommand({
   type: 'reportOfflineReplicas',

@@ -1,5 +1,6 @@
-// Restores the metadata of a backup in one step, with the IDs of its topics, so that stored offsets and states need no translation.
-// Contract: coordinators load nothing between `restoreCluster` and `finishRestore`, while a broker fills the internal topics. Both can be repeated.
+// Restores the metadata of a backup in one step, with the IDs of its topics, so that stored offsets and
+// states need no translation. Contract: coordinators load nothing between `restoreCluster` and
+// `finishRestore`, while a broker fills the internal topics. Both can be repeated.
 
 import { flag, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import {
@@ -48,7 +49,10 @@ const restoredTopicCodec = struct({
 });
 export type RestoredTopic = CodecValue<typeof restoredTopicCodec>;
 
-/** Errors: POLICY_VIOLATION unless the cluster is empty, UNSUPPORTED_VERSION, CORRUPT_MESSAGE and INVALID_REPLICATION_FACTOR. */
+/**
+ * Errors: POLICY_VIOLATION unless the cluster is empty, UNSUPPORTED_VERSION, CORRUPT_MESSAGE and
+ * INVALID_REPLICATION_FACTOR.
+ */
 export const restoreCluster = defineCommand({
   type: 'restoreCluster',
   code: 103,
@@ -78,8 +82,8 @@ export const restoreCluster = defineCommand({
       created.push(records);
     }
     if (validateOnly) return commandResult({});
-    // A second restore of this backup must not issue the IDs of the first one again. Two producers would share an
-    // ID, and the log would drop the records of one as retries of the other.
+    // A second restore of this backup must not issue the IDs of the first one again. Two producers would
+    // share an ID, and the log would drop the records of one as retries of the other.
     const gap = LOST_PRODUCER_IDS + context.prng.uint32();
     const nextProducerId =
       unusedProducerId(Math.max(source.nextProducerId, image.nextProducerId), context.wallMs) + gap;

@@ -1,5 +1,5 @@
-// Commands for topics whose records are already in the object store. All of them can be repeated.
-// Contract: if a topic owns a prefix, or the prefix is retired, no other topic of the cluster lists objects below it.
+// Commands for topics whose records are already in the object store. All of them can be repeated. Contract:
+// if a topic owns a prefix, or the prefix is retired, no other topic of the cluster lists objects below it.
 
 import { flag, listOf, optional, struct, text, uuid } from '@tidemark/codec';
 import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
@@ -19,7 +19,10 @@ import { newRemoteTopicRecord } from '../tiering/tiering-rules.ts';
 import { commandResult, defineCommand } from './command.ts';
 import { createTopics } from './create-topics.ts';
 
-/** Creates a tiered topic whose remote logs begin with the manifests of the source. Has the errors of `createTopics`. */
+/**
+ * Creates a tiered topic whose remote logs begin with the manifests of the source. Has the errors of
+ * `createTopics`.
+ */
 export const restoreTopic = defineCommand({
   type: 'restoreTopic',
   code: 82,
@@ -96,7 +99,10 @@ export const takeOverSource = defineCommand({
   },
 });
 
-/** Moves the uploads of a topic to a new prefix. The topic still reads its objects, but no longer owns them, as after a restore. */
+/**
+ * Moves the uploads of a topic to a new prefix. The topic still reads its objects, but no longer owns them,
+ * as after a restore.
+ */
 export const detachRemoteTopic = defineCommand({
   type: 'detachRemoteTopic',
   code: 84,

@@ -1,5 +1,6 @@
-// RotateScramCredentials: replaces passwords with an overlap in which the old password stays valid. The server sends the salt and iteration
-// count before the client proves its password (RFC 5802, section 3), so both credentials must share them.
+// RotateScramCredentials: replaces passwords with an overlap in which the old password stays valid. The
+// server sends the salt and iteration count before the client proves its password (RFC 5802, section 3), so
+// both credentials must share them.
 
 import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import { failure, type Failure } from '@tidemark/core';
@@ -84,7 +85,8 @@ function rotated(
   }
   const replacement: MetadataRecord = { type: 'scramCredential', ...credential };
   if (overlapMs === 0) return { records: [replacement] };
-  // The new password equals the current one: the request was repeated, or changes the end of the overlap. Keep the old password.
+  // The new password equals the current one: the request was repeated, or changes the end of the overlap.
+  // Keep the old password.
   const isSame = areEqual(storedKey, current.storedKey);
   const previous = isSame ? previousScramCredential(access, user, mechanism, wallMs) : current;
   if (previous === undefined) {

@@ -1,5 +1,5 @@
-// SettlePartitions: continues partition changes caused by broker changes that were too many for one command. Issued by the active
-// controller.
+// SettlePartitions: continues partition changes caused by broker changes that were too many for one command.
+// Issued by the active controller.
 
 import { int32 } from '../field-codecs.ts';
 import { reconcileRemainingPartitions } from '../partitions/partition-reconciliation.ts';

@@ -1,5 +1,6 @@
-// UnregisterBroker (KIP-631): removes a decommissioned broker from the metadata. A live broker is rejected, because its next heartbeat
-// would fail and end its process. A broker with replicas is rejected, because its partitions would keep replicas on a missing broker.
+// UnregisterBroker (KIP-631): removes a decommissioned broker from the metadata. A live broker is rejected,
+// because its next heartbeat would fail and end its process. A broker with replicas is rejected, because its
+// partitions would keep replicas on a missing broker.
 
 import { failure, type BrokerId, type Failure } from '@tidemark/core';
 import { int32 } from '../field-codecs.ts';

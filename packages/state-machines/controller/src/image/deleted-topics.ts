@@ -1,5 +1,6 @@
-// The names of the last deleted topics. A producer that outlives its topic continues its sequences in a new topic with the same name, so
-// every broker must be able to distinguish such a topic from one with a new name, also if it was down during the deletion.
+// The names of the last deleted topics. A producer that outlives its topic continues its sequences in a new
+// topic with the same name, so every broker must be able to distinguish such a topic from one with a new
+// name, also if it was down during the deletion.
 
 import type { ProducerId, TopicName } from '@tidemark/core';
 import { ImageTable } from './image-table.ts';

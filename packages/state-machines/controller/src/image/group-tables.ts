@@ -4,7 +4,10 @@ import type { Owner } from '@tidemark/codec';
 import type { TopicId } from '@tidemark/core';
 import { ImageTable } from './image-table.ts';
 
-/** The client that has chosen the dead-letter topic of a group. Brokers write the dead letters with its permissions and its quota. */
+/**
+ * The client that has chosen the dead-letter topic of a group. Brokers write the dead letters with its
+ * permissions and its quota.
+ */
 export interface DeadLetterOwner {
   readonly groupId: string;
   readonly owner: Owner;

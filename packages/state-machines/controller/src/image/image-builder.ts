@@ -1,7 +1,7 @@
 // Applies metadata records to an image.
 //
-// A record that does not fit, such as a partition of an unknown topic, is caused by a bug or a modified log. It violates an invariant and
-// is not an operating error.
+// A record that does not fit, such as a partition of an unknown topic, is caused by a bug or a modified log.
+// It violates an invariant and is not an operating error.
 
 import { invariant } from '@tidemark/core';
 import { replayRecord, type MetadataRecord } from '../metadata-record.ts';

@@ -1,5 +1,5 @@
-// Finds the differences between two images by visiting only the parts that they do not share. A listener can thus handle one changed
-// topic without checking ten thousand others.
+// Finds the differences between two images by visiting only the parts that they do not share. A listener can
+// thus handle one changed topic without checking ten thousand others.
 
 import { bindingTable } from '../bindings/binding-table.ts';
 import { queueTable } from '../queues/queue-table.ts';
@@ -8,7 +8,10 @@ import { groupConfigTable } from './group-tables.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
 
-/** `before` is undefined for a new topic, `after` for a deleted one. A recreated topic has two changes, because its id differs. */
+/**
+ * `before` is undefined for a new topic, `after` for a deleted one. A recreated topic has two changes,
+ * because its id differs.
+ */
 export interface TopicChange {
   readonly before: TopicImage | undefined;
   readonly after: TopicImage | undefined;
@@ -34,7 +37,10 @@ export function brokerConfigsChanged(image: MetadataImage, previous: MetadataIma
   return image.parts.brokerConfigs !== previous.parts.brokerConfigs;
 }
 
-/** The IDs of the groups for which `groupConfigs` may differ. Undefined if that can be any group, because a namespace has changed. */
+/**
+ * The IDs of the groups for which `groupConfigs` may differ. Undefined if that can be any group, because a
+ * namespace has changed.
+ */
 export function changedGroupConfigs(
   image: MetadataImage,
   previous: MetadataImage,

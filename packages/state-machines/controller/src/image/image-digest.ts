@@ -1,7 +1,9 @@
-// A digest of an image's entries as 16 hexadecimal digits. Equal images have equal digests, regardless of their history. Tests and
-// simulations use it to compare replicas after each commit. It is not cryptographically secure.
+// A digest of an image's entries as 16 hexadecimal digits. Equal images have equal digests, regardless of
+// their history. Tests and simulations use it to compare replicas after each commit. It is not
+// cryptographically secure.
 //
-// The digest is the sum of the entries' hashes. It does not depend on their order, and unchanged topics need not be hashed again.
+// The digest is the sum of the entries' hashes. It does not depend on their order, and unchanged topics need
+// not be hashed again.
 
 import type { KeyValueWrite } from '@tidemark/core';
 import { MetadataImage, type TopicImage } from './metadata-image.ts';
@@ -12,7 +14,9 @@ interface Digest {
   readonly high: number;
 }
 
-/** Caches the digests of topics as long as their images exist. Use one instance for all replicas to compare. */
+/**
+ * Caches the digests of topics as long as their images exist. Use one instance for all replicas to compare.
+ */
 export class ImageDigester {
   readonly #topics = new WeakMap<TopicImage, Digest>();
 

@@ -1,5 +1,5 @@
-// An image while records are replayed into it. Collects the changes of many records, so that adding 10,000 partitions to a topic copies
-// its list only once. The records define their effects; see records/.
+// An image while records are replayed into it. Collects the changes of many records, so that adding 10,000
+// partitions to a topic copies its list only once. The records define their effects; see records/.
 
 import { MalformedRecord } from '@tidemark/codec';
 import { invariant, type TopicId, type TopicName } from '@tidemark/core';
@@ -35,7 +35,10 @@ export class ImageDraft {
   #index: ReplicaIndex;
   #indexUpdate: ReplicaIndexUpdate;
 
-  /** `isLoading`: the records come from a file or another node, so one that does not fit is not a bug of this process. */
+  /**
+   * `isLoading`: the records come from a file or another node, so one that does not fit is not a bug of this
+   * process.
+   */
   constructor(base: MetadataImage, isLoading = false) {
     this.parts = { ...base.parts };
     this.#isLoading = isLoading;
@@ -43,7 +46,10 @@ export class ImageDraft {
     this.#indexUpdate = new ReplicaIndexUpdate(base.index);
   }
 
-  /** Throws if a record does not fit the image: InvariantViolation, or MalformedRecord while an image is loaded. */
+  /**
+   * Throws if a record does not fit the image: InvariantViolation, or MalformedRecord while an image is
+   * loaded.
+   */
   check(fits: boolean, what: string, details?: Readonly<Record<string, unknown>>): asserts fits {
     if (!fits && this.#isLoading) throw new MalformedRecord(`has ${what}`);
     invariant(fits, what, details);

@@ -1,5 +1,5 @@
-// Invariants of an image and of its succession, checked by the simulator and tests after each change. Visits only the parts that the two
-// images do not share.
+// Invariants of an image and of its succession, checked by the simulator and tests after each change. Visits
+// only the parts that the two images do not share.
 
 import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import { deadLetterTopicName, parseQueueTopicName, partitionName, type BrokerId } from '@tidemark/core';
@@ -191,7 +191,8 @@ function stepRules(
     image.broker(id) === previous.broker(id) ? image.broker(id) : undefined;
   const isOut = (id: BrokerId) => same(id) !== undefined && !image.isActive(id);
   const joined = isr.filter((id) => !before.isr.includes(id));
-  // A replica that has caught up may become leader in the same step that completes a reassignment and removes the old leader.
+  // A replica that has caught up may become leader in the same step that completes a reassignment and removes
+  // the old leader.
   const hasEnded = isReassigning(before) && !isReassigning(after);
   const wasCandidate = (id: BrokerId) => hasEnded || before.isr.includes(id) || before.elr.includes(id);
   return [

@@ -1,4 +1,5 @@
-// State that the image keeps as a map from a key to the latest value. A record type can define a table without changes to the image.
+// State that the image keeps as a map from a key to the latest value. A record type can define a table
+// without changes to the image.
 
 import { PersistentMap } from './persistent-map.ts';
 

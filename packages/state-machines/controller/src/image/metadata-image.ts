@@ -1,5 +1,6 @@
-// The cluster's metadata at one offset of the metadata log. Images are immutable and share structure, so readers can keep them, and a new
-// image costs only what has changed. Only replay (image-draft.ts) creates new images.
+// The cluster's metadata at one offset of the metadata log. Images are immutable and share structure, so
+// readers can keep them, and a new image costs only what has changed. Only replay (image-draft.ts) creates
+// new images.
 
 import { QUEUE_DEFAULTS } from '@tidemark/config';
 import {
@@ -75,11 +76,14 @@ export interface BrokerImage {
   readonly fenced: boolean;
   /** Id of the broker's log directory. */
   readonly directoryId: string;
-  /** The broker has requested a shutdown. Its current incarnation can neither lead partitions nor join the ISR. */
+  /**
+   * The broker has requested a shutdown. Its current incarnation can neither lead partitions nor join the
+   * ISR.
+   */
   readonly inControlledShutdown: boolean;
   /**
-   * During a controlled shutdown, the offset of the last record that removed a responsibility from the broker. It may stop once it leads nothing
-   * and all live brokers have applied that record. Otherwise -1.
+   * During a controlled shutdown, the offset of the last record that removed a responsibility from the
+   * broker. It may stop once it leads nothing and all live brokers have applied that record. Otherwise -1.
    */
   readonly controlledShutdownOffset: number;
 }
@@ -105,8 +109,8 @@ export interface ImageContents {
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 
 /**
- * Metric names replace `.` with `_`, so `a.b` and `a_b` would collide. Like Kafka (`Topic.hasCollision`), the controller rejects the
- * second of two such topics.
+ * Metric names replace `.` with `_`, so `a.b` and `a_b` would collide. Like Kafka (`Topic.hasCollision`), the
+ * controller rejects the second of two such topics.
  */
 export function topicCollisionKey(topic: string): string {
   return topic.includes('.') ? topic.replaceAll('.', '_') : topic;
@@ -307,7 +311,10 @@ export class MetadataImage {
     return unroutableTargetTable.of(this.parts).get(topicId);
   }
 
-  /** Records below this offset are deleted, although a replica that is out of sync may have them. 0 if no replica has missed a deletion. */
+  /**
+   * Records below this offset are deleted, although a replica that is out of sync may have them. 0 if no
+   * replica has missed a deletion.
+   */
   missedDeletionOffset(topicId: TopicId, partition: number): number {
     return missedDeletionTable.of(this.parts).get(missedDeletionKey(topicId, partition))?.beforeOffset ?? 0;
   }
@@ -382,15 +389,18 @@ export class MetadataImage {
     return this.index.brokers.get(id) ?? ZERO_REPLICA_COUNTS;
   }
 
-  /** Whether the broker may lead partitions and join the ISR: it is registered, unfenced and not shutting down. */
+  /**
+   * Whether the broker may lead partitions and join the ISR: it is registered, unfenced and not shutting
+   * down.
+   */
   isActive(id: BrokerId): boolean {
     const broker = this.parts.brokers.get(id);
     return broker !== undefined && !broker.fenced && !broker.inControlledShutdown;
   }
 
   /**
-   * Whether other replicas are preferred as leaders (`broker.drained`). A drained broker stays in sync and can lead if no other replica
-   * can.
+   * Whether other replicas are preferred as leaders (`broker.drained`). A drained broker stays in sync and
+   * can lead if no other replica can.
    */
   isDrained(id: BrokerId): boolean {
     return this.brokerConfigs(id).get('broker.drained') === 'true';

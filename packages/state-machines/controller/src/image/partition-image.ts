@@ -15,8 +15,8 @@ export interface PartitionImage {
   /** Eligible leader replicas (KIP-966): out of sync, but with all committed records. Disjoint from `isr`. */
   readonly elr: readonly BrokerId[];
   /**
-   * The last leader, or another replica if its disk was lost. Set from the time when `isr` becomes empty until there is a leader again;
-   * otherwise empty.
+   * The last leader, or another replica if its disk was lost. Set from the time when `isr` becomes empty
+   * until there is a leader again; otherwise empty.
    */
   readonly lastKnownElr: readonly BrokerId[];
   readonly leaderRecoveryState: LeaderRecoveryState;

@@ -1,6 +1,6 @@
-// An immutable map with string keys and structural sharing: a hash array mapped trie (Bagwell 2001). Setting a key copies only the nodes
-// on its path, so changing metadata with 10,000 topics costs the same as with ten. Two versions can be compared by visiting only their
-// differences.
+// An immutable map with string keys and structural sharing: a hash array mapped trie (Bagwell 2001). Setting
+// a key copies only the nodes on its path, so changing metadata with 10,000 topics costs the same as with
+// ten. Two versions can be compared by visiting only their differences.
 
 import { invariant } from '@tidemark/core';
 
@@ -19,8 +19,8 @@ interface Collision<V> {
 }
 
 /**
- * Bit `i` of `bitmap` is set if there is a child for value `i` of this level's five hash bits. `children` contains only existing
- * children.
+ * Bit `i` of `bitmap` is set if there is a child for value `i` of this level's five hash bits. `children`
+ * contains only existing children.
  */
 interface Branch<V> {
   readonly kind: 'branch';
@@ -43,12 +43,17 @@ export class PersistentMap<K extends string, V> {
     this.size = size;
   }
 
-  /** Always the same object, because callers compare maps by identity to skip work for what has not changed. */
+  /**
+   * Always the same object, because callers compare maps by identity to skip work for what has not changed.
+   */
   static empty<K extends string, V>(): PersistentMap<K, V> {
     return PersistentMap.#empty as PersistentMap<K, V>;
   }
 
-  /** Builds the map in bulk, much faster than with repeated `set` calls. The last value of a duplicate key wins. */
+  /**
+   * Builds the map in bulk, much faster than with repeated `set` calls. The last value of a duplicate key
+   * wins.
+   */
   static from<K extends string, V>(entries: Iterable<readonly [K, V]>): PersistentMap<K, V> {
     const values = entries instanceof Map ? (entries as Map<K, V>) : new Map(entries);
     const leaves: Leaf<V>[] = [];
@@ -93,7 +98,10 @@ export class PersistentMap<K extends string, V> {
     for (const leaf of leavesOf(this.#root)) yield [leaf.key as K, leaf.value];
   }
 
-  /** Returns keys whose values differ (by identity) between `before` and this map. Visits only parts that the maps do not share. */
+  /**
+   * Returns keys whose values differ (by identity) between `before` and this map. Visits only parts that the
+   * maps do not share.
+   */
   *changedSince(
     before: PersistentMap<K, V>,
   ): IterableIterator<{ key: K; before: V | undefined; after: V | undefined }> {
@@ -103,7 +111,9 @@ export class PersistentMap<K extends string, V> {
   }
 }
 
-/** FNV-1a over the UTF-16 code units with murmur3's finalizer, so that all 32 bits depend on the whole key. */
+/**
+ * FNV-1a over the UTF-16 code units with murmur3's finalizer, so that all 32 bits depend on the whole key.
+ */
 function hashOf(key: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
@@ -151,7 +161,8 @@ function built<V>(leaves: readonly Leaf<V>[], from: number, to: number, shift: n
 /** Sorts leaves in traversal order: by the first five bits of the hash, then by the next five, and so on. */
 function inTreeOrder<V>(leaves: readonly Leaf<V>[]): readonly Leaf<V>[] {
   invariant(leaves.length <= PLACES, 'too many keys for one map', { keys: leaves.length });
-  // Sorting numbers is several times faster than sorting objects. Each number combines the order with the position.
+  // Sorting numbers is several times faster than sorting objects. Each number combines the order with the
+  // position.
   const places = Float64Array.from(leaves, ({ hash }, place) => treeOrder(hash) * PLACES + place);
   return Array.from(places.sort(), (ordered) => leaves[ordered % PLACES]!);
 }
@@ -184,7 +195,8 @@ function insert<V>(node: Node<V> | undefined, leaf: Leaf<V>, shift: number): Nod
     if (leaves.length === 1) return leaf;
     return { kind: 'collision', hash: leaf.hash, leaves: sortedByKey(leaves) };
   }
-  // Two different hashes share a branch. Move the old leaf down a level and insert again. They differ at bit 30 at the latest.
+  // Two different hashes share a branch. Move the old leaf down a level and insert again. They differ at bit
+  // 30 at the latest.
   return insert(branch(bitAt(node.hash, shift), [node]), leaf, shift);
 }
 

@@ -1,6 +1,7 @@
-// The image with which a cluster continues after it has lost the majority of its voters. The lost voters may have committed changes that
-// no surviving copy has, and brokers and clients may have acted on them. Therefore every counter jumps over the values that they can have
-// used: metadata offsets and with them broker epochs, leader and partition epochs, and producer ids.
+// The image with which a cluster continues after it has lost the majority of its voters. The lost voters may
+// have committed changes that no surviving copy has, and brokers and clients may have acted on them.
+// Therefore every counter jumps over the values that they can have used: metadata offsets and with them
+// broker epochs, leader and partition epochs, and producer ids.
 
 import { type BrokerId, type LeaderEpoch, type PartitionEpoch, type ProducerId } from '@tidemark/core';
 import { NO_LEADER } from '../field-codecs.ts';
@@ -18,9 +19,10 @@ const OFFSET_GAP = 1e9;
 const MS_PER_OFFSET = 0.1;
 
 /**
- * All brokers are fenced at once, and in-sync replicas become eligible leader replicas (KIP-966). Otherwise a survivor would leave the ISR
- * when it registers, and lost brokers would stay in it. `survivors` are the brokers that are known to have their disks. One of them leads a
- * partition if all of its eligible replicas turn out to be lost. `wallMs` is the current time.
+ * All brokers are fenced at once, and in-sync replicas become eligible leader replicas (KIP-966). Otherwise a
+ * survivor would leave the ISR when it registers, and lost brokers would stay in it. `survivors` are the
+ * brokers that are known to have their disks. One of them leads a partition if all of its eligible replicas
+ * turn out to be lost. `wallMs` is the current time.
  */
 export function recoveredImage(
   image: MetadataImage,

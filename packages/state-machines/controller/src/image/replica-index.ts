@@ -1,6 +1,6 @@
-// Index of replicas by broker: counts and the affected topics. The image builder keeps it up to date, so that fencing a broker or
-// checking its leaderships does not visit all partitions of the cluster. It is derived from the topics only. Images that were not built
-// by replay compute it on first access.
+// Index of replicas by broker: counts and the affected topics. The image builder keeps it up to date, so that
+// fencing a broker or checking its leaderships does not visit all partitions of the cluster. It is derived
+// from the topics only. Images that were not built by replay compute it on first access.
 
 import type { BrokerId, TopicId } from '@tidemark/core';
 import { NO_LEADER } from '../field-codecs.ts';

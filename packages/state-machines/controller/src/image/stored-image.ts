@@ -1,5 +1,5 @@
-// Stores an image in an ordered key-value store, as the records that restore it. Each partition has its own small entry, so that a leader
-// change writes about forty bytes instead of a whole topic.
+// Stores an image in an ordered key-value store, as the records that restore it. Each partition has its own
+// small entry, so that a leader change writes about forty bytes instead of a whole topic.
 //
 // Equal images have equal entries, regardless of their history. The empty image has none.
 
@@ -32,8 +32,8 @@ export function imageEntries(image: MetadataImage): readonly KeyValueEntry[] {
 }
 
 /**
- * Returns the writes that turn the entries of `previous` into those of `image`, in no particular order. The cost depends only on the size
- * of the change, because shared parts are skipped.
+ * Returns the writes that turn the entries of `previous` into those of `image`, in no particular order. The
+ * cost depends only on the size of the change, because shared parts are skipped.
  */
 export function imageWrites(image: MetadataImage, previous: MetadataImage): KeyValueWrite[] {
   const writes = clusterWrites(image, previous);
@@ -71,8 +71,9 @@ function* writesOf(
 /**
  * Builds an image from the entries of a key-value store or snapshot, which are added in key order.
  *
- * For any input, the result is an image or a `Failure`: UNSUPPORTED_VERSION for data from a newer version, CORRUPT_MESSAGE for invalid or
- * incomplete data. After the first failure, the loader accepts no more entries.
+ * For any input, the result is an image or a `Failure`: UNSUPPORTED_VERSION for data from a newer version,
+ * CORRUPT_MESSAGE for invalid or incomplete data. After the first failure, the loader accepts no more
+ * entries.
  */
 export class ImageLoader {
   readonly #draft = new ImageDraft(MetadataImage.empty(), true);

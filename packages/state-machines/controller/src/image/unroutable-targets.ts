@@ -12,7 +12,10 @@ export interface UnroutableTarget {
    * could create a topic with the same name in order to read the records.
    */
   readonly targetId: TopicId;
-  /** Records are forwarded while this client may read the topic and write to the target. Undefined if no client has made the change. */
+  /**
+   * Records are forwarded while this client may read the topic and write to the target. Undefined if no
+   * client has made the change.
+   */
   readonly owner?: Owner | undefined;
 }
 

@@ -1,5 +1,5 @@
-// Groups can have settings without existing, and every node keeps these in memory. So `maxGroups` of a namespace also limits its groups with settings,
-// which include its queues.
+// Groups can have settings without existing, and every node keeps these in memory. So `maxGroups` of a
+// namespace also limits its groups with settings, which include its queues.
 import { failure, type Failure, isInNamespace } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
 

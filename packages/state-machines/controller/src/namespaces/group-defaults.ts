@@ -7,7 +7,10 @@ import { checkGroupOverrides, type ConfigOverrides } from '@tidemark/config';
  */
 const combined = new WeakMap<ConfigOverrides, { defaults: ConfigOverrides; all: ConfigOverrides }>();
 
-/** Leaves out defaults that contradict an override, such as a list of retry delays for a group that has a backoff. */
+/**
+ * Leaves out defaults that contradict an override, such as a list of retry delays for a group that has a
+ * backoff.
+ */
 export function withGroupDefaults(own: ConfigOverrides, defaults: ConfigOverrides): ConfigOverrides {
   if (defaults.size === 0) return own;
   if (own.size === 0) return defaults;

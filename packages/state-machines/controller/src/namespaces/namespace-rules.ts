@@ -26,7 +26,10 @@ export const principalsInNamespace = ({ access }: MetadataImage, namespace: stri
     .map(({ principal }) => principal)
     .sort();
 
-/** The settings of the topic or group `owner` must not name anything across the border of a namespace, in either direction. */
+/**
+ * The settings of the topic or group `owner` must not name anything across the border of a namespace, in
+ * either direction.
+ */
 export function checkReferences(
   image: MetadataImage,
   owner: string,

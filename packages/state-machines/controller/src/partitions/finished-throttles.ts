@@ -1,5 +1,5 @@
-// Removes the replication throttle of reassignments that have ended. It would otherwise slow down every later recovery of these replicas, and
-// the client that has set it may be gone.
+// Removes the replication throttle of reassignments that have ended. It would otherwise slow down every later
+// recovery of these replicas, and the client that has set it may be gone.
 
 import {
   FOLLOWER_THROTTLED_REPLICAS_CONFIG,

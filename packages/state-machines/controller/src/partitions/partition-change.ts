@@ -1,9 +1,10 @@
-// Decides all changes of a partition: ISR, eligible replicas, leader and epochs. A record with a leader increments the leader epoch, and
-// every record increments the partition epoch. The rules match Kafka's PartitionChangeBuilder with eligible leader replicas (KIP-966) and
-// reassignment (KIP-455).
+// Decides all changes of a partition: ISR, eligible replicas, leader and epochs. A record with a leader
+// increments the leader epoch, and every record increments the partition epoch. The rules match Kafka's
+// PartitionChangeBuilder with eligible leader replicas (KIP-966) and reassignment (KIP-455).
 //
-// The ISR may become empty. Its last members are then eligible replicas. If those are lost too, the last leader is remembered, or another
-// replica if its disk was lost. A partition is thus never abandoned while a replica exists that may have its records.
+// The ISR may become empty. Its last members are then eligible replicas. If those are lost too, the last
+// leader is remembered, or another replica if its disk was lost. A partition is thus never abandoned while a
+// replica exists that may have its records.
 
 import type { BrokerId, TopicId } from '@tidemark/core';
 import { NO_LEADER, type LeaderId } from '../field-codecs.ts';
@@ -18,15 +19,18 @@ export interface RequestedPartitionChange {
   readonly removing?: readonly BrokerId[];
   /** A replica that may have lost records after an unclean restart. It leaves the ISR and ELR. */
   readonly unclean?: BrokerId;
-  /** A replica that has lost all records because its disk was replaced. Any other replica has at least as many. */
+  /**
+   * A replica that has lost all records because its disk was replaced. Any other replica has at least as
+   * many.
+   */
   readonly emptied?: BrokerId | undefined;
   /** Begins a new leader epoch even if the leader stays, so that it forgets the progress of its followers. */
   readonly newEpoch?: boolean;
   /** The leader has updated the ISR after its election; see LeaderRecoveryState. */
   readonly recovered?: boolean;
   /**
-   * `online` (default) keeps the current leader if it may lead. `preferred` chooses the first replica if it may lead. `unclean` is like
-   * `online`, but chooses an out-of-sync replica if there is no other.
+   * `online` (default) keeps the current leader if it may lead. `preferred` chooses the first replica if it
+   * may lead. `unclean` is like `online`, but chooses an out-of-sync replica if there is no other.
    */
   readonly election?: 'online' | 'preferred' | 'unclean';
 }
@@ -70,9 +74,11 @@ export function changePartition(
   const { leader, isUnclean } = electLeader(before, target, wanted, rules);
   const isRemoving = before.replicas.some((id) => !target.replicas.includes(id));
   if (leader !== NO_LEADER && !target.isr.includes(leader)) {
-    // The leader was an eligible replica or elected uncleanly. No other replica is certain to have all of its records.
+    // The leader was an eligible replica or elected uncleanly. No other replica is certain to have all of its
+    // records.
     target.isr = [leader];
-    // A single in-sync replica may be sufficient now, because the minimum can be lowered while there is no leader.
+    // A single in-sync replica may be sufficient now, because the minimum can be lowered while there is no
+    // leader.
     const isEnough = rules.minInSync(target.replicas.length) <= 1;
     target.elr = isUnclean || isEnough ? [] : target.elr.filter((id) => id !== leader);
   }
@@ -84,8 +90,8 @@ export function changePartition(
     partition: before.partition,
     replicas: unlessSame(target.replicas, before.replicas),
     isr: unlessSame(target.isr, before.isr),
-    // Setting the leader increments its epoch. This is also necessary when replicas are removed, to distinguish their fetches from those
-    // of current members.
+    // Setting the leader increments its epoch. This is also necessary when replicas are removed, to
+    // distinguish their fetches from those of current members.
     leader: leader !== before.leader || isRemoving || wanted.newEpoch === true ? leader : undefined,
     elr: unlessSame(target.elr, before.elr),
     lastKnownElr: unlessSame(lastKnownElr, before.lastKnownElr),
@@ -110,8 +116,9 @@ function targetOf(
 }
 
 /**
- * A reassignment is complete when all added replicas are in sync. If the number of replicas decreases, all remaining ones must be in
- * sync, since the partition could otherwise be left with a single available replica.
+ * A reassignment is complete when all added replicas are in sync. If the number of replicas decreases, all
+ * remaining ones must be in sync, since the partition could otherwise be left with a single available
+ * replica.
  */
 function completeReassignment(target: Target): void {
   const { replicas, isr, adding, removing } = target;
@@ -126,8 +133,9 @@ function completeReassignment(target: Target): void {
 }
 
 /**
- * A replica that leaves an ISR below min.insync.replicas has all committed records, and will keep having them, because nothing is
- * committed below the minimum. Once enough replicas are in sync again, they can commit records without it, so it is no longer eligible.
+ * A replica that leaves an ISR below min.insync.replicas has all committed records, and will keep having
+ * them, because nothing is committed below the minimum. Once enough replicas are in sync again, they can
+ * commit records without it, so it is no longer eligible.
  */
 function eligibleReplicas(
   before: PartitionImage,
@@ -149,9 +157,9 @@ export function preferredLeader(
 }
 
 /**
- * Chooses an active replica from the ISR, or from the ELR if the ISR is empty. If both are empty, chooses the last leader: it may have
- * lost records, but no other replica is certain to have more. Each group is in order of preference. Other out-of-sync replicas are only
- * chosen if that is allowed.
+ * Chooses an active replica from the ISR, or from the ELR if the ISR is empty. If both are empty, chooses the
+ * last leader: it may have lost records, but no other replica is certain to have more. Each group is in order
+ * of preference. Other out-of-sync replicas are only chosen if that is allowed.
  */
 function electLeader(
   before: PartitionImage,
@@ -180,8 +188,9 @@ function electLeader(
 }
 
 /**
- * Remembers the last leader from the time when the ISR becomes empty until there is a leader again. If it has lost its disk, another
- * replica takes its place, because the others would otherwise truncate their logs to nothing.
+ * Remembers the last leader from the time when the ISR becomes empty until there is a leader again. If it has
+ * lost its disk, another replica takes its place, because the others would otherwise truncate their logs to
+ * nothing.
  */
 function lastKnownLeader(
   before: PartitionImage,

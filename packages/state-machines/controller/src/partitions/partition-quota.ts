@@ -1,12 +1,16 @@
-// Enforces the limit of partitions per request, `max.cluster.partitions` and the limits of namespaces. Counts all topics of a request together, so that
-// many small topics have the same limit as a large one (see KIP-599).
+// Enforces the limit of partitions per request, `max.cluster.partitions` and the limits of namespaces. Counts
+// all topics of a request together, so that many small topics have the same limit as a large one (see
+// KIP-599).
 
 import { failure, type Failure } from '@tidemark/core';
 import type { CommandContext } from '../commands/command.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { partitionCountOf, topicsInNamespace } from '../namespaces/namespace-rules.ts';
 
-/** A request becomes one entry of the metadata log, whose size this limits. Kafka's controller has the same limit. */
+/**
+ * A request becomes one entry of the metadata log, whose size this limits. Kafka's controller has the same
+ * limit.
+ */
 const MAX_PARTITIONS_PER_REQUEST = 10_000;
 
 export class PartitionQuota {

@@ -1,8 +1,9 @@
-// Changes partitions after a broker change. A broker that is fenced or shutting down leaves the ISR and loses its leaderships. Partitions
-// without a leader get one when a suitable replica returns.
+// Changes partitions after a broker change. A broker that is fenced or shutting down leaves the ISR and loses
+// its leaderships. Partitions without a leader get one when a suitable replica returns.
 //
-// Each command changes a limited number of partitions, so that batches do not grow with the cluster. The remaining work is derived from
-// the image, and the active controller continues it as one of its periodic tasks. A broker is not unfenced before its partitions are settled.
+// Each command changes a limited number of partitions, so that batches do not grow with the cluster. The
+// remaining work is derived from the image, and the active controller continues it as one of its periodic
+// tasks. A broker is not unfenced before its partitions are settled.
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { BrokerId, TopicId } from '@tidemark/core';
@@ -24,8 +25,9 @@ export interface BrokerChange {
   readonly brokerId: BrokerId;
   readonly isActive: boolean;
   /**
-   * What the broker may have lost: its disk, or unsynced records, unless flush.policy is `ack` (of the topic, or else of the broker). All
-   * affected partitions are changed at once, because this cannot be detected later.
+   * What the broker may have lost: its disk, or unsynced records, unless flush.policy is `ack` (of the topic,
+   * or else of the broker). All affected partitions are changed at once, because this cannot be detected
+   * later.
    */
   readonly lost?: BrokerDataLoss;
 }
@@ -69,7 +71,10 @@ export function needsReconciliation(image: MetadataImage, id: BrokerId): boolean
   return inSync + leads > 0 && !image.isActive(id);
 }
 
-/** Whether `reconcileRemainingPartitions` would return any changes. Only checks individual partitions if unclean elections are enabled. */
+/**
+ * Whether `reconcileRemainingPartitions` would return any changes. Only checks individual partitions if
+ * unclean elections are enabled.
+ */
 export function hasUnreconciledPartitions(image: MetadataImage, config: BrokerConfig): boolean {
   if (image.brokers().some(({ id }) => needsReconciliation(image, id))) return true;
   const { leaderless } = image.index;

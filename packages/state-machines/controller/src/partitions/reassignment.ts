@@ -1,6 +1,6 @@
-// Reassignments (KIP-455). During a reassignment, `replicas` contains the target replicas, preferred leader first, followed by those to
-// remove. `addingReplicas` and `removingReplicas` distinguish them. The change that brings all added replicas in sync also completes the
-// reassignment; see `changePartition`.
+// Reassignments (KIP-455). During a reassignment, `replicas` contains the target replicas, preferred leader
+// first, followed by those to remove. `addingReplicas` and `removingReplicas` distinguish them. The change
+// that brings all added replicas in sync also completes the reassignment; see `changePartition`.
 
 import type { BrokerId, TopicName } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';

@@ -1,4 +1,5 @@
-// Creates the records of new partitions, with replicas placed by the controller or given by the request, and validates the latter.
+// Creates the records of new partitions, with replicas placed by the controller or given by the request, and
+// validates the latter.
 
 import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import {
@@ -24,7 +25,10 @@ export type ReplicaPlacementResult =
   | { readonly ok: true; readonly replicas: readonly (readonly BrokerId[])[] }
   | Failure;
 
-/** Places partitions on registered brokers. Stopped, fenced and drained ones are used if the others are too few. */
+/**
+ * Places partitions on registered brokers. Stopped, fenced and drained ones are used if the others are too
+ * few.
+ */
 export function automaticPlacement(
   { image, prng }: CommandContext,
   partitionCount: number,
@@ -58,8 +62,9 @@ export function automaticPlacement(
 }
 
 /**
- * Validates manual assignments for the partitions from `first` on, and sorts them. Partition numbers must be consecutive. Each partition
- * needs `replicationFactor` replicas (or as many as the first partition) on registered brokers of different hosts, one of which can lead.
+ * Validates manual assignments for the partitions from `first` on, and sorts them. Partition numbers must be
+ * consecutive. Each partition needs `replicationFactor` replicas (or as many as the first partition) on
+ * registered brokers of different hosts, one of which can lead.
  */
 export function manualPlacement(
   image: MetadataImage,

@@ -1,9 +1,10 @@
-// Places the replicas of new partitions. Each partition has at most one replica on a host, and is spread over as many racks as possible.
-// Leaders and then replicas are balanced over the brokers within a request. Ties are broken at random, so that topics with a single
-// partition do not all start on the first broker, and the second replicas of a leader's partitions are spread over the others.
+// Places the replicas of new partitions. Each partition has at most one replica on a host, and is spread over
+// as many racks as possible. Leaders and then replicas are balanced over the brokers within a request. Ties
+// are broken at random, so that topics with a single partition do not all start on the first broker, and the
+// second replicas of a leader's partitions are spread over the others.
 //
-// The goals match Kafka's StripedReplicaPlacer: racks first, then unfenced before fenced brokers within a rack, and always an unfenced
-// broker for the first replica (the preferred leader).
+// The goals match Kafka's StripedReplicaPlacer: racks first, then unfenced before fenced brokers within a
+// rack, and always an unfenced broker for the first replica (the preferred leader).
 
 import { hostCount, hostOf, invariant, type BrokerId, type HostKey, type Prng } from '@tidemark/core';
 import type { BrokerImage } from '../image/metadata-image.ts';
@@ -15,8 +16,8 @@ interface Candidate {
 }
 
 /**
- * Returns replicas for `partitionCount` partitions, preferred leader first. The caller must ensure that there are at least
- * `replicationFactor` hosts and that one of the brokers is unfenced.
+ * Returns replicas for `partitionCount` partitions, preferred leader first. The caller must ensure that there
+ * are at least `replicationFactor` hosts and that one of the brokers is unfenced.
  */
 export function placeReplicas(
   brokers: readonly BrokerImage[],

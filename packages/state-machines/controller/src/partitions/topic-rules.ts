@@ -1,5 +1,6 @@
-// Topic configs that the controller uses for its own decisions, such as min.insync.replicas and unclean.leader.election.enable. They come
-// from the topic, the dynamic configs of all brokers, or the controller's config file, in this order.
+// Topic configs that the controller uses for its own decisions, such as min.insync.replicas and
+// unclean.leader.election.enable. They come from the topic, the dynamic configs of all brokers, or the
+// controller's config file, in this order.
 
 import {
   brokerConfigWith,
@@ -55,7 +56,10 @@ export class TopicRules {
   }
 }
 
-/** The dynamic `flush.policy` of this broker or of all brokers. If undefined, the broker's config file applies. */
+/**
+ * The dynamic `flush.policy` of this broker or of all brokers. If undefined, the broker's config file
+ * applies.
+ */
 export function brokerFlushPolicy(image: MetadataImage, id: BrokerId): 'ack' | 'os' | undefined {
   const ofOne = image.brokerConfigs(id).get('flush.policy');
   return flushPolicyIn(ofOne) ?? flushPolicyIn(image.brokerConfigs('').get('flush.policy'));

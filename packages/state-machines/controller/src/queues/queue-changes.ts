@@ -1,8 +1,10 @@
-// Decides who wins if code, a manifest and an operator set the same option of a queue: the latest change does.
+// Decides who wins if code, a manifest and an operator set the same option of a queue: the latest change
+// does.
 //
-// Every process declares its options again, so a declaration is not a change by itself. It counts only if its value differs from the last declared
-// one, and it is dated at the start of the process. A restart therefore keeps the change of an operator, and an old process that uses the queue late
-// keeps that of a newer deployment.
+// Every process declares its options again, so a declaration is not a change by itself. It counts only if its
+// value differs from the last declared one, and it is dated at the start of the process. A restart therefore
+// keeps the change of an operator, and an old process that uses the queue late keeps that of a newer
+// deployment.
 
 import { optional, struct, text, type CodecValue } from '@tidemark/codec';
 import {
@@ -22,7 +24,10 @@ import type { OptionHistory, QueueImage } from './queue-table.ts';
 export const configChange = struct({ name: text, value: optional(text) });
 export type ConfigChange = CodecValue<typeof configChange>;
 
-/** The queue after a change by an operator, a manifest or a call. The same object if that changes nothing. INVALID_CONFIG for an invalid value. */
+/**
+ * The queue after a change by an operator, a manifest or a call. The same object if that changes nothing.
+ * INVALID_CONFIG for an invalid value.
+ */
 export function alteredQueue(
   queue: QueueImage,
   changes: readonly ConfigChange[],

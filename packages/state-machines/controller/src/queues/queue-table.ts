@@ -1,10 +1,14 @@
-// A queue in the metadata image. Contract: as long as it exists, so do its three topics, with the settings of `queueTopicSettings`.
+// A queue in the metadata image. Contract: as long as it exists, so do its three topics, with the settings of
+// `queueTopicSettings`.
 
 import { listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import { int64, textMap } from '../field-codecs.ts';
 import { ImageTable } from '../image/image-table.ts';
 
-/** Who has changed an option and when, in ms since the Unix epoch by the clock of the controller; 0 for never. See `queue-changes.ts`. */
+/**
+ * Who has changed an option and when, in ms since the Unix epoch by the clock of the controller; 0 for never.
+ * See `queue-changes.ts`.
+ */
 const optionHistory = struct({
   option: text,
   /**

@@ -1,5 +1,5 @@
-// A queue whose jobs are tiered also has its dead letters and its event log in the object store. A restore would otherwise bring back
-// unfinished jobs, but lose the dead ones, all results and the parents of flows.
+// A queue whose jobs are tiered also has its dead letters and its event log in the object store. A restore
+// would otherwise bring back unfinished jobs, but lose the dead ones, all results and the parents of flows.
 
 import { BACKUP_CONFIG, REMOTE_STORAGE_CONFIG } from '@tidemark/config';
 import { deadLetterTopicName, failure, jobEventsTopicName, type Failure } from '@tidemark/core';

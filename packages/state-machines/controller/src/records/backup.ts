@@ -1,4 +1,5 @@
-// Records about backups and restores of the whole cluster. `removeTopic` also removes the `restoredPartition` records of its topic.
+// Records about backups and restores of the whole cluster. `removeTopic` also removes the `restoredPartition`
+// records of its topic.
 
 import { text } from '@tidemark/codec';
 import {

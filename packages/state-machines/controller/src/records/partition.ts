@@ -12,11 +12,13 @@ const key = { topicId: uuid<TopicId>(), partition: sortedInt32<PartitionIndex>()
 
 const state = {
   /**
-   * Eligible leader replicas (KIP-966). They left the ISR while it was below min.insync.replicas, and therefore have all committed
-   * records.
+   * Eligible leader replicas (KIP-966). They left the ISR while it was below min.insync.replicas, and
+   * therefore have all committed records.
    */
   elr: brokerIds,
-  /** The last leader, from the time when the ISR becomes empty until there is a leader again; otherwise empty. */
+  /**
+   * The last leader, from the time when the ISR becomes empty until there is a leader again; otherwise empty.
+   */
   lastKnownElr: brokerIds,
   leaderRecoveryState,
   /** Replicas of an ongoing reassignment (KIP-455). Both are empty if there is none. */
@@ -94,8 +96,9 @@ export const partition = defineRecord({
 });
 
 /**
- * Changes a partition. Undefined fields stay unchanged. Replay increments the partition epoch. It also increments the leader epoch if
- * `leader` is set, even to the same leader (like Kafka's PartitionChangeRecord), and raises it to `minLeaderEpoch`.
+ * Changes a partition. Undefined fields stay unchanged. Replay increments the partition epoch. It also
+ * increments the leader epoch if `leader` is set, even to the same leader (like Kafka's
+ * PartitionChangeRecord), and raises it to `minLeaderEpoch`.
  */
 export const partitionChange = defineRecord({
   type: 'partitionChange',

@@ -1,5 +1,5 @@
-// Defines a type of metadata record: its fields, their effect on the image, and the records that restore this state from a stored image.
-// The binary formats are derived from it; see metadata-record.ts.
+// Defines a type of metadata record: its fields, their effect on the image, and the records that restore this
+// state from a stored image. The binary formats are derived from it; see metadata-record.ts.
 
 import type { FieldCodecs, FieldsOf } from '@tidemark/codec';
 import type { OptionalFields } from '../frame.ts';
@@ -20,9 +20,14 @@ export interface RecordSchema<
   O extends FieldCodecs,
 > extends VersionedSchema<keyof O> {
   readonly type: T;
-  /** Must never change or be reused. Stored images are loaded in the order of codes, so a topic precedes its partitions. */
+  /**
+   * Must never change or be reused. Stored images are loaded in the order of codes, so a topic precedes its
+   * partitions.
+   */
   readonly code: number;
-  /** What the record is about. In a stored image, a later record with the same key replaces the earlier one. */
+  /**
+   * What the record is about. In a stored image, a later record with the same key replaces the earlier one.
+   */
   readonly key: K;
   readonly fields: F;
   /** Fields that are usually undefined. Later versions may append more, with an entry in `fieldFormats`. */
@@ -33,7 +38,10 @@ export interface RecordSchema<
     record: { readonly type: T } & FieldsOf<K> & FieldsOf<F> & OptionalFields<O>,
     offset: number,
   ) => void;
-  /** Changes that turn the stored `before` into `now`. Must skip shared parts, and must not depend on the history of the images. */
+  /**
+   * Changes that turn the stored `before` into `now`. Must skip shared parts, and must not depend on the
+   * history of the images.
+   */
   readonly stored?: (now: ImageContents, before: ImageContents) => Iterable<StoredChange<K, F, O>>;
   /** Like `stored`, for state that belongs to a topic. `now` is undefined if the topic was deleted. */
   readonly storedOfTopic?: (

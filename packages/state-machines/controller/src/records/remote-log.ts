@@ -1,4 +1,5 @@
-// Records about tiered storage. Development builds used the codes 82 and 83 for other fields, so those stay unassigned.
+// Records about tiered storage. Development builds used the codes 82 and 83 for other fields, so those stay
+// unassigned.
 
 import { listOf, optional, text, uuid } from '@tidemark/codec';
 import type { TopicId } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// What the cluster knows about its objects in the store. The state of a partition does not grow with the number of its objects.
+// What the cluster knows about its objects in the store. The state of a partition does not grow with the
+// number of its objects.
 
 import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import type { PartitionIndex, TopicId } from '@tidemark/core';
@@ -49,7 +50,10 @@ export function borrowedPrefixesOf({ source, adoptedPrefixes }: RemoteTopic): re
 const commit = {
   /** The number of commits so far. Each leader commits once without a manifest, before its first upload. */
   version: int64<number>(),
-  /** Random, so that copies of a cluster can tell their commits apart. Empty before the first commit of this cluster. */
+  /**
+   * Random, so that copies of a cluster can tell their commits apart. Empty before the first commit of this
+   * cluster.
+   */
   commitId: text,
 };
 export const remoteCommitCodec = struct(commit);
@@ -71,7 +75,10 @@ export const remoteLogStateCodec = struct({
   maxTimestampMs: int64<number>(-1),
   /** The latest leader epochs of the uploaded records, oldest first. */
   epochs: listOf(struct({ epoch: int32<number>(), startOffset: int64<number>() })),
-  /** Below this offset, the disks may have only the records that a queue still needs. Other readers use the store. */
+  /**
+   * Below this offset, the disks may have only the records that a queue still needs. Other readers use the
+   * store.
+   */
   localGapsEnd: int64<number>(),
   /**
    * Increases whenever retention replaces objects with thinned ones, which keep only some of the records.
@@ -107,7 +114,10 @@ export const remoteLogTable = new ImageTable<RemotePartition>('remoteLogs', ({ t
   remoteLogKey(topicId, partition),
 );
 
-/** What remains of a topic that was deleted or is no longer tiered, until the cluster has dealt with its objects. */
+/**
+ * What remains of a topic that was deleted or is no longer tiered, until the cluster has dealt with its
+ * objects.
+ */
 export interface RetiredTopic extends Pick<RemoteTopic, 'adoptedPrefixes' | 'prefix'> {
   /** The last commit of each partition's remote log, indexed by partition. */
   readonly lastCommits: readonly RemoteCommit[];

@@ -25,7 +25,10 @@ type Overrides = ReadonlyMap<string, string>;
 
 const MAX_CLUSTER_FOLDER_LENGTH = 64;
 
-/** Returns INVALID_CONFIG if the topic, which may be new, cannot have these overrides. Each of them must be valid by itself. */
+/**
+ * Returns INVALID_CONFIG if the topic, which may be new, cannot have these overrides. Each of them must be
+ * valid by itself.
+ */
 export function checkTiering(
   context: CommandContext,
   name: string,

@@ -1,5 +1,5 @@
-// An assignor maps subscriptions and partition counts to assignments. It is a pure function that the group leader runs. All clients must
-// compute the same result, so it must not depend on the order of the members.
+// An assignor maps subscriptions and partition counts to assignments. It is a pure function that the group
+// leader runs. All clients must compute the same result, so it must not depend on the order of the members.
 
 import type { Failure, TopicPartition } from '@tidemark/core';
 import { decodeSubscription } from '../consumer-protocol.ts';
@@ -11,7 +11,9 @@ export interface AssignorMember {
   readonly memberId: MemberId;
   readonly instanceId: InstanceId | undefined;
   readonly topics: readonly string[];
-  /** Partitions that the member owns or owned last, and the generation in which it got them; -1 if unknown. */
+  /**
+   * Partitions that the member owns or owned last, and the generation in which it got them; -1 if unknown.
+   */
   readonly ownedPartitions: readonly TopicPartition[];
   readonly generation: number;
 }
@@ -29,8 +31,8 @@ export interface Assignor {
 }
 
 /**
- * Sorts static members by instance id, so that restarts do not change the order, followed by the others by member id (Kafka's
- * `MemberInfo`).
+ * Sorts static members by instance id, so that restarts do not change the order, followed by the others by
+ * member id (Kafka's `MemberInfo`).
  */
 export function sortedMembers(members: readonly AssignorMember[]): readonly AssignorMember[] {
   return [...members].sort((one, other) => {
@@ -74,8 +76,8 @@ export function assignorMembers(
     const decoded = decodeSubscription(metadata);
     if (!decoded.ok) return decoded;
     const { topics, ownedPartitions, generation, userData } = decoded.subscription;
-    // With the eager protocol, members revoke all partitions before they join. Their previous partitions are in the sticky assignor's
-    // user data.
+    // With the eager protocol, members revoke all partitions before they join. Their previous partitions are
+    // in the sticky assignor's user data.
     const had = ownedPartitions.length === 0 ? decodeStickyUserData(userData) : undefined;
     result.push({ memberId, instanceId, topics, ownedPartitions, generation, ...had });
   }

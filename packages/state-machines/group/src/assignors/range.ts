@@ -1,6 +1,6 @@
-// Range assignor: for each topic, every subscriber gets a range of consecutive partitions, and the first ones get one more if necessary.
-// Topics with the same subscribers and partition count have the same assignment, which joins by key rely on. Kafka's rack awareness is
-// not implemented.
+// Range assignor: for each topic, every subscriber gets a range of consecutive partitions, and the first ones
+// get one more if necessary. Topics with the same subscribers and partition count have the same assignment,
+// which joins by key rely on. Kafka's rack awareness is not implemented.
 
 import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';

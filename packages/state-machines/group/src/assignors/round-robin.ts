@@ -1,4 +1,5 @@
-// Round-robin assignor: assigns all partitions in order to the members in turn, skipping members that do not subscribe to the topic.
+// Round-robin assignor: assigns all partitions in order to the members in turn, skipping members that do not
+// subscribe to the topic.
 
 import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';

@@ -1,5 +1,5 @@
-// `userData` of the sticky assignor (Kafka's StickyAssignorUserData v1): the member's previous partitions and their generation. v0 has no
-// generation.
+// `userData` of the sticky assignor (Kafka's StickyAssignorUserData v1): the member's previous partitions and
+// their generation. v0 has no generation.
 
 import { MalformedRecord, StoredFormat, storedTypes } from '@tidemark/codec';
 import type { TopicPartition } from '@tidemark/core';
@@ -19,7 +19,9 @@ const format = new StoredFormat(
 
 export const encodeStickyUserData = (data: StickyUserData): Uint8Array => format.encode(data, 1);
 
-/** Returns undefined for other data, since other assignors use the same field. Only stickiness is lost then. */
+/**
+ * Returns undefined for other data, since other assignors use the same field. Only stickiness is lost then.
+ */
 export function decodeStickyUserData(bytes: Uint8Array | undefined): StickyUserData | undefined {
   return bytes && (decodeAs(bytes, 1) ?? decodeAs(bytes, 0));
 }

@@ -1,8 +1,9 @@
-// Sticky assignor: balances partitions with as few moves as possible (KIP-54). With the cooperative protocol (KIP-429), a partition that
-// must move is left unassigned at first. Its owner revokes it, all members rejoin, and the partition goes to its new owner.
+// Sticky assignor: balances partitions with as few moves as possible (KIP-54). With the cooperative protocol
+// (KIP-429), a partition that must move is left unassigned at first. Its owner revokes it, all members
+// rejoin, and the partition goes to its new owner.
 //
-// Contract: no single move would improve the balance. With equal subscriptions, the counts differ by at most one. Reassigning a result
-// leaves it unchanged.
+// Contract: no single move would improve the balance. With equal subscriptions, the counts differ by at most
+// one. Reassigning a result leaves it unchanged.
 
 import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';

@@ -1,4 +1,5 @@
-// The keys, values and fields that the records of consumer groups (KIP-848) and share groups (KIP-932) have in common.
+// The keys, values and fields that the records of consumer groups (KIP-848) and share groups (KIP-932) have
+// in common.
 
 import { StoredFormat, storedTypes, type Field } from '@tidemark/codec';
 import type { GroupId, MemberId } from '../group-ids.ts';

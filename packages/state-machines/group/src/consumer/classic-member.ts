@@ -1,5 +1,5 @@
-// Members with the classic protocol in a group with the new one (KIP-848). Their generation is the member epoch, and they are never the
-// leader, because the coordinator assigns the partitions.
+// Members with the classic protocol in a group with the new one (KIP-848). Their generation is the member
+// epoch, and they are never the leader, because the coordinator assigns the partitions.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
@@ -104,7 +104,10 @@ export function classicSync(
   context.replies.push({ type: 'sync', requestId, response });
 }
 
-/** Tells the member to join again when the group has a new epoch, or when partitions are free that the member waits for. */
+/**
+ * Tells the member to join again when the group has a new epoch, or when partitions are free that the member
+ * waits for.
+ */
 export function classicHeartbeat(
   live: LiveGroup,
   { requestId, memberId, instanceId, generation }: HeartbeatRequest,

@@ -1,5 +1,5 @@
-// The state of a group with the consumer protocol for operators. Subscriptions and assignments are also given in the format of classic groups, so
-// that tools can treat both alike.
+// The state of a group with the consumer protocol for operators. Subscriptions and assignments are also given
+// in the format of classic groups, so that tools can treat both alike.
 
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
 import { encodeAssignment, encodeSubscription } from '../consumer-protocol.ts';

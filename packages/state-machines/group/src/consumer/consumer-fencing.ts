@@ -1,4 +1,5 @@
-// Fences members of a group with the consumer protocol for a seek. Members without a moved partition keep running.
+// Fences members of a group with the consumer protocol for a seek. Members without a moved partition keep
+// running.
 
 import type { OffsetToCommit } from '../group-request.ts';
 import { blockedByMembers, OUTSIDE_COMMITS, type MemberFencing } from '../handlers/seek.ts';
@@ -32,7 +33,8 @@ function removeOwners(live: LiveGroup, moved: readonly OffsetToCommit[], context
   );
   for (const memberId of [...live.state.members.keys()]) {
     const { state, assigned } = live.state.current(memberId);
-    // A member keeps its epoch while it revokes, so a late commit is accepted even for a partition that it has already released.
+    // A member keeps its epoch while it revokes, so a late commit is accepted even for a partition that it
+    // has already released.
     if (state === 'unrevoked' || [...assigned.keys()].some((key) => keys.has(key))) {
       removeMember(live, { type: 'offsetsMoved', memberId }, context);
     }

@@ -1,6 +1,6 @@
-// Encodes the records of groups with the consumer protocol as Kafka 4.3 does: `ConsumerGroupMetadata` (key version 3), `MemberMetadata` (5),
-// `TargetAssignmentMetadata` (6), `TargetAssignmentMember` (7), `CurrentMemberAssignment` (8) and `RegularExpression` (16). All values have
-// version 0 and tagged fields.
+// Encodes the records of groups with the consumer protocol as Kafka 4.3 does: `ConsumerGroupMetadata` (key
+// version 3), `MemberMetadata` (5), `TargetAssignmentMetadata` (6), `TargetAssignmentMember` (7),
+// `CurrentMemberAssignment` (8) and `RegularExpression` (16). All values have version 0 and tagged fields.
 
 import { StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import { invariant, type EncodedRecord } from '@tidemark/core';

@@ -1,6 +1,6 @@
-// Records of consumer groups (KIP-848), including share groups (KIP-932). Together they are the complete state of a group: its
-// epoch, its members, what each member should own (target) and what it owns (current). As in Kafka, each has a key of its own, so that a
-// change writes little.
+// Records of consumer groups (KIP-848), including share groups (KIP-932). Together they are the complete
+// state of a group: its epoch, its members, what each member should own (target) and what it owns (current).
+// As in Kafka, each has a key of its own, so that a change writes little.
 
 import type { TimestampMs } from '@tidemark/core';
 import type { GroupId, InstanceId, MemberId } from '../group-ids.ts';
@@ -39,7 +39,10 @@ export interface StoredConsumer {
  */
 export type ConsumerMemberState = 'stable' | 'unrevoked' | 'unreleased';
 
-/** Partitions with the member epoch in which the member got them. Offsets of older epochs are rejected (KIP-1251). */
+/**
+ * Partitions with the member epoch in which the member got them. Offsets of older epochs are rejected
+ * (KIP-1251).
+ */
 export type OwnedPartitions = ReadonlyMap<PartitionKey, number>;
 
 export interface CurrentAssignment {
@@ -91,8 +94,8 @@ export type TopicPatternRecord = OfGroup<
 
 export interface InitializingTopic extends ShareGroupTopic {
   /**
-   * When the group first heard of the partitions, for `share.auto.offset.reset`. 0 for partitions that were created after the group had
-   * subscribed to the topic: it reads them from the beginning.
+   * When the group first heard of the partitions, for `share.auto.offset.reset`. 0 for partitions that were
+   * created after the group had subscribed to the topic: it reads them from the beginning.
    */
   readonly heardAtMs: TimestampMs;
 }

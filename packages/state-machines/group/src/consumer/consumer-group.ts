@@ -1,5 +1,5 @@
-// The latest state of a KIP-848 group: a consumer group or a share group. Contract: it results from the group's
-// records alone. Applying a record twice has the same effect as applying it once.
+// The latest state of a KIP-848 group: a consumer group or a share group. Contract: it results from the
+// group's records alone. Applying a record twice has the same effect as applying it once.
 
 import type { GroupId, InstanceId, MemberId } from '../group-ids.ts';
 import type {

@@ -1,8 +1,8 @@
-// The consumer groups (KIP-848) of one partition of `__consumer_offsets`, including share groups (KIP-932). `GroupShard` passes on
-// what concerns them.
+// The consumer groups (KIP-848) of one partition of `__consumer_offsets`, including share groups (KIP-932).
+// `GroupShard` passes on what concerns them.
 //
-// Contract: the state of a group results from its records. What a request writes is applied at once, so that its next step sees it. If the
-// records cannot be written, the state is built again from those that are.
+// Contract: the state of a group results from its records. What a request writes is applied at once, so that
+// its next step sees it. If the records cannot be written, the state is built again from those that are.
 
 import { DeadlineQueue, failure, TimelineMap, type Failure, type ShardTime } from '@tidemark/core';
 import type { GroupId, MemberId } from '../group-ids.ts';
@@ -236,7 +236,10 @@ export class ConsumerGroups {
     context.replies.push({ type: 'endWait', requestId, response: { ok: true } });
   }
 
-  /** Call `updateTopics` first. Handles expired deadlines, group by group while there are fewer than `maxRecords` records. */
+  /**
+   * Call `updateTopics` first. Handles expired deadlines, group by group while there are fewer than
+   * `maxRecords` records.
+   */
   tick(context: GroupContext, maxRecords: number): void {
     while (context.records.length < maxRecords) {
       const groupId = this.#deadlines.takeDue(context.time.nowMs) as GroupId | undefined;
@@ -321,7 +324,10 @@ export class ConsumerGroups {
     }
   }
 
-  /** Replaces the directory. `changed` are the names of created, deleted and extended topics; undefined stands for all topics. */
+  /**
+   * Replaces the directory. `changed` are the names of created, deleted and extended topics; undefined stands
+   * for all topics.
+   */
   useTopics(topics: TopicDirectory, changed: ReadonlySet<string> | undefined): void {
     this.#topics = topics;
     for (const groupId of changed === undefined ? this.groupIds() : this.#subscriptions.groupsOf(changed)) {

@@ -1,6 +1,7 @@
 // ConsumerGroupHeartbeat: a member joins, reports changes or leaves (KIP-848).
 //
-// Differences from Kafka: a response can wait until there is a new assignment, and topics and permissions are checked whenever they change.
+// Differences from Kafka: a response can wait until there is a new assignment, and topics and permissions are
+// checked whenever they change.
 
 import { failure, type Failure } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
@@ -43,8 +44,9 @@ function checkAssignor({ assignor }: ConsumerHeartbeatRequest): Failure | undefi
 }
 
 /**
- * Checks new topics and evaluates a new pattern. A member that may describe none of its topics any more first revokes its partitions, and
- * then gets the error that it would get for joining. One that has other topics continues with them.
+ * Checks new topics and evaluates a new pattern. A member that may describe none of its topics any more first
+ * revokes its partitions, and then gets the error that it would get for joining. One that has other topics
+ * continues with them.
  */
 function checkSubscription(
   live: LiveGroup,

@@ -1,5 +1,5 @@
-// Heartbeats of the consumer protocol (KIP-848), also for share groups (KIP-932). They are the only request of a member to the coordinator: they
-// join, report changes and leave.
+// Heartbeats of the consumer protocol (KIP-848), also for share groups (KIP-932). They are the only request
+// of a member to the coordinator: they join, report changes and leave.
 
 import type { Failure } from '@tidemark/core';
 import type { InstanceId, MemberId } from '../group-ids.ts';
@@ -9,7 +9,10 @@ export const JOIN_EPOCH = 0;
 export const LEAVE_EPOCH = -1;
 
 export interface ConsumerHeartbeat {
-  /** The member joins a share group. It owns nothing exclusively, so `owned` is empty and `rebalanceTimeoutMs` is 0. */
+  /**
+   * The member joins a share group. It owns nothing exclusively, so `owned` is empty and `rebalanceTimeoutMs`
+   * is 0.
+   */
   readonly isShare?: boolean | undefined;
   /** The member ID, which the client generates. */
   readonly memberId: MemberId;

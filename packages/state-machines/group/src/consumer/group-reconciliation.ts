@@ -34,7 +34,10 @@ const SHORT_INTERVAL_MS = 200;
 const BUSY_INTERVAL_MS = 1_000;
 const TOPICS_CHANGED: RebalanceCause = { type: 'topicsChanged' };
 
-/** Starts a new epoch if there is a `cause`, or if the subscribed topics or the permissions for them have changed. */
+/**
+ * Starts a new epoch if there is a `cause`, or if the subscribed topics or the permissions for them have
+ * changed.
+ */
 export function maybeBumpGroupEpoch(
   live: LiveGroup,
   cause: RebalanceCause | undefined,
@@ -54,7 +57,10 @@ export function maybeBumpGroupEpoch(
   live.write({ type: 'consumerGroup', groupId: state.groupId, value }, context);
 }
 
-/** Computes a new target if the group has a new epoch, and then lets all members proceed whose heartbeats wait. */
+/**
+ * Computes a new target if the group has a new epoch, and then lets all members proceed whose heartbeats
+ * wait.
+ */
 export function reconcileGroup(live: LiveGroup, context: ConsumerContext): void {
   if (live.state.epoch > live.state.targetEpoch) assign(live, context);
   // Repeat until no more partitions are freed, because a member that revokes partitions makes them available
@@ -157,7 +163,10 @@ export function reconcileMember(
   return next !== current && (current.revoking.size > 0 || next.assigned.size < current.assigned.size);
 }
 
-/** Responds to the waiting heartbeat with the member's committed assignment. Keeps it waiting if that is not committed yet. */
+/**
+ * Responds to the waiting heartbeat with the member's committed assignment. Keeps it waiting if that is not
+ * committed yet.
+ */
 export function completeWaitingHeartbeat(
   live: LiveGroup,
   memberId: MemberId,

@@ -1,4 +1,5 @@
-// A group with the consumer protocol at its coordinator: the state from its records, and the sessions of its members, which only exist in memory.
+// A group with the consumer protocol at its coordinator: the state from its records, and the sessions of its
+// members, which only exist in memory.
 
 import type { MemberId, RequestId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
@@ -18,7 +19,10 @@ export interface WaitingHeartbeat {
   readonly isFull: boolean;
   /** Whether the response to this heartbeat can wait for news. */
   readonly mayWait: boolean;
-  /** Whether responses to this client can wait in general, so that its heartbeats can follow each other closely. */
+  /**
+   * Whether responses to this client can wait in general, so that its heartbeats can follow each other
+   * closely.
+   */
   readonly canWait: boolean;
   readonly respondByMs: number;
   /** The request is a join of a member with the classic protocol. */
@@ -34,7 +38,10 @@ export interface ConsumerSession {
   deadlineMs: number;
   /** When a member that must revoke partitions is removed. */
   revokeDeadlineMs: number;
-  /** The partitions that the member last reported as its own; undefined if this coordinator has not heard of any. */
+  /**
+   * The partitions that the member last reported as its own; undefined if this coordinator has not heard of
+   * any.
+   */
   reported: PartitionSet | undefined;
   /** Undefined until this coordinator gets a heartbeat, and for members with the classic protocol. */
   access: MemberAccess | undefined;
@@ -67,14 +74,20 @@ export class LiveGroup {
   readonly matches = new Map<string, PatternMatches>();
   /** A lower bound for the deadlines of the sessions. */
   earliestDeadlineMs = Infinity;
-  /** A commit without a member ID was accepted since the group was last empty. Fencing members does not stop such commits. */
+  /**
+   * A commit without a member ID was accepted since the group was last empty. Fencing members does not stop
+   * such commits.
+   */
   hasOutsideCommits = false;
 
   constructor(state: ConsumerGroup) {
     this.state = state;
   }
 
-  /** Adds a record to the output and applies it, so that the next rule sees it. `ConsumerGroups` drops the state if writing fails. */
+  /**
+   * Adds a record to the output and applies it, so that the next rule sees it. `ConsumerGroups` drops the
+   * state if writing fails.
+   */
   write(record: ConsumerGroupRecord, context: ConsumerContext): void {
     const own: ConsumerGroupRecord = this.state.isShare ? { ...record, isShare: true } : record;
     context.records.push(own);

@@ -1,4 +1,5 @@
-// Decides whether a request of a member is accepted: membership, epochs and instance IDs. Follows Kafka's `GroupMetadataManager`.
+// Decides whether a request of a member is accepted: membership, epochs and instance IDs. Follows Kafka's
+// `GroupMetadataManager`.
 
 import { failure, isLaterStream, type Failure } from '@tidemark/core';
 import { NO_MEMBER_ID, type InstanceId, type MemberId, type GroupId } from '../group-ids.ts';
@@ -77,8 +78,9 @@ export function unknownMemberFailure({ state }: LiveGroup, memberId: MemberId): 
 }
 
 /**
- * Offsets of the current epoch are accepted, and those of an older one for partitions that the member has had since then (KIP-1251).
- * Clients without a member ID can commit while the group is empty, and always in a transaction.
+ * Offsets of the current epoch are accepted, and those of an older one for partitions that the member has had
+ * since then (KIP-1251). Clients without a member ID can commit while the group is empty, and always in a
+ * transaction.
  */
 export function checkConsumerCommit(live: LiveGroup, request: CommitOffsetsRequest): Failure | undefined {
   const { memberId, generation, offsets, producer } = request;

@@ -1,5 +1,6 @@
-// Changes a group with members from the classic to the consumer protocol and back (KIP-848). Members with the other protocol stay in the group.
-// Their assignment continues, and the following rebalance gives them their share.
+// Changes a group with members from the classic to the consumer protocol and back (KIP-848). Members with the
+// other protocol stay in the group. Their assignment continues, and the following rebalance gives them their
+// share.
 
 import { type Failure, isFailure, type TopicId, type TopicPartition } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE, type ClassicGroup } from '../classic-group.ts';
@@ -66,8 +67,8 @@ export const classicConsumer = (
 });
 
 /**
- * The records of a classic group after its upgrade to the consumer protocol. Undefined if not all members are consumers that the
- * coordinator understands.
+ * The records of a classic group after its upgrade to the consumer protocol. Undefined if not all members are
+ * consumers that the coordinator understands.
  */
 export function groupUpgradeRecords(
   group: ClassicGroup,
@@ -114,8 +115,9 @@ function coversTopics(partitions: PartitionSet, names: Iterable<string>, topics:
 }
 
 /**
- * The record of a group with the consumer protocol whose members all use the classic one. It has no leader, which tells every coordinator that
- * the group must rebalance: the partitions of the member that has left have no owner.
+ * The record of a group with the consumer protocol whose members all use the classic one. It has no leader,
+ * which tells every coordinator that the group must rebalance: the partitions of the member that has left
+ * have no owner.
  */
 export function groupDowngradeRecord(
   group: ConsumerGroup,

@@ -1,4 +1,5 @@
-// Requests for a group with the consumer protocol apart from heartbeats: offsets, removal of members, and deletion.
+// Requests for a group with the consumer protocol apart from heartbeats: offsets, removal of members, and
+// deletion.
 
 import { failure } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
@@ -125,7 +126,10 @@ function removeOne(
   return { ok: true };
 }
 
-/** The retention time of offsets starts when the last member has left, which is when the last target was computed. */
+/**
+ * The retention time of offsets starts when the last member has left, which is when the last target was
+ * computed.
+ */
 export function offsetsOwner(group: ConsumerGroup): OffsetsOwner {
   return {
     groupId: group.groupId,

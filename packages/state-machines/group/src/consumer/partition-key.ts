@@ -1,4 +1,5 @@
-// A partition as a key of maps and sets. Partitions are identified by topic ID, so that a recreated topic has other partitions.
+// A partition as a key of maps and sets. Partitions are identified by topic ID, so that a recreated topic has
+// other partitions.
 
 import type { Brand, PartitionIndex, TopicId, TopicIdPartition } from '@tidemark/core';
 
@@ -19,7 +20,10 @@ export function parsePartitionKey(key: PartitionKey): TopicIdPartition {
   };
 }
 
-/** The partitions of each topic in ascending order. The order of the topics does not depend on that of the keys. */
+/**
+ * The partitions of each topic in ascending order. The order of the topics does not depend on that of the
+ * keys.
+ */
 export function partitionsByTopic(keys: Iterable<PartitionKey>): ReadonlyMap<TopicId, readonly number[]> {
   const topics = new Map<TopicId, number[]>();
   for (const key of keys) {

@@ -1,7 +1,8 @@
-// The topics that match a pattern, whatever the members may describe. Contract: each name is evaluated once, and one step has a limited cost.
-// So a pattern keeps finding new topics, however many there are.
+// The topics that match a pattern, whatever the members may describe. Contract: each name is evaluated once,
+// and one step has a limited cost. So a pattern keeps finding new topics, however many there are.
 //
-// A group in a namespace evaluates only the names in it. The cost of its pattern would otherwise depend on other names, and reveal them.
+// A group in a namespace evaluates only the names in it. The cost of its pattern would otherwise depend on
+// other names, and reveal them.
 
 import { type Failure, isFailure, isInNamespace } from '@tidemark/core';
 import type { TopicDirectory } from './topic-directory.ts';

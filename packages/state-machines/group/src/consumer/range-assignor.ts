@@ -1,6 +1,6 @@
-// `range`: for each topic, every subscriber gets consecutive partitions. Topics with the same subscribers and partition count are assigned
-// alike, which joins by key rely on. Members keep their order, so that few partitions move when a member joins or leaves. Racks are ignored,
-// because they would break both.
+// `range`: for each topic, every subscriber gets consecutive partitions. Topics with the same subscribers and
+// partition count are assigned alike, which joins by key rely on. Members keep their order, so that few
+// partitions move when a member joins or leaves. Racks are ignored, because they would break both.
 
 import type { MemberId } from '../group-ids.ts';
 import { parsePartitionKey, partitionKey, type PartitionKey } from './partition-key.ts';

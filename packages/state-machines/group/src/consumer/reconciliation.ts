@@ -1,8 +1,9 @@
-// Moves a member from its current assignment towards its target (KIP-848). A member first revokes the partitions that it loses. Then it
-// gets the epoch of the target and the partitions that are free, and the others as soon as their owners have revoked them.
+// Moves a member from its current assignment towards its target (KIP-848). A member first revokes the
+// partitions that it loses. Then it gets the epoch of the target and the partitions that are free, and the
+// others as soon as their owners have revoked them.
 //
-// Contract: a partition is in the assignment of one member at most, counting partitions that a member must revoke. Returns the same object if
-// nothing changes.
+// Contract: a partition is in the assignment of one member at most, counting partitions that a member must
+// revoke. Returns the same object if nothing changes.
 
 import type { CurrentAssignment, OwnedPartitions } from './consumer-group-record.ts';
 import type { PartitionKey, PartitionSet } from './partition-key.ts';
@@ -21,8 +22,8 @@ export interface TargetAssignment {
 }
 
 /**
- * `reported`: the partitions that the member last reported as its own; undefined if it has reported none to this coordinator. `isFree` indicates
- * whether no other member has the partition.
+ * `reported`: the partitions that the member last reported as its own; undefined if it has reported none to
+ * this coordinator. `isFree` indicates whether no other member has the partition.
  */
 export function reconcile(
   current: CurrentAssignment,

@@ -1,4 +1,5 @@
-// The assignors of the coordinator, for groups with the consumer protocol. `group.consumer.assignors` names them in order of preference.
+// The assignors of the coordinator, for groups with the consumer protocol. `group.consumer.assignors` names
+// them in order of preference.
 
 import type { InstanceId, MemberId } from '../group-ids.ts';
 import type { PartitionKey, PartitionSet } from './partition-key.ts';
@@ -9,15 +10,18 @@ export interface ServerAssignorMember {
   readonly instanceId: InstanceId | undefined;
   readonly rack: string | undefined;
   readonly topics: ReadonlySet<string>;
-  /** The target of the last assignment, without partitions that no longer exist or are no longer subscribed. */
+  /**
+   * The target of the last assignment, without partitions that no longer exist or are no longer subscribed.
+   */
   readonly previous: PartitionSet;
 }
 
 export interface ServerAssignor {
   readonly name: string;
   /**
-   * `topics` are the existing topics with subscribers. The result contains all members. Every partition has exactly one owner, who
-   * subscribes to its topic. In share groups it has one or more, and none until `isReady`.
+   * `topics` are the existing topics with subscribers. The result contains all members. Every partition has
+   * exactly one owner, who subscribes to its topic. In share groups it has one or more, and none until
+   * `isReady`.
    */
   readonly assign: (
     members: readonly ServerAssignorMember[],

@@ -1,6 +1,7 @@
 // Finds the groups that a created, deleted or extended topic can concern, without looking at all groups.
 //
-// Contract: the owner reports every group whose subscriptions may have changed. They are read when the next topic changes.
+// Contract: the owner reports every group whose subscriptions may have changed. They are read when the next
+// topic changes.
 
 import type { GroupId } from '../group-ids.ts';
 import type { LiveGroup } from './live-group.ts';

@@ -1,7 +1,9 @@
-// Which topics each member gets: the topics that it names or that match its pattern, as far as it may describe them.
+// Which topics each member gets: the topics that it names or that match its pattern, as far as it may
+// describe them.
 //
-// Contract: permissions are only kept in memory, and are checked again when topics, ACLs or the member change. A new coordinator learns them from
-// a member's first heartbeat, before it responds. The record of a pattern has the topics that at least one of its members may describe.
+// Contract: permissions are only kept in memory, and are checked again when topics, ACLs or the member
+// change. A new coordinator learns them from a member's first heartbeat, before it responds. The record of a
+// pattern has the topics that at least one of its members may describe.
 
 import { isFailure, type Failure } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
@@ -48,7 +50,10 @@ export function matchTopics(live: LiveGroup, { topics }: ConsumerContext): boole
 const names = (live: LiveGroup, memberId: MemberId, topic: string): boolean =>
   live.state.members.get(memberId)!.topics.includes(topic);
 
-/** Checks the permissions that are not up to date, and stores the topics of the patterns. The caller renews the epoch. */
+/**
+ * Checks the permissions that are not up to date, and stores the topics of the patterns. The caller renews
+ * the epoch.
+ */
 export function updateSubscriptions(live: LiveGroup, context: ConsumerContext): void {
   const { groupId, members, patterns } = live.state;
   for (const [memberId, { access }] of live.sessions) {

@@ -1,4 +1,5 @@
-// The topics that exist, as groups with the consumer protocol need them. The runtime provides it and replaces it when topics change.
+// The topics that exist, as groups with the consumer protocol need them. The runtime provides it and replaces
+// it when topics change.
 
 import type { Failure, TopicId } from '@tidemark/core';
 
@@ -17,8 +18,9 @@ export interface TopicDirectory {
   /** The namespace of a group, if it has one. */
   namespaceOf?(groupId: string): string | undefined;
   /**
-   * Evaluates a regular expression (RE2) for the first `checkedCount` of the names: as many as possible in a limited time, and at least one. It
-   * must match a name as a whole. Returns INVALID_REGULAR_EXPRESSION if it cannot be used.
+   * Evaluates a regular expression (RE2) for the first `checkedCount` of the names: as many as possible in a
+   * limited time, and at least one. It must match a name as a whole. Returns INVALID_REGULAR_EXPRESSION if it
+   * cannot be used.
    */
   matching(pattern: string, names: readonly string[]): MatchedNames | Failure;
 }

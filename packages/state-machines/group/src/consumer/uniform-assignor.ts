@@ -1,8 +1,9 @@
-// `uniform`: the members have the same number of partitions, as far as their subscriptions allow. Partitions stay where they are unless that
-// makes the result less even, and otherwise go to a member in the rack of a replica if possible.
+// `uniform`: the members have the same number of partitions, as far as their subscriptions allow. Partitions
+// stay where they are unless that makes the result less even, and otherwise go to a member in the rack of a
+// replica if possible.
 //
-// Contract: no single move would make the result more even. With equal subscriptions the counts differ by at most one. Assigning again
-// without a change returns the same result.
+// Contract: no single move would make the result more even. With equal subscriptions the counts differ by at
+// most one. Assigning again without a change returns the same result.
 
 import type { MemberId } from '../group-ids.ts';
 import { partitionKey, type PartitionKey } from './partition-key.ts';
@@ -64,7 +65,9 @@ export const uniformAssignor: ServerAssignor = {
   },
 };
 
-/** For members without racks that subscribe to the same topics, which is the usual case. Takes linear time. */
+/**
+ * For members without racks that subscribe to the same topics, which is the usual case. Takes linear time.
+ */
 function assignEvenly(assignments: readonly MemberAssignment[], all: Iterable<PartitionKey>): void {
   const free = new Set(all);
   const least = Math.floor(free.size / assignments.length);

@@ -1,4 +1,5 @@
-// The end of a transaction in one partition of `__consumer_offsets`: its offsets become those of their groups, or are dropped.
+// The end of a transaction in one partition of `__consumer_offsets`: its offsets become those of their
+// groups, or are dropped.
 
 import type { GroupContext } from '../group-output.ts';
 import type { EndTransactionRequest } from '../group-request.ts';

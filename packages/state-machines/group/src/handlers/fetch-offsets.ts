@@ -10,7 +10,10 @@ export type FetchedOffset = TopicPartition & {
   readonly committed: CommittedOffset | undefined;
   /** An open transaction may replace the offset. */
   readonly isPending: boolean;
-  /** The group has read a deleted topic with the same name. Without a committed offset, it starts at the beginning of the partition. */
+  /**
+   * The group has read a deleted topic with the same name. Without a committed offset, it starts at the
+   * beginning of the partition.
+   */
   readonly isRecreated: boolean;
 };
 

@@ -1,5 +1,6 @@
-// JoinGroup: a member joins, rejoins, or repeats a request after a lost response. Follows Kafka's classic protocol with KIP-394 (member id
-// required), KIP-345 (static members) and KIP-814 (a returning static leader computes no assignment).
+// JoinGroup: a member joins, rejoins, or repeats a request after a lost response. Follows Kafka's classic
+// protocol with KIP-394 (member id required), KIP-345 (static members) and KIP-814 (a returning static leader
+// computes no assignment).
 
 import { failure, invariant, type Failure } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE, type ClassicGroup } from '../classic-group.ts';
@@ -34,8 +35,8 @@ export function handleJoinGroup(group: ClassicGroup, request: JoinRequest, conte
 }
 
 /**
- * Restarted static members are always accepted, and so are existing members outside of a rebalance. During a rebalance, only members that
- * have already rejoined count.
+ * Restarted static members are always accepted, and so are existing members outside of a rebalance. During a
+ * rebalance, only members that have already rejoined count.
  */
 function hasSpace(group: ClassicGroup, { memberId, instanceId }: JoinRequest, maxSize: number): boolean {
   if (instanceId !== undefined && group.staticMembers.has(instanceId)) return true;
@@ -140,7 +141,8 @@ function rejoin(group: ClassicGroup, member: GroupMember, request: JoinRequest, 
   const isUnchanged = sameProtocols(member.protocols, request.protocols);
   const isLeader = group.leader === memberId;
   if (group.state === 'CompletingRebalance' || group.state === 'Stable') {
-    // The previous response was lost. If the leader rejoins a stable group, it requests a rebalance because its topics have changed.
+    // The previous response was lost. If the leader rejoins a stable group, it requests a rebalance because
+    // its topics have changed.
     if (isUnchanged && !(isLeader && group.state === 'Stable')) {
       context.replies.push({
         type: 'join',
@@ -157,7 +159,8 @@ function rejoin(group: ClassicGroup, member: GroupMember, request: JoinRequest, 
     context,
   );
   update(member, request);
-  // Do this before the rebalance starts, so that the member's waiting sync gets the same response as all others.
+  // Do this before the rebalance starts, so that the member's waiting sync gets the same response as all
+  // others.
   const type = isLeader && isUnchanged ? 'leaderRejoined' : 'memberRejoined';
   failSync(member, failure('REBALANCE_IN_PROGRESS'), context);
   member.parkedJoin = request.requestId;
@@ -195,7 +198,8 @@ function replaceStatic(
     context.records.push(group.record(group.currentAssignments()));
     return;
   }
-  // A rebalance is also needed to reassign partitions that the old process was about to revoke. The new one does not know about them.
+  // A rebalance is also needed to reassign partitions that the old process was about to revoke. The new one
+  // does not know about them.
   member.parkedJoin = requestId;
   const cause = { type: 'staticMemberReplaced', memberId } as const;
   if (group.state === 'PreparingRebalance') rebalanceOrCompleteJoin(group, cause, context);
@@ -203,8 +207,8 @@ function replaceStatic(
 }
 
 /**
- * Whether the instance now subscribes to other topics than the assignment was computed for. Ignores other metadata, which may change with
- * every restart and would defeat the purpose of static membership.
+ * Whether the instance now subscribes to other topics than the assignment was computed for. Ignores other
+ * metadata, which may change with every restart and would defeat the purpose of static membership.
  */
 function subscribesToOtherTopics(group: ClassicGroup, old: GroupMember, { protocols }: JoinRequest): boolean {
   if (group.protocolType !== CONSUMER_PROTOCOL_TYPE) return false;
@@ -217,8 +221,8 @@ function subscribesToOtherTopics(group: ClassicGroup, old: GroupMember, { protoc
 }
 
 /**
- * Cooperative protocol (KIP-429): whether the member joined with partitions that its new assignment lacks. Others get them once it
- * rejoins without them.
+ * Cooperative protocol (KIP-429): whether the member joined with partitions that its new assignment lacks.
+ * Others get them once it rejoins without them.
  */
 function owesPartitions(group: ClassicGroup, member: GroupMember): boolean {
   if (group.protocolType !== CONSUMER_PROTOCOL_TYPE) return false;

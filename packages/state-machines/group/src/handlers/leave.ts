@@ -1,4 +1,5 @@
-// LeaveGroup: members leave, or an operator removes static members (KIP-345). Returns one result per member, in request order.
+// LeaveGroup: members leave, or an operator removes static members (KIP-345). Returns one result per member,
+// in request order.
 
 import { failure, type Failure } from '@tidemark/core';
 import type { ClassicGroup } from '../classic-group.ts';

@@ -1,4 +1,5 @@
-// CommitOffsets, OffsetDelete, DeleteGroups and offset expiry. They only return records; the offsets are stored in the shard's timeline.
+// CommitOffsets, OffsetDelete, DeleteGroups and offset expiry. They only return records; the offsets are
+// stored in the shard's timeline.
 
 import { failure, type Failure, type ShardTime, type TopicId, type TopicPartition } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE, type ClassicGroup } from '../classic-group.ts';
@@ -23,7 +24,10 @@ type Offsets = ReadonlyMap<string, CommittedOffset>;
 
 const DONE: GroupResult = { ok: true };
 
-/** Whether the offset may belong to the topic with this id. An offset without an id matches any topic of its name. */
+/**
+ * Whether the offset may belong to the topic with this id. An offset without an id matches any topic of its
+ * name.
+ */
 export function offsetMatchesTopicId(
   { topicId }: Pick<CommittedOffset, 'topicId'>,
   wanted: TopicId | undefined,
@@ -61,7 +65,10 @@ export function isDeletable({ state, pendingMembers }: OffsetsOwner): boolean {
   return state === 'Empty' && pendingMembers.size === 0;
 }
 
-/** If the group does not exist (`group` is undefined), only accepts commits without a generation, which create the group. */
+/**
+ * If the group does not exist (`group` is undefined), only accepts commits without a generation, which create
+ * the group.
+ */
 export function commitOffsets(
   group: ClassicGroup | undefined,
   request: CommitOffsetsRequest,
@@ -147,7 +154,8 @@ export function writeOffsets(
     };
     if (producer === undefined) {
       context.records.push({ type: 'offset', groupId, topic, partition, value });
-      // A skip or a forward-only commit must not take the group back behind the results of an open transaction.
+      // A skip or a forward-only commit must not take the group back behind the results of an open
+      // transaction.
       const replacedTo = requested.skipFrom === undefined && !isForwardOnly ? Infinity : offset;
       context.records.push(...pending.tombstones(groupId, requested, replacedTo));
     } else {
@@ -203,7 +211,8 @@ export function deleteOffsets(
   const isSubscribed = subscription(group);
   const partitions = request.partitions.map(({ topic, partition }) => {
     if (isSubscribed(topic)) return { topic, partition, outcome: failure('GROUP_SUBSCRIBED_TO_TOPIC') };
-    // This includes the offset of a deleted topic with the same name, so that `auto.offset.reset` applies again.
+    // This includes the offset of a deleted topic with the same name, so that `auto.offset.reset` applies
+    // again.
     if (offsets.has(offsetKey({ topic, partition }))) {
       context.records.push({ type: 'offset', groupId, topic, partition, value: undefined });
     }
@@ -213,7 +222,10 @@ export function deleteOffsets(
   context.replies.push({ type: 'deleteOffsets', requestId, response: { ok: true, partitions } });
 }
 
-/** Returns a function that tests whether the group subscribes to a topic. Always true if a subscription cannot be decoded. */
+/**
+ * Returns a function that tests whether the group subscribes to a topic. Always true if a subscription cannot
+ * be decoded.
+ */
 function subscription(group: OffsetsOwner): (topic: string) => boolean {
   if (group.members.size === 0) return () => false;
   const topics = group.subscribedTopics();
@@ -226,10 +238,11 @@ export function groupTombstones(groupId: GroupId, offsets: Offsets): readonly Gr
 }
 
 /**
- * Tombstones for offsets older than `offsets.retention.minutes` (KIP-211). For an empty group, the period starts when it became empty or
- * at the commit, whichever is later. For topics without subscribers, and groups that never had members, it starts at the commit. Offsets
- * of subscribed topics do not expire, and nothing expires during a rebalance. An empty group without offsets is removed too. An offset
- * with its own retention time expires when that ends instead. Returns at most `maxRecords` offsets at once.
+ * Tombstones for offsets older than `offsets.retention.minutes` (KIP-211). For an empty group, the period
+ * starts when it became empty or at the commit, whichever is later. For topics without subscribers, and
+ * groups that never had members, it starts at the commit. Offsets of subscribed topics do not expire, and
+ * nothing expires during a rebalance. An empty group without offsets is removed too. An offset with its own
+ * retention time expires when that ends instead. Returns at most `maxRecords` offsets at once.
  */
 export function expiredOffsetTombstones(
   group: OffsetsOwner,

@@ -1,8 +1,10 @@
-// RefreshOffsets: prevents the offsets of consumers without group membership from expiring. Members keep the offsets of subscribed topics
-// through their heartbeats. Other consumers have no heartbeats, and commit only after reading records.
+// RefreshOffsets: prevents the offsets of consumers without group membership from expiring. Members keep the
+// offsets of subscribed topics through their heartbeats. Other consumers have no heartbeats, and commit only
+// after reading records.
 //
-// Contract: offsets stay unchanged. They are written again only after a quarter of `offsets.retention.minutes`. A refresh therefore
-// usually writes nothing, and the new time survives a coordinator change.
+// Contract: offsets stay unchanged. They are written again only after a quarter of
+// `offsets.retention.minutes`. A refresh therefore usually writes nothing, and the new time survives a
+// coordinator change.
 
 import type { GroupContext } from '../group-output.ts';
 import type { CommittedOffset } from '../group-record.ts';
@@ -13,7 +15,10 @@ import { offsetMatchesTopicId } from './offsets.ts';
 
 const MAX_INTERVAL_MS = 60_000;
 
-/** Interval at which consumers report, in milliseconds: a quarter of the retention period, but at most one minute. */
+/**
+ * Interval at which consumers report, in milliseconds: a quarter of the retention period, but at most one
+ * minute.
+ */
 export function refreshIntervalMs({ offsetsRetentionMs }: Pick<GroupSettings, 'offsetsRetentionMs'>): number {
   return Math.min(MAX_INTERVAL_MS, Math.ceil(offsetsRetentionMs / 4));
 }

@@ -1,7 +1,8 @@
-// An operator moves a consumer group that may have members. Kafka's protocols cannot tell a member to seek, but a member that the group has
-// removed drops its positions, joins again and fetches the committed offsets.
+// An operator moves a consumer group that may have members. Kafka's protocols cannot tell a member to seek,
+// but a member that the group has removed drops its positions, joins again and fetches the committed offsets.
 //
-// Contract: the removal and the offsets are in one write. So every coordinator that knows the offsets rejects commits from before the move.
+// Contract: the removal and the offsets are in one write. So every coordinator that knows the offsets rejects
+// commits from before the move.
 
 import { failure, partitionName, type Failure } from '@tidemark/core';
 import type { GroupContext } from '../group-output.ts';

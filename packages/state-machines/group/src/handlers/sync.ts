@@ -1,5 +1,6 @@
-// SyncGroup: the leader sends the assignments of the new generation, and all members request theirs. Responses wait until the assignment is
-// committed, so that two coordinators cannot hand out different assignments for the same generation.
+// SyncGroup: the leader sends the assignments of the new generation, and all members request theirs.
+// Responses wait until the assignment is committed, so that two coordinators cannot hand out different
+// assignments for the same generation.
 
 import { failure, type Failure } from '@tidemark/core';
 import type { ClassicGroup } from '../classic-group.ts';

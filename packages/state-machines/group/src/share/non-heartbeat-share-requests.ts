@@ -1,5 +1,5 @@
-// Requests other than heartbeats for a share group. It has no committed offsets, and none of its members uses the classic protocol, so most
-// of them are rejected with Kafka's errors.
+// Requests other than heartbeats for a share group. It has no committed offsets, and none of its members uses
+// the classic protocol, so most of them are rejected with Kafka's errors.
 
 import { failure, type Failure } from '@tidemark/core';
 import type { ConsumerGroupRecord } from '../consumer/consumer-group-record.ts';

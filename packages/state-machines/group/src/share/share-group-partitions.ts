@@ -1,6 +1,6 @@
-// The partitions that a share group reads. Before members get a partition, the runtime creates its share state at the position where the
-// group starts: where the log was when the group first heard of the partition (`share.auto.offset.reset`), or the beginning if the partition
-// was created later.
+// The partitions that a share group reads. Before members get a partition, the runtime creates its share
+// state at the position where the group starts: where the log was when the group first heard of the partition
+// (`share.auto.offset.reset`), or the beginning if the partition was created later.
 
 import { failure, type TimestampMs } from '@tidemark/core';
 import type { InitializingTopic, ShareGroupPartitions } from '../consumer/consumer-group-record.ts';
@@ -24,8 +24,8 @@ export interface UninitializedShares {
 }
 
 /**
- * Adds the partitions that the group has not heard of. `isCreated`: they were found because topics have changed, so the group had subscribed
- * to them before they existed.
+ * Adds the partitions that the group has not heard of. `isCreated`: they were found because topics have
+ * changed, so the group had subscribed to them before they existed.
  */
 export function addShareGroupPartitions(live: LiveGroup, isCreated: boolean, context: ConsumerContext): void {
   const { state } = live;
@@ -49,7 +49,8 @@ export function addShareGroupPartitions(live: LiveGroup, isCreated: boolean, con
   });
   if (added.length === 0) return;
   const addedNames = new Set(added.map(({ topic }) => topic));
-  // A deleted topic is remembered until another one has its name, or until the group does not subscribe to it.
+  // A deleted topic is remembered until another one has its name, or until the group does not subscribe to
+  // it.
   const isCurrent = ({ topicId, topic }: Pick<ShareGroupTopic, 'topicId' | 'topic'>): boolean =>
     context.topics.byId(topicId) !== undefined || (subscribed.has(topic) && !addedNames.has(topic));
   write(live, context, {

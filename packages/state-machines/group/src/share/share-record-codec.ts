@@ -1,6 +1,7 @@
-// Encodes the records of share groups as Kafka 4.3 does: `ShareGroupMemberMetadata` (key version 10), `ShareGroupMetadata` (11),
-// `TargetAssignmentMetadata` (12), `TargetAssignmentMember` (13), `CurrentMemberAssignment` (14) and `StatePartitionMetadata` (15). All values
-// have version 0 and tagged fields.
+// Encodes the records of share groups as Kafka 4.3 does: `ShareGroupMemberMetadata` (key version 10),
+// `ShareGroupMetadata` (11), `TargetAssignmentMetadata` (12), `TargetAssignmentMember` (13),
+// `CurrentMemberAssignment` (14) and `StatePartitionMetadata` (15). All values have version 0 and tagged
+// fields.
 
 import { storedTypes, versionOf } from '@tidemark/codec';
 import { invariant, type EncodedRecord } from '@tidemark/core';

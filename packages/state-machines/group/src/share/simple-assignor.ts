@@ -1,9 +1,11 @@
-// `simple`, the assignor of share groups (KIP-932): all members have the same number of partitions, as far as their subscriptions allow, and
-// several members share a partition. Partitions stay where they are unless that makes the result less even.
+// `simple`, the assignor of share groups (KIP-932): all members have the same number of partitions, as far as
+// their subscriptions allow, and several members share a partition. Partitions stay where they are unless
+// that makes the result less even.
 //
-// Contract: every partition has a member, and every member has `PARTITIONS_PER_MEMBER` partitions if its topics have as many that are ready.
-// With equal subscriptions, the number of partitions per member differs by at most one, and all partitions have the same number of members.
-// Assigning again without a change returns the same result.
+// Contract: every partition has a member, and every member has `PARTITIONS_PER_MEMBER` partitions if its
+// topics have as many that are ready. With equal subscriptions, the number of partitions per member differs
+// by at most one, and all partitions have the same number of members. Assigning again without a change
+// returns the same result.
 
 import type { PartitionKey } from '../consumer/partition-key.ts';
 import type { ServerAssignor } from '../consumer/server-assignor.ts';

@@ -1,4 +1,5 @@
-// Groups with the consumer protocol (KIP-848): joining, revoking partitions, fencing, static members, patterns and changes of topics.
+// Groups with the consumer protocol (KIP-848): joining, revoking partitions, fencing, static members,
+// patterns and changes of topics.
 
 import { expect } from 'chai';
 import type { PartitionIndex } from '@tidemark/core';

@@ -1,6 +1,7 @@
-// Random consumers with faults: lost responses, crashes, slow and failed writes, and coordinators that move. A consumer uses a partition from
-// the response that assigns it until it has reported that it revoked it, or until it learns that it is out. Two members may only use the same
-// partition if the coordinator has removed one of them.
+// Random consumers with faults: lost responses, crashes, slow and failed writes, and coordinators that move.
+// A consumer uses a partition from the response that assigns it until it has reported that it revoked it, or
+// until it learns that it is out. Two members may only use the same partition if the coordinator has removed
+// one of them.
 
 import { expect } from 'chai';
 import type { ConsumerHeartbeatResponse } from '@tidemark/group';

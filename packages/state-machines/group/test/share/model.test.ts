@@ -1,5 +1,6 @@
-// Random members of a share group with faults: lost responses, slow and failed writes, new partitions, and coordinators that move. Members only
-// get partitions whose share state exists, and in the end all members and all partitions are in use.
+// Random members of a share group with faults: lost responses, slow and failed writes, new partitions, and
+// coordinators that move. Members only get partitions whose share state exists, and in the end all members
+// and all partitions are in use.
 
 import { expect } from 'chai';
 import type { ConsumerHeartbeatResponse } from '@tidemark/group';

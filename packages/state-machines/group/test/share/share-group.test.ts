@@ -1,4 +1,5 @@
-// Share groups (KIP-932): joining, shared partitions, where the group starts, fencing, and other types of groups with the same ID.
+// Share groups (KIP-932): joining, shared partitions, where the group starts, fencing, and other types of
+// groups with the same ID.
 
 import { expect } from 'chai';
 import { topicIdOf } from '../consumer/topics.ts';

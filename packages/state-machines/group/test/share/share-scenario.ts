@@ -4,7 +4,10 @@ import type { UninitializedShares } from '@tidemark/group';
 import { ConsumerScenario, groupId } from '../consumer/consumer-scenario.ts';
 
 export class ShareScenario extends ConsumerScenario {
-  /** Sends a heartbeat that may wait for news. Members name their topics when they join and when they change them. */
+  /**
+   * Sends a heartbeat that may wait for news. Members name their topics when they join and when they change
+   * them.
+   */
   share(member: string, memberEpoch: number, requested?: readonly string[]): number {
     const topics = requested ?? (memberEpoch === 0 ? ['orders'] : undefined);
     const rebalanceTimeoutMs = topics === undefined ? undefined : 0;

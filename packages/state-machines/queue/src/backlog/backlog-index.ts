@@ -124,7 +124,10 @@ export class BacklogIndex implements StateObserver {
     return samples;
   }
 
-  /** The offset after the records that are older than `position`, or undefined if there are none. `key` identifies this partition. */
+  /**
+   * The offset after the records that are older than `position`, or undefined if there are none. `key`
+   * identifies this partition.
+   */
   endBefore(position: BacklogPosition, key: string): number | undefined {
     let endOffset: number | undefined;
     for (const { offset, timestampMs } of this.#oldest()) {

@@ -144,7 +144,10 @@ export class FlowParents {
     return decided;
   }
 
-  /** Whether the parent has this child in the queue with the event log `logId`, and does not know this outcome yet. */
+  /**
+   * Whether the parent has this child in the queue with the event log `logId`, and does not know this outcome
+   * yet.
+   */
   expects(token: string, logId: TopicId, { index, id, type }: ChildOutcome): boolean {
     const parent = this.#parents.get(token);
     if (parent === undefined || index >= parent.flags.length) return false;

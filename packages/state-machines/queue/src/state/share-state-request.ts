@@ -8,8 +8,8 @@ import type { ShareStateChange } from './share-state.ts';
 import type { StoredSlots } from './slots-record.ts';
 
 /**
- * Creates the state of a partition that a group begins to consume, or replaces it if the state epoch is newer. A repeated request changes
- * nothing. Errors: FENCED_STATE_EPOCH.
+ * Creates the state of a partition that a group begins to consume, or replaces it if the state epoch is
+ * newer. A repeated request changes nothing. Errors: FENCED_STATE_EPOCH.
  */
 export interface InitializeShareState {
   readonly type: 'initialize';
@@ -23,8 +23,8 @@ export interface InitializeShareState {
 }
 
 /**
- * Returns the state to a new leader of the partition. From then on, earlier leaders cannot write. Errors: RESOURCE_NOT_FOUND if the state was
- * not initialized, FENCED_LEADER_EPOCH.
+ * Returns the state to a new leader of the partition. From then on, earlier leaders cannot write. Errors:
+ * RESOURCE_NOT_FOUND if the state was not initialized, FENCED_LEADER_EPOCH.
  */
 export interface ReadShareState {
   readonly type: 'read';

@@ -54,7 +54,10 @@ export interface ShareState {
 export interface ShareStateChange extends ShareState {
   /** Number of finished records after the start offset, for the lag of the group (KIP-1226). */
   readonly completeCount: number;
-  /** For a queue: the state reflects the events before this offset of its event log. Undefined keeps the stored offset. */
+  /**
+   * For a queue: the state reflects the events before this offset of its event log. Undefined keeps the
+   * stored offset.
+   */
   readonly eventOffset?: number | undefined;
   /**
    * The previous start offset, set if this change moves the start back. `batches` then covers every record
@@ -70,8 +73,8 @@ export interface ShareStateChange extends ShareState {
 export const MAX_WRITTEN_BATCHES = 2_048;
 
 /**
- * Divides a change into parts that are written one after the other. The state is valid after each of them: the last batches come first, so that
- * the start offset moves back only over records whose state is stored.
+ * Divides a change into parts that are written one after the other. The state is valid after each of them:
+ * the last batches come first, so that the start offset moves back only over records whose state is stored.
  */
 export function splitStateChange(
   change: ShareStateChange,

@@ -1,5 +1,6 @@
-// Adds partitions to a transaction, which begins with the first one. Older clients send AddPartitionsToTxn and AddOffsetsToTxn. For clients
-// since Kafka 4.0, the broker adds a partition before it appends the first records (KIP-890).
+// Adds partitions to a transaction, which begins with the first one. Older clients send AddPartitionsToTxn
+// and AddOffsetsToTxn. For clients since Kafka 4.0, the broker adds a partition before it appends the first
+// records (KIP-890).
 
 import { type Failure, failure, type ProducerId, type ShardTime } from '@tidemark/core';
 import {
@@ -46,7 +47,8 @@ export function beginTransaction(
 ): Transaction | undefined {
   const next: Transaction = { ...current, state: 'Ongoing', startTimestampMs: timestampMs };
   if (!isEpochExhausted(current.producerEpoch)) return next;
-  // The coordinator may have to abort this transaction, which takes the last epoch. It then needs the next producer ID at once.
+  // The coordinator may have to abort this transaction, which takes the last epoch. It then needs the next
+  // producer ID at once.
   return newProducerId === undefined ? undefined : { ...next, nextProducerId: newProducerId };
 }
 

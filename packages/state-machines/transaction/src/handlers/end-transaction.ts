@@ -1,5 +1,5 @@
-// EndTxn: decides to commit or abort. Since version 5 of the request, every transaction raises the epoch, so the epoch of a request shows
-// whether it repeats an earlier one (KIP-890). Before, only the state does.
+// EndTxn: decides to commit or abort. Since version 5 of the request, every transaction raises the epoch, so
+// the epoch of a request shows whether it repeats an earlier one (KIP-890). Before, only the state does.
 
 import type { ProducerId, ShardTime } from '@tidemark/core';
 import {

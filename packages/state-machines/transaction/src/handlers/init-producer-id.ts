@@ -1,4 +1,5 @@
-// InitProducerId with a transactional ID (KIP-98, KIP-360): fences earlier producers of the ID and aborts their open transaction.
+// InitProducerId with a transactional ID (KIP-98, KIP-360): fences earlier producers of the ID and aborts
+// their open transaction.
 
 import { failure, type ProducerEpoch } from '@tidemark/core';
 import {

@@ -1,5 +1,6 @@
-// PrepareTxn: from now on, the transaction waits for the decision of the application, which may have to recover first. Its producer ID and
-// epoch identify it, because every transaction has an epoch of its own (KIP-890). Any process that knows them can end it with EndTxn.
+// PrepareTxn: from now on, the transaction waits for the decision of the application, which may have to
+// recover first. Its producer ID and epoch identify it, because every transaction has an epoch of its own
+// (KIP-890). Any process that knows them can end it with EndTxn.
 
 import {
   CONCURRENT_TRANSACTIONS_DECISION,
@@ -28,7 +29,8 @@ export function prepareTransaction(
     return { response: { ok: true, preparedTimestampMs: current.updateTimestampMs } };
   if (isDecided(current)) return CONCURRENT_TRANSACTIONS_DECISION;
   if (!canPrepare) return DISABLED;
-  // A transaction without records is prepared, too, so that each prepared transaction has an epoch of its own.
+  // A transaction without records is prepared, too, so that each prepared transaction has an epoch of its
+  // own.
   const open = current.state === 'Ongoing' ? current : beginTransaction(current, request.newProducerId, time);
   if (open === undefined) return { response: NEEDS_PRODUCER_ID };
   if (current.state === 'Ongoing' && current.clientVersion < 2) return TOO_OLD;

@@ -1,5 +1,6 @@
-// Determines why an address does not respond. grpc-js reports refused connections, TLS failures and servers with other protocols with
-// similar messages. The probe opens its own connection and checks the first bytes. It is only used for error messages.
+// Determines why an address does not respond. grpc-js reports refused connections, TLS failures and servers
+// with other protocols with similar messages. The probe opens its own connection and checks the first bytes.
+// It is only used for error messages.
 import { Socket, connect, isIP } from 'node:net';
 import { TLSSocket, connect as connectTls } from 'node:tls';
 import { credentials as grpcCredentials, experimental, type ChannelCredentials } from '@grpc/grpc-js';
@@ -10,7 +11,9 @@ import { nodeClock } from './node-clock.ts';
 export type AddressState =
   /** An HTTP/2 server responded. */
   | 'http2'
-  /** The connection was accepted, but no data arrived: the server is busy or frozen, or waits for the client. */
+  /**
+   * The connection was accepted, but no data arrived: the server is busy or frozen, or waits for the client.
+   */
   | 'silent'
   /** No connection was possible. This can be temporary, e.g. while the server starts. */
   | 'unreachable'
@@ -64,7 +67,10 @@ const CONNECT_ERRORS: Readonly<Record<string, string>> = {
 
 type Greeted = 'http2' | 'tls' | 'kafka' | 'silent' | 'closed' | 'other' | `HTTP/${string}`;
 
-/** `address` is `host:port`. Besides DNS lookups it takes up to 7 s, but less than 2 s if a server is listening there. Never rejects. */
+/**
+ * `address` is `host:port`. Besides DNS lookups it takes up to 7 s, but less than 2 s if a server is
+ * listening there. Never rejects.
+ */
 export function probeAddress(address: string, options: ProbeOptions = {}): Promise<AddressFinding> {
   const { credentials = grpcCredentials.createInsecure(), clock = nodeClock } = options;
   return new Probe(address, clock).find(new WithoutIpServerName(credentials));
@@ -219,7 +225,10 @@ class Probe {
   }
 }
 
-/** Sends a greeting, by default that of an HTTP/2 client, and returns the protocol of the response. Closes the socket. */
+/**
+ * Sends a greeting, by default that of an HTTP/2 client, and returns the protocol of the response. Closes the
+ * socket.
+ */
 function greet(clock: Clock, socket: Socket, greeting = GREETING, protocol = protocolOf): Promise<Greeted> {
   return new Promise((resolve) => {
     let received = Buffer.alloc(0);

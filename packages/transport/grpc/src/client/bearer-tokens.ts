@@ -1,5 +1,5 @@
-// The JWT that the channels of a client send. Contract: the provider is asked for one token at a time, and again
-// before that expires. If it fails, calls use the previous token for as long as that is valid.
+// The JWT that the channels of a client send. Contract: the provider is asked for one token at a time, and
+// again before that expires. If it fails, calls use the previous token for as long as that is valid.
 
 import { withTimeout } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
@@ -40,7 +40,10 @@ export class BearerTokens {
     this.#clock = clock;
   }
 
-  /** Rejects with NETWORK_EXCEPTION if the provider fails, and SASL_AUTHENTICATION_FAILED if it returns no JWT. */
+  /**
+   * Rejects with NETWORK_EXCEPTION if the provider fails, and SASL_AUTHENTICATION_FAILED if it returns no
+   * JWT.
+   */
   current(): Promise<Token> {
     const token = this.#token;
     const nowMs = this.#clock.monotonicMs();
@@ -96,7 +99,9 @@ export class BearerTokens {
   }
 }
 
-/** Reads the claim `exp`, which brokers require. The error does not quote the token, because that is a secret. */
+/**
+ * Reads the claim `exp`, which brokers require. The error does not quote the token, because that is a secret.
+ */
 function readExpiryMs(token: string): number {
   const [, claims = ''] = /^[\w-]+\.([\w-]+)\.[\w-]+$/.exec(token) ?? [];
   try {

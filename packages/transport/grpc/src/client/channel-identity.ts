@@ -1,6 +1,7 @@
-// Adds the client id and, on listeners that require authentication, a token to a channel's calls. The token is a JWT, or
-// results from a SCRAM exchange with the broker. If the broker rejects the token and another one may be accepted, the
-// affected calls fail with UNAVAILABLE. They were not executed and can be retried. The next call gets a new token.
+// Adds the client id and, on listeners that require authentication, a token to a channel's calls. The token
+// is a JWT, or results from a SCRAM exchange with the broker. If the broker rejects the token and another one
+// may be accepted, the affected calls fail with UNAVAILABLE. They were not executed and can be retried. The
+// next call gets a new token.
 
 import { InterceptingCall, ListenerBuilder, Metadata, status, type Interceptor } from '@grpc/grpc-js';
 import { TidemarkError, type ScramMechanism } from '@tidemark/core';
@@ -38,7 +39,10 @@ export class ChannelIdentity {
     this.#options = options;
   }
 
-  /** Called when the connection is lost. A broker that was restarted would reject the token, and the first call would fail. */
+  /**
+   * Called when the connection is lost. A broker that was restarted would reject the token, and the first
+   * call would fail.
+   */
   forgetToken(): void {
     this.#token = undefined;
   }
@@ -145,7 +149,8 @@ export class ChannelIdentity {
     const clientFinal = await client.final(begun.serverFirst);
     const done = await unary(authService.FinishAuthentication, { exchangeId: begun.exchangeId, clientFinal });
     throwFromDetail(done.error);
-    // A server that does not know the credential is not part of the cluster, even if it has accepted the client.
+    // A server that does not know the credential is not part of the cluster, even if it has accepted the
+    // client.
     if (!client.isServer(done.serverFinal))
       throw new ScramError('the server could not prove that it knows the password');
     const lifetimeMs = done.sessionLifetimeMs;

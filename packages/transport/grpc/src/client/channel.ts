@@ -1,7 +1,8 @@
-// Channel: one HTTP/2 connection to one server, with grpc-js options for fast detection of dead peers and fast reconnects. Every unary call
-// has a deadline. Stuck connection attempts are abandoned and replaced: if a peer accepts TCP but never sends SETTINGS, grpc-js stays in
-// CONNECTING forever (grpc-node#2785; keepalive does not help). If the peer refused a connection before that, it stays in
-// TRANSIENT_FAILURE, fails all calls at once, and does not look up the name again.
+// Channel: one HTTP/2 connection to one server, with grpc-js options for fast detection of dead peers and
+// fast reconnects. Every unary call has a deadline. Stuck connection attempts are abandoned and replaced: if
+// a peer accepts TCP but never sends SETTINGS, grpc-js stays in CONNECTING forever (grpc-node#2785; keepalive
+// does not help). If the peer refused a connection before that, it stays in TRANSIENT_FAILURE, fails all
+// calls at once, and does not look up the name again.
 import { lookup } from 'node:dns/promises';
 import { connect, type Socket } from 'node:net';
 import {
@@ -34,7 +35,10 @@ export interface ChannelOptions {
   readonly clock?: Clock;
   /** Default deadline for unary calls, in ms. Default: 30,000. */
   readonly requestTimeoutMs?: number;
-  /** Timeout of a connection attempt, after which a new one is made, in ms. The DNS lookup does not count. Default: 10,000. */
+  /**
+   * Timeout of a connection attempt, after which a new one is made, in ms. The DNS lookup does not count.
+   * Default: 10,000.
+   */
   readonly connectTimeoutMs?: number;
   /** Maximum delay between two connection attempts, in ms. Default: 1,000. The first delay is 50 ms. */
   readonly maxReconnectBackoffMs?: number;
@@ -68,11 +72,12 @@ const SILENCE_MS = 15_000;
 const PING_SHARE = 2 / 3;
 
 /**
- * The grpc-js options for all channels. Retries, proxies and service configs are disabled. Callers retry themselves, because only they know
- * the required order.
+ * The grpc-js options for all channels. Retries, proxies and service configs are disabled. Callers retry
+ * themselves, because only they know the required order.
  */
 function grpcOptions(options: ChannelOptions): Record<string, number | string> {
-  // grpc-js passes these values to Node's timers, which would run after 1 ms if the delay exceeded this limit.
+  // grpc-js passes these values to Node's timers, which would run after 1 ms if the delay exceeded this
+  // limit.
   const maxReconnectBackoffMs = Math.min(
     options.maxReconnectBackoffMs ?? MAX_RECONNECT_BACKOFF_MS,
     MAX_TIMER_MS,
@@ -94,7 +99,8 @@ function grpcOptions(options: ChannelOptions): Record<string, number | string> {
     'grpc-node.max_session_memory': 512,
     // A restarted host may have a new address. By default, grpc-js resolves names at most every 30 s.
     'grpc.dns_min_time_between_resolutions_ms': maxReconnectBackoffMs,
-    // A channel is one connection. The global pool would hand a recreated channel the very subchannel that is stuck.
+    // A channel is one connection. The global pool would hand a recreated channel the very subchannel that is
+    // stuck.
     'grpc.use_local_subchannel_pool': 1,
     'grpc.enable_retries': 0,
     'grpc.enable_http_proxy': 0,
@@ -146,7 +152,10 @@ export class Channel {
     return this.#recreated;
   }
 
-  /** Sends one request. Rejects with `TidemarkError`: REQUEST_TIMED_OUT after the deadline, NETWORK_EXCEPTION for transport errors. */
+  /**
+   * Sends one request. Rejects with `TidemarkError`: REQUEST_TIMED_OUT after the deadline, NETWORK_EXCEPTION
+   * for transport errors.
+   */
   unary<Request, Response>(
     method: CallDefinition<Request, Response>,
     request: Request,
@@ -195,8 +204,8 @@ export class Channel {
   }
 
   /**
-   * Opens a bidirectional stream. It ends with an 'error' event (see `errorFromStatus`) or an 'end' event. Closing the channel cancels it.
-   * The stream has no deadline, so the caller must monitor it.
+   * Opens a bidirectional stream. It ends with an 'error' event (see `errorFromStatus`) or an 'end' event.
+   * Closing the channel cancels it. The stream has no deadline, so the caller must monitor it.
    */
   stream<Request, Response>(
     method: CallDefinition<Request, Response>,
@@ -234,7 +243,10 @@ export class Channel {
     this.#trialSocket = socket.on('error', () => undefined);
   }
 
-  /** Determines what is listening at the address, over a separate connection with the channel's credentials. Never rejects. */
+  /**
+   * Determines what is listening at the address, over a separate connection with the channel's credentials.
+   * Never rejects.
+   */
   probe(): Promise<AddressFinding> {
     return probeAddress(this.address, { credentials: this.#options.credentials, clock: this.#clock });
   }
@@ -277,7 +289,10 @@ export class Channel {
     return clientId === undefined && login === undefined ? {} : { interceptors: this.#identity.interceptors };
   }
 
-  /** Calls must be cancelled first, because grpc-js does not end calls that already have a transport when a channel is closed. */
+  /**
+   * Calls must be cancelled first, because grpc-js does not end calls that already have a transport when a
+   * channel is closed.
+   */
   #drop(): void {
     for (const call of [...this.#calls]) call.cancel();
     this.#calls.clear();
@@ -318,8 +333,8 @@ export class Channel {
     const isFailing = this.#state() === connectivityState.TRANSIENT_FAILURE;
     if (this.#closed || (!this.#isConnecting() && !isFailing)) return;
     this.#recreated += 1;
-    // Calls waiting for the attempt are cancelled with it. In a failing channel no calls are waiting, but some may still run on an older
-    // connection whose server accepts no new calls. These continue.
+    // Calls waiting for the attempt are cancelled with it. In a failing channel no calls are waiting, but
+    // some may still run on an older connection whose server accepts no new calls. These continue.
     if (isFailing) this.#client.close();
     else {
       for (const call of this.#calls) this.#abandoned.add(call);
@@ -372,7 +387,8 @@ function abortReason(signal: AbortSignal): Error {
 }
 
 /**
- * TLS credentials for a channel. Unlike the credentials of grpc-js, they read the certificates for each connection.
+ * TLS credentials for a channel. Unlike the credentials of grpc-js, they read the certificates for each
+ * connection.
  */
 export function tlsCredentials(options: Omit<TlsConnectionOptions, 'alpn'>): ChannelCredentials {
   const withHttp2 = { ...options, alpn: ['h2'] };

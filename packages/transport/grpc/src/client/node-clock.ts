@@ -1,5 +1,5 @@
-// Implements the Clock port with Date, performance and setTimeout. Timers keep the process running until they fire or are cancelled, so
-// callers must cancel them when they close.
+// Implements the Clock port with Date, performance and setTimeout. Timers keep the process running until they
+// fire or are cancelled, so callers must cancel them when they close.
 import { performance } from 'node:perf_hooks';
 import { type Clock, MAX_TIMER_MS } from '@tidemark/core';
 

@@ -1,5 +1,5 @@
-// Hand-written encoder for the client's produce requests. Batches are copied only once, from the buffer where they were encoded to the
-// frame that grpc-js sends. `onCopied` signals that their memory can be reused.
+// Hand-written encoder for the client's produce requests. Batches are copied only once, from the buffer where
+// they were encoded to the frame that grpc-js sends. `onCopied` signals that their memory can be reused.
 import type { Buffer } from 'node:buffer';
 import { releaseBytes, type BufferPool } from '@tidemark/core';
 import { asBuffer } from '../grpc-internals/copied-message.ts';
@@ -75,8 +75,8 @@ export class ProduceStreamMessage implements FramingMessage {
 }
 
 /**
- * `acks` is 0, 1, or -1 for all. `timeoutMs` is the time that the server may wait for the acks. The last three
- * arguments may be empty.
+ * `acks` is 0, 1, or -1 for all. `timeoutMs` is the time that the server may wait for the acks. The last
+ * three arguments may be empty.
  */
 export function encodeProduceStreamRequest(
   correlationId: number,

@@ -1,5 +1,5 @@
-// Converts errors from the wire into errors of the error table. A call that fails as a whole has a gRPC status. The
-// errors of single items arrive as an `ErrorDetail` in a response.
+// Converts errors from the wire into errors of the error table. A call that fails as a whole has a gRPC
+// status. The errors of single items arrive as an `ErrorDetail` in a response.
 import { status, type Metadata } from '@grpc/grpc-js';
 import { TidemarkError, errorName, errorTable, failure } from '@tidemark/core';
 import type { ErrorName, Failure } from '@tidemark/core';

@@ -4,7 +4,10 @@
 import type { Socket } from 'node:net';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 
-/** Calls the listener for each new connection, after its TLS handshake. It changes `credentials`, so they must not be shared. */
+/**
+ * Calls the listener for each new connection, after its TLS handshake. It changes `credentials`, so they must
+ * not be shared.
+ */
 export function onClientSocket(credentials: ChannelCredentials, listener: (socket: Socket) => void): void {
   const create = credentials._createSecureConnector.bind(credentials);
   credentials._createSecureConnector = (...parameters) => {

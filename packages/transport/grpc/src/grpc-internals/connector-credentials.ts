@@ -1,4 +1,5 @@
-// Channel credentials that secure each connection with a function, so that every handshake can use other certificates. See README.md.
+// Channel credentials that secure each connection with a function, so that every handshake can use other
+// certificates. See README.md.
 
 import type { Socket } from 'node:net';
 import { CallCredentials, ChannelCredentials, experimental } from '@grpc/grpc-js';
@@ -7,7 +8,9 @@ import { CallCredentials, ChannelCredentials, experimental } from '@grpc/grpc-js
 type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
 type Target = Parameters<ChannelCredentials['_createSecureConnector']>[0];
 
-/** Performs the handshake on a connected socket. `host` is the name or address of the server without the port. */
+/**
+ * Performs the handshake on a connected socket. `host` is the name or address of the server without the port.
+ */
 export type SecureSocket = (socket: Socket, host: string) => Promise<Socket>;
 
 export class ConnectorCredentials extends ChannelCredentials {

@@ -1,11 +1,15 @@
-// Lets the requests of a client provide their frames, where grpc-js would allocate one per message. See README.md. Applications can install
-// a later grpc-js, so a missing internal is no error here: grpc-js then copies the message into its own frame.
+// Lets the requests of a client provide their frames, where grpc-js would allocate one per message. See
+// README.md. Applications can install a later grpc-js, so a missing internal is no error here: grpc-js then
+// copies the message into its own frame.
 
 import type { Client } from '@grpc/grpc-js';
 import type { CopiedMessage } from './copied-message.ts';
 
 export interface FramingMessage extends CopiedMessage {
-  /** Called instead of `copy`. Returns the uncompressed message with its prefix, or undefined to let grpc-js copy it. */
+  /**
+   * Called instead of `copy`. Returns the uncompressed message with its prefix, or undefined to let grpc-js
+   * copy it.
+   */
   frame?(): Buffer | undefined;
 }
 

@@ -15,7 +15,10 @@ export interface BaseCallListener {
 
 /** The decoded requests of a call with a request stream. */
 export interface RequestSource {
-  /** Starts reading. With `borrows`, the bytes of a message are pooled, and only valid until the listener returns. It must not throw. */
+  /**
+   * Starts reading. With `borrows`, the bytes of a message are pooled, and only valid until the listener
+   * returns. It must not throw.
+   */
   onMessage(listener: (message: unknown) => void, borrows: boolean): void;
   onHalfClose(listener: () => void): void;
   /** Calls the listener repeatedly while a large message arrives. */
@@ -46,7 +49,9 @@ export interface DirectCall {
   sendMessage(message: unknown, written: () => void): void;
 }
 
-/** `BaseServerInterceptingCall`. The first interceptor of a server receives it. Its functions can be replaced. */
+/**
+ * `BaseServerInterceptingCall`. The first interceptor of a server receives it. Its functions can be replaced.
+ */
 export interface BaseCall extends DirectCall {
   /** The listeners of the events `data` and `end` of `stream`, which is paused at first. */
   handleDataFrame(data: Buffer): void;
@@ -92,8 +97,9 @@ export function baseCallOfHandler(call: object): BaseCall {
 }
 
 /**
- * Resets the HTTP/2 stream of a call immediately. grpc-js can only send a status, which is queued behind pending messages and never reaches
- * a client that does not read. `call` is the grpc-js call object of the handler. The client receives RESOURCE_EXHAUSTED when it reads again.
+ * Resets the HTTP/2 stream of a call immediately. grpc-js can only send a status, which is queued behind
+ * pending messages and never reaches a client that does not read. `call` is the grpc-js call object of the
+ * handler. The client receives RESOURCE_EXHAUSTED when it reads again.
  */
 export function resetCall(call: object): void {
   baseCallOfHandler(call).stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);

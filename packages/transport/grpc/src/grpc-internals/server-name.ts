@@ -1,12 +1,15 @@
-// The TLS credentials of grpc-js send the host as the server name even if it is an IP address. RFC 6066 forbids that, and Node 26 throws.
-// See README.md.
+// The TLS credentials of grpc-js send the host as the server name even if it is an IP address. RFC 6066
+// forbids that, and Node 26 throws. See README.md.
 
 import { isIP } from 'node:net';
 import { ChannelCredentials } from '@grpc/grpc-js';
 
 type CreateConnector = ChannelCredentials['_createSecureConnector'];
 
-/** Like the given credentials, but sends no server name to an IP address. The certificate must still contain the address. */
+/**
+ * Like the given credentials, but sends no server name to an IP address. The certificate must still contain
+ * the address.
+ */
 export class WithoutIpServerName extends ChannelCredentials {
   readonly #credentials: ChannelCredentials;
 

@@ -4,7 +4,9 @@ import { constants, type Http2Session } from 'node:http2';
 
 const ABORTED = Symbol('aborted');
 
-/** Refuses further calls at once, and closes the connection when Node has handled the data that it has read. */
+/**
+ * Refuses further calls at once, and closes the connection when Node has handled the data that it has read.
+ */
 export function abortSession(session: Http2Session): void {
   if (session.destroyed || ABORTED in session) return;
   Object.assign(session, { [ABORTED]: true });

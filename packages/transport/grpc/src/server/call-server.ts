@@ -1,5 +1,6 @@
-// Serves gRPC calls on connections that were accepted elsewhere, with the limits that grpc-js leaves open: by default, it has none for session
-// memory and concurrent streams, keeps idle connections forever, and does not detect lost peers.
+// Serves gRPC calls on connections that were accepted elsewhere, with the limits that grpc-js leaves open: by
+// default, it has none for session memory and concurrent streams, keeps idle connections forever, and does
+// not detect lost peers.
 
 import type { Socket } from 'node:net';
 import {
@@ -24,17 +25,25 @@ import { openSessionWindow } from './session-window.ts';
 
 export interface CallLimits extends KeepaliveLimits {
   /**
-   * Maximum size of a message in bytes (`socket.request.max.bytes`). Calls with a larger one fail with RESOURCE_EXHAUSTED before the
-   * message is read.
+   * Maximum size of a message in bytes (`socket.request.max.bytes`). Calls with a larger one fail with
+   * RESOURCE_EXHAUSTED before the message is read.
    */
   readonly maxRequestBytes: number;
-  /** Time limit in ms for the start of HTTP/2 on a connection, and for progress of the request of a unary call. */
+  /**
+   * Time limit in ms for the start of HTTP/2 on a connection, and for progress of the request of a unary
+   * call.
+   */
   readonly beginTimeoutMs: number;
-  /** Maximum number of concurrent calls on one connection, sent to the client in SETTINGS. HTTP/2 rejects further ones. */
+  /**
+   * Maximum number of concurrent calls on one connection, sent to the client in SETTINGS. HTTP/2 rejects
+   * further ones.
+   */
   readonly maxStreamsPerConnection: number;
   /** Maximum memory of one HTTP/2 session in MB, as measured by Node. Above it, new streams are rejected. */
   readonly maxSessionMemoryMb: number;
-  /** Counts the open calls of all connections, and can be shared by servers. Without it, they have no limit. */
+  /**
+   * Counts the open calls of all connections, and can be shared by servers. Without it, they have no limit.
+   */
   readonly openCalls?: OpenCalls;
 }
 
@@ -98,7 +107,10 @@ export class CallServer {
     return this.#connections.get(peer);
   }
 
-  /** Sends GOAWAY and lets pending calls finish for up to `graceMs`. Does not affect sockets whose HTTP/2 session has not started. */
+  /**
+   * Sends GOAWAY and lets pending calls finish for up to `graceMs`. Does not affect sockets whose HTTP/2
+   * session has not started.
+   */
   drain(graceMs: number): void {
     this.#injector.drain(graceMs);
   }

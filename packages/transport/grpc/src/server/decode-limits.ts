@@ -1,6 +1,7 @@
-// Wraps every request decoder. A small message can decode to a large object (an empty repeated message takes 2 bytes on the wire and 200 in
-// memory), so requests without record data have a lower limit than `socket.request.max.bytes`. If decoding fails, the handler receives an
-// UndecodableRequest and returns the reason, while grpc-js alone would return INTERNAL.
+// Wraps every request decoder. A small message can decode to a large object (an empty repeated message takes
+// 2 bytes on the wire and 200 in memory), so requests without record data have a lower limit than
+// `socket.request.max.bytes`. If decoding fails, the handler receives an UndecodableRequest and returns the
+// reason, while grpc-js alone would return INTERNAL.
 
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
@@ -71,7 +72,10 @@ function guarded(method: AnyMethod, maxBytes: number): AnyMethod {
   };
 }
 
-/** Wraps the decoders of a service. `recordMethods` contain record data and are limited only by the listener. `contentMethods` contain parts of jobs. */
+/**
+ * Wraps the decoders of a service. `recordMethods` contain record data and are limited only by the listener.
+ * `contentMethods` contain parts of jobs.
+ */
 export function withDecodeLimits(
   service: object,
   recordMethods: readonly string[] = [],

@@ -1,5 +1,5 @@
-// Finds the raw FileDescriptorProto for a file name or a fully qualified symbol. Only names and dependencies are parsed. The returned bytes
-// are those written by protoc, as reflection clients expect.
+// Finds the raw FileDescriptorProto for a file name or a fully qualified symbol. Only names and dependencies
+// are parsed. The returned bytes are those written by protoc, as reflection clients expect.
 
 import { MessageReader } from '../protobuf-wire.ts';
 

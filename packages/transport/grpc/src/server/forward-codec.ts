@@ -1,5 +1,5 @@
-// Hand-written codec of LogService.ForwardProduce, which carries most plain records of a cluster. A batch is copied
-// only into its frame, and is a view of the received message.
+// Hand-written codec of LogService.ForwardProduce, which carries most plain records of a cluster. A batch is
+// copied only into its frame, and is a view of the received message.
 
 import type { BufferPool } from '@tidemark/core';
 import type {
@@ -98,7 +98,9 @@ function encodeResponse({ results = [] }: ForwardProduceResponse): Buffer {
   return writer.finish().toBuffer();
 }
 
-/** Reads the usual results, which have only an offset. A message with any other field is left to protobufjs. */
+/**
+ * Reads the usual results, which have only an offset. A message with any other field is left to protobufjs.
+ */
 function decodeResponse(bytes: Buffer): ForwardProduceResponse {
   const results: ForwardedResult[] = [];
   for (const list = new MessageReader(bytes); list.next();) {
@@ -124,8 +126,8 @@ export const forwardProduceMethod = {
 };
 
 /**
- * Returns the definition for one outgoing stream, whose requests have pooled frames. Its correlation IDs must rise,
- * so that a result proves that its own frame and all earlier ones were sent.
+ * Returns the definition for one outgoing stream, whose requests have pooled frames. Its correlation IDs must
+ * rise, so that a result proves that its own frame and all earlier ones were sent.
  */
 export function pooledForwardProduce(frames: BufferPool): typeof forwardProduceMethod {
   const sent: { readonly firstId: number; readonly message: ProduceStreamMessage }[] = [];

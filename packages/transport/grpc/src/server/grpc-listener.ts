@@ -1,5 +1,6 @@
-// A gRPC listener: a `ConnectionAcceptor` that passes its connections to a `CallServer`. The separate TCP server provides what grpc-js
-// lacks: the error code if the port is in use, a limit on connections, and a port that is bound and known before the services are ready.
+// A gRPC listener: a `ConnectionAcceptor` that passes its connections to a `CallServer`. The separate TCP
+// server provides what grpc-js lacks: the error code if the port is in use, a limit on connections, and a
+// port that is bound and known before the services are ready.
 
 import {
   type TlsMaterial,
@@ -38,8 +39,9 @@ export class GrpcListener {
   #server: CallServer | undefined;
 
   /**
-   * `received` is the memory for incoming requests, which listeners can share. `onNotAccepted` is called if the system cannot accept a
-   * connection, for example because the process has no file descriptors left. The listener keeps accepting connections.
+   * `received` is the memory for incoming requests, which listeners can share. `onNotAccepted` is called if
+   * the system cannot accept a connection, for example because the process has no file descriptors left. The
+   * listener keeps accepting connections.
    */
   constructor(
     limits: GrpcLimits,
@@ -72,7 +74,10 @@ export class GrpcListener {
     this.#acceptor.limitConnections(counts);
   }
 
-  /** Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is EADDRINUSE, EACCES etc.). */
+  /**
+   * Binds the port and returns it. Port 0 selects a free one. Rejects with Node's error (`code` is
+   * EADDRINUSE, EACCES etc.).
+   */
   listen(host: string, port: number): Promise<number> {
     return this.#acceptor.listen(host, port);
   }
@@ -93,7 +98,10 @@ export class GrpcListener {
     this.#acceptor.destroyConnections();
   }
 
-  /** Stops accepting connections, lets pending calls finish for up to `graceMs`, and then closes the remaining connections. */
+  /**
+   * Stops accepting connections, lets pending calls finish for up to `graceMs`, and then closes the remaining
+   * connections.
+   */
   async close(graceMs: number): Promise<void> {
     if (!this.#acceptor.isListening) return;
     const closed = this.#acceptor.close();

@@ -1,5 +1,5 @@
-// Converts errors thrown by request handlers into gRPC statuses. Errors of single items are part of the response.
-// docs/reference/grpc.md tells applications what to do after each status.
+// Converts errors thrown by request handlers into gRPC statuses. Errors of single items are part of the
+// response. docs/reference/grpc.md tells applications what to do after each status.
 
 import { status, type StatusObject } from '@grpc/grpc-js';
 import { TidemarkError, type ErrorName } from '@tidemark/core';

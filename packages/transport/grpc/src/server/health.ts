@@ -1,6 +1,6 @@
-// Implements grpc.health.v1.Health. The process sets a status for each service name. The empty name stands for the whole process. `Watch`
-// sends the current status and every change. As the protocol requires, `Watch` returns SERVICE_UNKNOWN for unknown names and stays open,
-// while `Check` fails with NOT_FOUND.
+// Implements grpc.health.v1.Health. The process sets a status for each service name. The empty name stands
+// for the whole process. `Watch` sends the current status and every change. As the protocol requires, `Watch`
+// returns SERVICE_UNKNOWN for unknown names and stays open, while `Check` fails with NOT_FOUND.
 
 import {
   status,
@@ -51,7 +51,10 @@ export class HealthRegistry {
     }
   }
 
-  /** Calls `listener` for every later change, and with `closed` at the end. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` for every later change, and with `closed` at the end. Returns a function that removes
+   * the listener.
+   */
   listen(service: string, listener: HealthListener): () => void {
     const listeners = this.#listeners.get(service) ?? new Set();
     this.#listeners.set(service, listeners);
@@ -95,7 +98,8 @@ export function healthHandlers(
   const watch = (call: ServerWritableStream<HealthCheckRequestOutput, HealthCheckResponse>): void => {
     const service = requestedService(call, (failed) => call.emit('error', failed));
     if (service === undefined) return;
-    // At most one write is in flight. A slow client therefore skips intermediate statuses and receives the latest one.
+    // At most one write is in flight. A slow client therefore skips intermediate statuses and receives the
+    // latest one.
     let writing = false;
     let latest: HealthStatus | undefined = registry.get(service);
     let shown: HealthStatus | 'SERVICE_UNKNOWN' | undefined;

@@ -13,7 +13,10 @@ export interface InflateListener {
   onFailed(failed: CallStatus): void;
 }
 
-/** `encoding` is the header `grpc-encoding` of the call. Returns a function that stops the work, after which the listener is not called. */
+/**
+ * `encoding` is the header `grpc-encoding` of the call. Returns a function that stops the work, after which
+ * the listener is not called.
+ */
 export function inflateMessage(
   compressed: Buffer,
   encoding: string,

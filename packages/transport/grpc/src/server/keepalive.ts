@@ -1,12 +1,16 @@
-// Closes the connection of a peer that has gone. Contract: any byte from the peer is a sign of life. grpc-js accepts
-// only the response to its ping, which waits behind all the data that a slow reader has not taken yet.
+// Closes the connection of a peer that has gone. Contract: any byte from the peer is a sign of life. grpc-js
+// accepts only the response to its ping, which waits behind all the data that a slow reader has not taken
+// yet.
 
 import type { Clock } from '@tidemark/core';
 
 export interface KeepaliveLimits {
   /** The time between two pings, in ms. */
   readonly keepaliveMs: number;
-  /** A peer is lost if it has sent nothing for `keepaliveMs`, and a ping has been unanswered for this time, in ms. */
+  /**
+   * A peer is lost if it has sent nothing for `keepaliveMs`, and a ping has been unanswered for this time, in
+   * ms.
+   */
   readonly keepaliveTimeoutMs: number;
   /** Connections without calls are closed after this time, in ms (`connections.max.idle.ms`). */
   readonly maxIdleMs: number;

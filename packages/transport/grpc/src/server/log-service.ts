@@ -1,5 +1,5 @@
-// The definition of LogService for servers, with faster codecs for performance-critical messages. The wire format is the same, but batches
-// are not copied when received or joined when sent.
+// The definition of LogService for servers, with faster codecs for performance-critical messages. The wire
+// format is the same, but batches are not copied when received or joined when sent.
 
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { logService } from '../definitions.ts';

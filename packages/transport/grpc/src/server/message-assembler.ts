@@ -1,16 +1,20 @@
-// Assembles gRPC messages from DATA frames. Replaces the decoder of grpc-js, which keeps each piece as a separate object until the message
-// is complete. For pieces of one byte, this takes 200 bytes per byte that no limit covers. Here, the buffer grows with the received data,
-// not with the declared length.
+// Assembles gRPC messages from DATA frames. Replaces the decoder of grpc-js, which keeps each piece as a
+// separate object until the message is complete. For pieces of one byte, this takes 200 bytes per byte that
+// no limit covers. Here, the buffer grows with the received data, not with the declared length.
 
 import { TidemarkError, releaseBytes, type BufferPool } from '@tidemark/core';
 import { FrameAssembler } from '@tidemark/net';
 import { FRAME_PREFIX_BYTES } from '../message-frame.ts';
 
-/** Fits a typical request, so that it is copied only once. Larger buffers only double, because a connection can have many calls. */
+/**
+ * Fits a typical request, so that it is copied only once. Larger buffers only double, because a connection
+ * can have many calls.
+ */
 const MAX_FAST_GROWTH_BYTES = (1024 + 64) * 1024;
 
 /**
- * A message in more pieces than this must have pieces of a reasonable average size. Otherwise it is an attack on the CPU time per frame.
+ * A message in more pieces than this must have pieces of a reasonable average size. Otherwise it is an attack
+ * on the CPU time per frame.
  */
 const MAX_SMALL_CHUNKS = 1_000;
 const SMALL_CHUNK_BYTES = 256;
@@ -73,7 +77,10 @@ export class MessageAssembler {
     return whole;
   }
 
-  /** True if the current message arrives in pieces so small that processing them costs more than their content justifies. */
+  /**
+   * True if the current message arrives in pieces so small that processing them costs more than their content
+   * justifies.
+   */
   get isFragmented(): boolean {
     return this.#chunks > MAX_SMALL_CHUNKS && this.#filled < this.#chunks * SMALL_CHUNK_BYTES;
   }

@@ -1,5 +1,5 @@
-// Limits the number of open HTTP/2 streams over all connections. Each takes about 7 KB of the heap, even if its
-// call has sent nothing or has already failed. At the limit, the address with the most streams loses its
+// Limits the number of open HTTP/2 streams over all connections. Each takes about 7 KB of the heap, even if
+// its call has sent nothing or has already failed. At the limit, the address with the most streams loses its
 // connection with the most streams, so other clients can still make calls.
 
 import type { ServerHttp2Session } from 'node:http2';

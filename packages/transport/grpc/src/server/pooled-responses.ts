@@ -1,5 +1,6 @@
-// Sends responses in pooled frames, where grpc-js would allocate one per message. Contract: a frame is reused only after its write has
-// completed on an open stream. Otherwise the socket may still refer to it, so it is left to the garbage collector.
+// Sends responses in pooled frames, where grpc-js would allocate one per message. Contract: a frame is reused
+// only after its write has completed on an open stream. Otherwise the socket may still refer to it, so it is
+// left to the garbage collector.
 
 import { releaseBytes, unpoolBytes, type BufferPool } from '@tidemark/core';
 import type { BaseCall } from '../grpc-internals/server-call.ts';

@@ -1,5 +1,6 @@
-// Hand-written codec for produce messages, which are performance-critical. Decoding returns the same objects as proto-loader (verified by a
-// property test), but without an intermediate message. `batches` is a view of the received bytes.
+// Hand-written codec for produce messages, which are performance-critical. Decoding returns the same objects
+// as proto-loader (verified by a property test), but without an intermediate message. `batches` is a view of
+// the received bytes.
 
 import { TidemarkError } from '@tidemark/core';
 import type {
@@ -19,8 +20,8 @@ import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-
 const EMPTY = Buffer.alloc(0);
 
 /**
- * Maximum number of partitions, plain records and headers in one request. An empty one takes 2 bytes on the wire but about 200 bytes in
- * memory, so the limit on the request size is not sufficient.
+ * Maximum number of partitions, plain records and headers in one request. An empty one takes 2 bytes on the
+ * wire but about 200 bytes in memory, so the limit on the request size is not sufficient.
  */
 export const MAX_PRODUCE_ITEMS = 100_000;
 

@@ -1,4 +1,5 @@
-// The definition of QueueService for servers. AddJobs may be larger than other requests, so its items are counted before they are decoded.
+// The definition of QueueService for servers. AddJobs may be larger than other requests, so its items are
+// counted before they are decoded.
 
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// The definition of RecordService for servers. Its produce requests are limited in size and in items, like those of LogService.
+// The definition of RecordService for servers. Its produce requests are limited in size and in items, like
+// those of LogService.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';

@@ -1,5 +1,6 @@
-// Implements grpc.reflection.v1.ServerReflection with the raw descriptors, so that generic clients (`buf curl`, Postman etc.) can call a
-// listener without the .proto files. Each listener only lists its own services.
+// Implements grpc.reflection.v1.ServerReflection with the raw descriptors, so that generic clients
+// (`buf curl`, Postman etc.) can call a listener without the .proto files. Each listener only lists its own
+// services.
 
 import {
   status,
@@ -19,7 +20,10 @@ const notFound = (message: string): ReflectionResponse => ({
   errorResponse: { errorCode: status.NOT_FOUND, errorMessage: message },
 });
 
-/** Responds to one reflection request. `sent` contains the files that this stream has already sent, which are not repeated. */
+/**
+ * Responds to one reflection request. `sent` contains the files that this stream has already sent, which are
+ * not repeated.
+ */
 export function handleReflectionRequest(
   index: DescriptorIndex,
   services: readonly string[],
@@ -60,7 +64,9 @@ export function handleReflectionRequest(
   }
 }
 
-/** Returns the full name of a service, e.g. `tidemark.internal.v1.LogService`, from the paths of its methods. */
+/**
+ * Returns the full name of a service, e.g. `tidemark.internal.v1.LogService`, from the paths of its methods.
+ */
 export function serviceName(definition: ServiceDefinition): string {
   const [method] = Object.values(definition);
   return method === undefined ? '' : method.path.slice(1, method.path.lastIndexOf('/'));

@@ -1,6 +1,7 @@
-// Reads the requests of a call from its HTTP/2 stream, in place of grpc-js, which has no limit for their memory and pauses the stream for
-// each of them. Contract: a request is passed on in the event that completes it. Whatever remains after an event counts against the
-// listener's memory. RESOURCE_EXHAUSTED tells a client to repeat its call, so it is returned only if that is safe and can help.
+// Reads the requests of a call from its HTTP/2 stream, in place of grpc-js, which has no limit for their
+// memory and pauses the stream for each of them. Contract: a request is passed on in the event that completes
+// it. Whatever remains after an event counts against the listener's memory. RESOURCE_EXHAUSTED tells a client
+// to repeat its call, so it is returned only if that is safe and can help.
 
 import { status, type ServerMethodDefinition } from '@grpc/grpc-js';
 import {
@@ -24,8 +25,9 @@ import { UnreadData } from './unread-data.ts';
 import { uploadPings, type OnUpload } from './upload-pings.ts';
 
 /**
- * Decoded requests take much more memory than their encoded form, and keep it until the call ends: a long poll with 10,000 partitions takes
- * 0.5 MB on the wire and 5 MB in memory. Requests of a typical size are not counted.
+ * Decoded requests take much more memory than their encoded form, and keep it until the call ends: a long
+ * poll with 10,000 partitions takes 0.5 MB on the wire and 5 MB in memory. Requests of a typical size are not
+ * counted.
  */
 const OBJECTS_FACTOR = 10;
 const USUAL_REQUEST_BYTES = 64 * 1024;
@@ -42,7 +44,9 @@ const LOWER_FACTORS = new Map([
   [queueService.AddFlow.path, 1],
 ]);
 
-/** Returns a function that takes over the reading of a call. `windows` has the window of each HTTP/2 session. */
+/**
+ * Returns a function that takes over the reading of a call. `windows` has the window of each HTTP/2 session.
+ */
 export function requestReaders(
   memory: ReceiveMemory,
   windows: WeakMap<object, ReceiveWindow>,
@@ -75,9 +79,15 @@ interface RequestReaderOptions {
   readonly onUpload: OnUpload;
   readonly maxBytes: number;
   readonly decode: (bytes: Buffer) => unknown;
-  /** The call has a single request message, which the handler receives only after the end of the request stream. */
+  /**
+   * The call has a single request message, which the handler receives only after the end of the request
+   * stream.
+   */
   readonly isSingle: boolean;
-  /** A single request must make progress or end its stream within this time. grpc-js would wait without a limit. */
+  /**
+   * A single request must make progress or end its stream within this time. grpc-js would wait without a
+   * limit.
+   */
   readonly timeoutMs: number;
   /**
    * Until the call ends, the part of its request above `USUAL_REQUEST_BYTES` counts against the memory limit
@@ -100,7 +110,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #onArriving: (() => void) | undefined;
   #onMessage: (message: unknown) => void = () => undefined;
   #onHalfClose: () => void = () => undefined;
-  /** How many messages may be passed on. grpc-js asks for one at a time, and a handler that reads directly takes all until it pauses. */
+  /**
+   * How many messages may be passed on. grpc-js asks for one at a time, and a handler that reads directly
+   * takes all until it pauses.
+   */
   #wanted = 0;
   #isPaused = false;
   #isStreamPaused = true;
@@ -228,7 +241,8 @@ class RequestReader implements ReceiveAllocation, RequestSource {
       this.#fail(errorStatus(TidemarkError.wrap(tooLarge)));
     }
     if (this.#assembler.isFragmented) {
-      // Close the whole connection: the client would continue, and each frame costs CPU time even after the call has ended.
+      // Close the whole connection: the client would continue, and each frame costs CPU time even after the
+      // call has ended.
       this.#end();
       const { session } = this.#call.stream;
       if (session !== undefined) abortSession(session);

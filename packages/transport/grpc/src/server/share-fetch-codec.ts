@@ -1,4 +1,5 @@
-// Encoders for the responses to share group members. As for other fetch responses, the message refers to the data from the log.
+// Encoders for the responses to share group members. As for other fetch responses, the message refers to the
+// data from the log.
 
 import type {
   ShareAcknowledgePartitionResponse,

@@ -1,5 +1,5 @@
-// Measures the data that waits in a paused HTTP/2 stream. Node accepts a whole flow control window for each such
-// stream, and neither reports that nor counts it as memory of the session.
+// Measures the data that waits in a paused HTTP/2 stream. Node accepts a whole flow control window for each
+// such stream, and neither reports that nor counts it as memory of the session.
 
 import type { Readable } from 'node:stream';
 import type { ReceiveMemory, ReceiveWindow } from '@tidemark/net';

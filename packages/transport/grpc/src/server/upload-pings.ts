@@ -1,5 +1,5 @@
-// Shows clients that the server is alive while they upload. Their own pings wait behind the upload, and with a large
-// flow control window, the server would send nothing for a long time.
+// Shows clients that the server is alive while they upload. Their own pings wait behind the upload, and with
+// a large flow control window, the server would send nothing for a long time.
 
 import type { Clock } from '@tidemark/core';
 import type { PingedSession } from './keepalive.ts';

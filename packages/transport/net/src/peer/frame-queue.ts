@@ -1,6 +1,6 @@
-// The messages that wait to be sent on a connection, in the form of a few large parts for one gathered write. Small messages are copied
-// into a block together with their lengths, which is cheaper than writing them separately. Large ones are kept as they are, unless the
-// sender may reuse its buffer.
+// The messages that wait to be sent on a connection, in the form of a few large parts for one gathered write.
+// Small messages are copied into a block together with their lengths, which is cheaper than writing them
+// separately. Large ones are kept as they are, unless the sender may reuse its buffer.
 
 import { BufferLease, totalByteLength } from '@tidemark/core';
 import { LENGTH_PREFIX_BYTES } from '../frame-assembler.ts';

@@ -1,12 +1,16 @@
-// The handshake of a connection between nodes. Both sides send one message of fixed size: first the node that connects, then the node that
-// accepts. Contract: data of another protocol is detected by its first byte that differs, not after a timeout.
+// The handshake of a connection between nodes. Both sides send one message of fixed size: first the node that
+// connects, then the node that accepts. Contract: data of another protocol is detected by its first byte that
+// differs, not after a timeout.
 
 import type { NodeId } from '@tidemark/core';
 
 /** Nodes with different versions do not exchange messages. */
 export const PROTOCOL_VERSION = 1;
 
-/** The recipient of a handshake that only requests the ID of the node. The node responds and closes the connection. */
+/**
+ * The recipient of a handshake that only requests the ID of the node. The node responds and closes the
+ * connection.
+ */
 export const ANY_NODE = -1 as NodeId;
 
 const MAGIC = Buffer.from('tidemark');

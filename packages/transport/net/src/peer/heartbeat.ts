@@ -1,6 +1,7 @@
-// Detects that the other side of a connection is silent: its process stopped, its host is lost, or the connection is half-open. Both sides
-// send a sign of life several times per timeout, regardless of other data. Contract: counts intervals instead of time, so a pause of this
-// process does not make the other side look silent.
+// Detects that the other side of a connection is silent: its process stopped, its host is lost, or the
+// connection is half-open. Both sides send a sign of life several times per timeout, regardless of other
+// data. Contract: counts intervals instead of time, so a pause of this process does not make the other side
+// look silent.
 
 import type { Clock, Timer } from '@tidemark/core';
 

@@ -1,5 +1,6 @@
-// Resolves the host names of other nodes. Contract: a lookup has no time limit besides that of the system's resolver, and outlives the
-// connection attempt that started it. There is one lookup per name at a time, because Node runs only two at once and queues the rest.
+// Resolves the host names of other nodes. Contract: a lookup has no time limit besides that of the system's
+// resolver, and outlives the connection attempt that started it. There is one lookup per name at a time,
+// because Node runs only two at once and queues the rest.
 
 import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
@@ -29,7 +30,10 @@ export class HostResolver {
     this.#resolve = resolve;
   }
 
-  /** Resolves with at least one address. Rejects with the resolver's error, unless DNS is only unavailable and the name was resolved before. */
+  /**
+   * Resolves with at least one address. Rejects with the resolver's error, unless DNS is only unavailable and
+   * the name was resolved before.
+   */
   async addressesOf(host: string): Promise<readonly LookupAddress[]> {
     let running = this.#running.get(host);
     if (running === undefined) {

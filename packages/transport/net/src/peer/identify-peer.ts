@@ -1,4 +1,5 @@
-// Queries the PEER listener at an address for the ID of its node. Every version responds to a handshake before it checks the recipient.
+// Queries the PEER listener at an address for the ID of its node. Every version responds to a handshake
+// before it checks the recipient.
 
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';

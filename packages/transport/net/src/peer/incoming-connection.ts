@@ -1,4 +1,5 @@
-// The receiving side of one connection from a node: the handshake and then messages. Contract: nothing is received after `close`.
+// The receiving side of one connection from a node: the handshake and then messages. Contract: nothing is
+// received after `close`.
 
 import type { Socket } from 'node:net';
 import type { Clock, NodeId, Timer } from '@tidemark/core';

@@ -1,5 +1,6 @@
-// The sending side of one connection to a node: DNS, TCP, optionally TLS, the handshake, and then messages. Contract: `onEnd` is called
-// once, when the connection cannot be established or breaks, but not after `close`.
+// The sending side of one connection to a node: DNS, TCP, optionally TLS, the handshake, and then messages.
+// Contract: `onEnd` is called once, when the connection cannot be established or breaks, but not after
+// `close`.
 
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { hostAndPort } from '@tidemark/config';
@@ -14,7 +15,10 @@ import type { HostResolver } from './host-resolver.ts';
 export const SLOW_CONNECT_MS = 1_000;
 /** Time limit for each step after the DNS lookup, in ms. */
 export const CONNECT_STEP_TIMEOUT_MS = 30_000;
-/** Time limit for each address of a name except the last one, in ms. With Node's 250 ms, the first address of a distant node always fails. */
+/**
+ * Time limit for each address of a name except the last one, in ms. With Node's 250 ms, the first address of
+ * a distant node always fails.
+ */
 const ADDRESS_TIMEOUT_MS = 2_000;
 /** Time for sending the remaining messages after `close`, in ms. */
 const CLOSE_TIMEOUT_MS = 500;
@@ -39,7 +43,10 @@ export interface OutgoingConnectionOptions {
   /** The connection is not open after `SLOW_CONNECT_MS`. The attempt continues. */
   readonly onSlow: () => void;
   readonly onEnd: (end: DisconnectReason) => void;
-  /** Reports why an attempt is slow, or why the connection failed. Not called if the other node has ended or refuses connections. */
+  /**
+   * Reports why an attempt is slow, or why the connection failed. Not called if the other node has ended or
+   * refuses connections.
+   */
   readonly onProblem: (address: string, cause: string) => void;
 }
 
@@ -82,7 +89,10 @@ export class OutgoingConnection {
     });
   }
 
-  /** Writes all parts at once. `onWritten` is called when the system has taken them. The previous write must be finished. */
+  /**
+   * Writes all parts at once. `onWritten` is called when the system has taken them. The previous write must
+   * be finished.
+   */
   write(parts: readonly Uint8Array[], onWritten: () => void): void {
     const last = parts.length - 1;
     this.#isWriting = true;

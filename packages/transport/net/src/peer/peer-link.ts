@@ -1,10 +1,12 @@
-// The queue for one peer and lane, with the connection that it is sent on. The connection is opened by the first message. Messages are lost
-// when it breaks, and are never resent.
+// The queue for one peer and lane, with the connection that it is sent on. The connection is opened by the
+// first message. Messages are lost when it breaks, and are never resent.
 //
-// An established connection that breaks is replaced at once. If the peer's process has ended, its host refuses the new connection, which is
-// how this node learns that. A process that is just ending may still accept it for a moment, so the next attempts follow soon.
+// An established connection that breaks is replaced at once. If the peer's process has ended, its host
+// refuses the new connection, which is how this node learns that. A process that is just ending may still
+// accept it for a moment, so the next attempts follow soon.
 //
-// A slow attempt may be lost, or may just need its time. So the oldest one continues while new ones start, and the first to open is used.
+// A slow attempt may be lost, or may just need its time. So the oldest one continues while new ones start,
+// and the first to open is used.
 
 import { totalByteLength, type Clock, type NodeId, type Timer, type PeerEndpoint } from '@tidemark/core';
 import { FrameQueue } from './frame-queue.ts';
@@ -14,9 +16,15 @@ import {
   type OutgoingConnectionOptions,
 } from './outgoing-connection.ts';
 
-/** Minimum time between the starts of two connection attempts, in ms. Messages are dropped while no attempt may start. */
+/**
+ * Minimum time between the starts of two connection attempts, in ms. Messages are dropped while no attempt
+ * may start.
+ */
 export const RECONNECT_BACKOFF_MS = 100;
-/** Replaces `RECONNECT_BACKOFF_MS` for the first attempts after an established connection broke. It doubles with each attempt. */
+/**
+ * Replaces `RECONNECT_BACKOFF_MS` for the first attempts after an established connection broke. It doubles
+ * with each attempt.
+ */
 const FIRST_RETRY_AFTER_MS = 5;
 /** Maximum number of queued messages. The limit in bytes alone would allow any number of empty messages. */
 const MAX_QUEUED_MESSAGES = 65_536;

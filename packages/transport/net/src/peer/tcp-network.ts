@@ -1,11 +1,13 @@
-// Implements core's Network with TCP connections, one for each peer and lane, opened on the first send. A connection carries messages in one
-// direction: a pair of nodes that talk to each other has up to six.
+// Implements core's Network with TCP connections, one for each peer and lane, opened on the first send. A
+// connection carries messages in one direction: a pair of nodes that talk to each other has up to six.
 //
-// Messages are lost when a connection breaks, and are never resent. The protocols above tolerate this. Each queue has its own limit in
-// bytes, so that a stuck peer or lane does not delay others. All messages to a peer from one turn of the event loop are written together.
+// Messages are lost when a connection breaks, and are never resent. The protocols above tolerate this. Each
+// queue has its own limit in bytes, so that a stuck peer or lane does not delay others. All messages to a
+// peer from one turn of the event loop are written together.
 //
-// A silent peer (stopped process, lost host, half-open connection) is detected within 4 s. The node then starts an attempt at least
-// once a second while it has messages to send. A peer whose host refuses connections is reported immediately.
+// A silent peer (stopped process, lost host, half-open connection) is detected within 4 s. The node then
+// starts an attempt at least once a second while it has messages to send. A peer whose host refuses
+// connections is reported immediately.
 
 import type { Socket } from 'node:net';
 import type {
@@ -35,11 +37,17 @@ export interface TcpNetworkOptions {
   readonly received: ReceiveMemory;
   /** A peer without a sign of life for this time is lost, in ms. Default: 4,000. */
   readonly silenceMs?: number;
-  /** Performs the TLS handshake on a connection to a peer. `host` is the peer's name or address. Default: plaintext. */
+  /**
+   * Performs the TLS handshake on a connection to a peer. `host` is the peer's name or address. Default:
+   * plaintext.
+   */
   readonly secure?: ((socket: Socket, host: string) => Promise<Socket>) | undefined;
   /** Default: the system's resolver. */
   readonly resolveHost?: ResolveHost;
-  /** Reports why a connection to a peer is slow or has failed, unless its process has just ended or does not run. */
+  /**
+   * Reports why a connection to a peer is slow or has failed, unless its process has just ended or does not
+   * run.
+   */
   readonly onProblem?: (address: string, cause: string) => void;
   /** Reports that a connection to this node was closed because of what the other side sent. */
   readonly onRejected?: (remoteAddress: string, reason: string) => void;
@@ -54,7 +62,10 @@ export interface PeerQueueStats {
   readonly peer: NodeId;
   readonly lane: NetworkLane;
   readonly queuedBytes: number;
-  /** Messages dropped because the queue was full or the connection had just failed. Restarts at 0 when the peer's address changes. */
+  /**
+   * Messages dropped because the queue was full or the connection had just failed. Restarts at 0 when the
+   * peer's address changes.
+   */
   readonly dropped: number;
 }
 

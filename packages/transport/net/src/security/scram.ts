@@ -1,5 +1,6 @@
-// The SCRAM messages and computations for clients and servers (RFC 5802, RFC 7677). Looking up users and storing exchanges is up to the
-// caller. As in Kafka, channel binding is not supported. User names are escaped, and passwords are used as UTF-8 without normalization.
+// The SCRAM messages and computations for clients and servers (RFC 5802, RFC 7677). Looking up users and
+// storing exchanges is up to the caller. As in Kafka, channel binding is not supported. User names are
+// escaped, and passwords are used as UTF-8 without normalization.
 
 import { createHash, createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -13,7 +14,9 @@ const MAX_MESSAGE = 4096;
 /** Limits the CPU time that an unknown server can demand from a client. Higher than Kafka's maximum. */
 const MAX_ITERATIONS = 65_536;
 
-/** A message is malformed or does not belong to the exchange. The details must not be sent to the other side. */
+/**
+ * A message is malformed or does not belong to the exchange. The details must not be sent to the other side.
+ */
 export class ScramError extends Error {
   override readonly name = 'ScramError';
 }
@@ -71,7 +74,10 @@ function textOf(message: Uint8Array): string {
   return Buffer.from(message).toString('utf8');
 }
 
-/** Returns the attributes, which must have the given order. Additional attributes may follow, but mandatory extensions are rejected. */
+/**
+ * Returns the attributes, which must have the given order. Additional attributes may follow, but mandatory
+ * extensions are rejected.
+ */
 function attributes(text: string, names: readonly string[]): readonly string[] {
   const parts = text.split(',');
   if (parts.some((part) => part.startsWith('m=')))
@@ -183,7 +189,10 @@ export interface ScramServerExchange<Verifier extends ScramVerifier = ScramVerif
   readonly serverFirst: string;
   /** The client's nonce followed by the server's. */
   readonly nonce: string;
-  /** One verifier for each accepted password, at least one. All of them have the salt and iteration count of `serverFirst`. */
+  /**
+   * One verifier for each accepted password, at least one. All of them have the salt and iteration count of
+   * `serverFirst`.
+   */
   readonly verifiers: readonly Verifier[];
 }
 
@@ -194,8 +203,8 @@ export interface VerifiedScramExchange<Verifier> {
 }
 
 /**
- * Returns undefined if the client does not know any of the passwords. All verifiers are always checked, even after a match, so that the
- * response time depends only on their number. Throws `ScramError`.
+ * Returns undefined if the client does not know any of the passwords. All verifiers are always checked, even
+ * after a match, so that the response time depends only on their number. Throws `ScramError`.
  */
 export function finishScramExchange<Verifier extends ScramVerifier>(
   exchange: ScramServerExchange<Verifier>,
@@ -205,7 +214,8 @@ export function finishScramExchange<Verifier extends ScramVerifier>(
   const text = textOf(message);
   const [binding = '', theirs = '', proofText = ''] = attributes(text, ['c', 'r', 'p']);
   const proof = base64(proofText);
-  // `y,,` in base64: the client supports channel binding and assumes that the server does not, which is correct.
+  // `y,,` in base64: the client supports channel binding and assumes that the server does not, which is
+  // correct.
   const isBound = binding === CHANNEL_BINDING || binding === 'eSws';
   // librdkafka before 2.6.1, and so kcat in Debian 12, prepends its own nonce to the combined nonce.
   // Accepting this is safe, because the proof still covers both the client's and the server's nonce.
@@ -219,7 +229,8 @@ export function finishScramExchange<Verifier extends ScramVerifier>(
     return timingSafeEqual(digest(mechanism, clientKey), storedKey);
   });
   const verifier = proved[0] ?? verifiers[0]!;
-  // The client verifies the signature with its own password, so the server key must belong to the same password.
+  // The client verifies the signature with its own password, so the server key must belong to the same
+  // password.
   const signature = hmac(mechanism, verifier.serverKey, authMessage);
   const serverFinal = Buffer.from(`v=${signature.toString('base64')}`);
   return proved.length === 0 ? undefined : { verifier, serverFinal };

@@ -1,7 +1,9 @@
-// Performs the TLS handshake for a listener: receives TCP connections and passes on those whose handshake succeeds, with the client's
-// certificate. Certificates can be replaced for new connections. Existing ones stay open.
+// Performs the TLS handshake for a listener: receives TCP connections and passes on those whose handshake
+// succeeds, with the client's certificate. Certificates can be replaced for new connections. Existing ones
+// stay open.
 //
-// TLS sessions are not resumed, so that every connection is checked against the currently trusted authorities.
+// TLS sessions are not resumed, so that every connection is checked against the currently trusted
+// authorities.
 
 import { constants, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -32,7 +34,8 @@ export class TlsAcceptor {
       ...contextOf(options.material),
       ...(options.alpn.length === 0 ? {} : { ALPNProtocols: [...options.alpn] }),
       requestCert: options.clientAuth !== 'none',
-      // With `requested`, clients without a certificate are accepted. Invalid certificates are rejected in `#secured`.
+      // With `requested`, clients without a certificate are accepted. Invalid certificates are rejected in
+      // `#secured`.
       rejectUnauthorized: options.clientAuth === 'required',
       handshakeTimeout: options.handshakeTimeoutMs,
     });

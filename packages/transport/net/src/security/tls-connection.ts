@@ -1,5 +1,5 @@
-// The client side of a TLS handshake: presents the client's certificate and verifies the server's. The certificates are read for each
-// connection, so that replaced files apply to the next one.
+// The client side of a TLS handshake: presents the client's certificate and verifies the server's. The
+// certificates are read for each connection, so that replaced files apply to the next one.
 
 import { X509Certificate } from 'node:crypto';
 import { isIP, type Socket } from 'node:net';
@@ -47,7 +47,8 @@ export function secureConnection(
   };
   return new Promise((resolve, reject) => {
     const secured: TLSSocket = connect(options);
-    // Without a deadline, a server that accepts the connection but never responds would leave an open socket for each attempt.
+    // Without a deadline, a server that accepts the connection but never responds would leave an open socket
+    // for each attempt.
     const deadline = setTimeout(() => {
       secured.destroy(new Error(`no TLS handshake within ${HANDSHAKE_TIMEOUT_MS} ms`));
     }, HANDSHAKE_TIMEOUT_MS);

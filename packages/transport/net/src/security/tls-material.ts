@@ -1,12 +1,15 @@
-// Reads certificates and keys from PEM files and validates them as far as possible without a connection. The files can be read again while
-// the process is running, so that certificates can be replaced.
+// Reads certificates and keys from PEM files and validates them as far as possible without a connection. The
+// files can be read again while the process is running, so that certificates can be replaced.
 
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContext, type SecureVersion } from 'node:tls';
 
 export interface TlsFiles {
-  /** File with this side's certificate chain and, unless `key` is set, the private key. Empty if there is no certificate. */
+  /**
+   * File with this side's certificate chain and, unless `key` is set, the private key. Empty if there is no
+   * certificate.
+   */
   readonly keystore: string;
   readonly key: string;
   readonly keyPassword: string;
@@ -77,8 +80,9 @@ export function readTlsMaterial(files: TlsFiles): TlsMaterial {
 }
 
 /**
- * Returns a certificate's subject in the format of RFC 2253, most specific attribute first: `CN=node-1,O=Example`. Node returns one
- * attribute per line in reverse order, with separators already escaped.
+ * Returns a certificate's subject in the format of RFC 2253, most specific attribute first:
+ * `CN=node-1,O=Example`. Node returns one attribute per line in reverse order, with separators already
+ * escaped.
  */
 export function subjectOf(certificate: X509Certificate): string {
   // The declared type is string, but the value is undefined for a certificate without a subject.

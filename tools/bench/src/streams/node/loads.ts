@@ -76,7 +76,10 @@ async function singleRecords(
   return figures;
 }
 
-/** Latency runs from the intended send time to the consumer, so it includes the time for which records are collected. */
+/**
+ * Latency runs from the intended send time to the consumer, so it includes the time for which records are
+ * collected.
+ */
 async function fixedRate(
   { recordsPerMs, consumers }: { readonly recordsPerMs: number; readonly consumers: number },
   client: StreamClient,

@@ -1,4 +1,5 @@
-// What the Node loads need from a client library. The loads choose the partitions, so that all libraries write the same.
+// What the Node loads need from a client library. The loads choose the partitions, so that all libraries
+// write the same.
 
 export const PARTITIONS = 6;
 
@@ -24,7 +25,10 @@ export interface Writer extends Closable {
 }
 
 export interface StreamClient {
-  /** With this many unacknowledged calls of `send`, an application does better to collect records for the next call. */
+  /**
+   * With this many unacknowledged calls of `send`, an application does better to collect records for the next
+   * call.
+   */
   readonly maxPendingSends: number;
   openWriter(): Promise<Writer>;
   countRecords(): Promise<number>;

@@ -60,7 +60,9 @@ export class Brokers {
     return this.#stubs[this.#calls++ % this.#stubs.length]!;
   }
 
-  /** Keeps a stream open until the process ends. When the stream fails or falls silent, uses the next broker. */
+  /**
+   * Keeps a stream open until the process ends. When the stream fails or falls silent, uses the next broker.
+   */
   keepOpen<Name extends StreamName>(name: Name, { start, onResponse, breakAt }: StreamClient<Name>): void {
     const firstBroker = this.#clients++;
     let streamNumber = 0;

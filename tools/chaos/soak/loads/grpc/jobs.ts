@@ -1,5 +1,6 @@
 // Jobs over plain gRPC, with two workers that resume their streams. The effect of a job is a record that the
-// broker commits together with the result, so it must appear once, and in order among the jobs with the same key.
+// broker commits together with the result, so it must appear once, and in order among the jobs with the same
+// key.
 import { setTimeout as pause } from 'node:timers/promises';
 import type { RpcResponse } from '../../../../../test/integration/protocols/generated-stubs.ts';
 import { EFFECTS, ON_PURPOSE, PARTITIONS, type Effect, type Workload } from '../../workload.ts';

@@ -77,8 +77,8 @@ function startProducer(
 }
 
 /**
- * A group may deliver an offset again until its acknowledgement is confirmed, so the ledger gets each offset once.
- * A record that was stored twice has two offsets, and the ledger reports it.
+ * A group may deliver an offset again until its acknowledgement is confirmed, so the ledger gets each offset
+ * once. A record that was stored twice has two offsets, and the ledger reports it.
  */
 function consumer(
   { options: { report } }: Workload,

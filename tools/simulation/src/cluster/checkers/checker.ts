@@ -1,5 +1,5 @@
-// A checker of one property. It is called for the events that it implements and reports violations. All checkers share the same views, so
-// each one costs only a few comparisons per event.
+// A checker of one property. It is called for the events that it implements and reports violations. All
+// checkers share the same views, so each one costs only a few comparisons per event.
 
 import { type Offset, type Term } from '@tidemark/core';
 import { type ReplicaKey } from '@tidemark/raft';

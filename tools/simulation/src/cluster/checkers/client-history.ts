@@ -1,6 +1,6 @@
-// Compares the clients' requests and responses with the final state of the cluster. Topic names are used only once, so each one identifies
-// a command. An acknowledged command must have been applied exactly once, and a definitely rejected one never. Both are allowed for unknown
-// outcomes.
+// Compares the clients' requests and responses with the final state of the cluster. Topic names are used only
+// once, so each one identifies a command. An acknowledged command must have been applied exactly once, and a
+// definitely rejected one never. Both are allowed for unknown outcomes.
 
 import { isInternalTopic } from '@tidemark/core';
 import { TIERED_TOPIC, UNCLEAN_TOPIC } from '../../tiering/tiering-options.ts';
@@ -165,7 +165,8 @@ export class ClientHistory {
   }
 
   /**
-   * Only one client changes a topic at a time. A command with an unknown outcome may have been applied after the client's next commands.
+   * Only one client changes a topic at a time. A command with an unknown outcome may have been applied after
+   * the client's next commands.
    */
   #checkValue(name: string, value: string | undefined, attempts: readonly Attempt[]): void {
     const last = attempts.findLast(({ outcome }) => outcome.known === 'acknowledged');

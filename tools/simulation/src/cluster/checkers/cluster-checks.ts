@@ -1,5 +1,6 @@
-// Observes every replica of a simulated cluster and runs the checkers after each event. Pass it the observer events of each incarnation in
-// order. It maintains the replica views, the history of all logs and the committed log.
+// Observes every replica of a simulated cluster and runs the checkers after each event. Pass it the observer
+// events of each incarnation in order. It maintains the replica views, the history of all logs and the
+// committed log.
 
 import type { Offset, Term } from '@tidemark/core';
 import type {
@@ -53,7 +54,9 @@ export class ClusterChecks {
     return this.#state.committed.tip.votersLink?.voters;
   }
 
-  /** Returns an observer for one incarnation of a replica. Events are ignored once `isAlive` returns false. */
+  /**
+   * Returns an observer for one incarnation of a replica. Events are ignored once `isAlive` returns false.
+   */
   observe(key: ReplicaKey, incarnation: number, isAlive: () => boolean = () => true): RaftObserver {
     const view = new ReplicaView(key, incarnation, this.#state.history.origin);
     const watching = new ReplicaWatch(view, this.#state, this.#checkers);
@@ -77,7 +80,9 @@ export class ClusterChecks {
     for (const checker of this.#checkers) checker.voteSent?.(voter, term, candidate);
   }
 
-  /** A linearizable read was served. `requestedAt` is the value of `committedOffset` when it was requested. */
+  /**
+   * A linearizable read was served. `requestedAt` is the value of `committedOffset` when it was requested.
+   */
   readCompleted(node: string, requestedAt: Offset, readOffset: Offset, imageOffset: number): void {
     if (readOffset < requestedAt) {
       this.#report(

@@ -1,4 +1,5 @@
-// The committed log, as reported by the first replica that committed each entry. All other replicas must match it.
+// The committed log, as reported by the first replica that committed each entry. All other replicas must
+// match it.
 
 import { type Term } from '@tidemark/core';
 import { type LogChainLink } from './log-history.ts';

@@ -1,5 +1,5 @@
-// Checks that a leader has committed a record before a consumer gets it. A comparison with the final log finds an early read only if the record
-// is lost afterwards, which is rare for a record that a follower has.
+// Checks that a leader has committed a record before a consumer gets it. A comparison with the final log
+// finds an early read only if the record is lost afterwards, which is rare for a record that a follower has.
 
 import { partitionName, type PartitionIndex } from '@tidemark/core';
 import type { SimWorld } from '../nodes/sim-world.ts';

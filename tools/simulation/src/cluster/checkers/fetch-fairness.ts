@@ -1,5 +1,6 @@
-// Checks that no partition starves. If a broker's responses to a reader have space for only some partitions, each partition with a backlog
-// must get its turn: it is passed over at most twice for each partition that the reader fetches from this broker.
+// Checks that no partition starves. If a broker's responses to a reader have space for only some partitions,
+// each partition with a backlog must get its turn: it is passed over at most twice for each partition that
+// the reader fetches from this broker.
 
 import { type ReportViolation } from './violations.ts';
 

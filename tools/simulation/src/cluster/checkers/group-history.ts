@@ -1,5 +1,5 @@
-// Checks the responses to group members against the guarantees of a coordinator. Every commit uses a unique offset, and later commits use
-// higher ones. An offset therefore identifies a commit and its order.
+// Checks the responses to group members against the guarantees of a coordinator. Every commit uses a unique
+// offset, and later commits use higher ones. An offset therefore identifies a commit and its order.
 
 import { type ReportViolation } from './violations.ts';
 
@@ -27,7 +27,10 @@ export class GroupHistory {
     return this.#newest.get(group) ?? -1;
   }
 
-  /** A member received these partitions in a sync response. `member` is the instance id of a static member, which keeps its partitions. */
+  /**
+   * A member received these partitions in a sync response. `member` is the instance id of a static member,
+   * which keeps its partitions.
+   */
   assigned(group: string, generation: number, member: string, partitions: readonly number[]): void {
     for (const partition of partitions) {
       const key = `${group} ${generation} ${partition}`;
@@ -67,7 +70,10 @@ export class GroupHistory {
     this.#isCertain(group, partition, offset, generation);
   }
 
-  /** The lowest offset that a member of this generation may fetch. Commits known only from later generations do not count. */
+  /**
+   * The lowest offset that a member of this generation may fetch. Commits known only from later generations
+   * do not count.
+   */
   floor(group: string, partition: number, generation: number): number {
     let floor = -1;
     for (const [reported, offset] of this.#of(group, partition).certain) {

@@ -1,5 +1,6 @@
-// Checks the nodes' metadata images: equal offsets have equal images, only committed records are applied, and no node goes back. Computing
-// a digest is proportional to the size of the image, so only some offsets are compared, the same ones on every node.
+// Checks the nodes' metadata images: equal offsets have equal images, only committed records are applied, and
+// no node goes back. Computing a digest is proportional to the size of the image, so only some offsets are
+// compared, the same ones on every node.
 
 import { type ImageView } from '../nodes/simulated-node.ts';
 import { type ReportViolation } from './violations.ts';

@@ -1,5 +1,6 @@
-// Leader append-only (Raft, figure 3): a leader never truncates its log, and appends only entries of its own term. Its followers therefore
-// have no reason to truncate entries of that term. A follower that does so because of a late message may lose acknowledged entries.
+// Leader append-only (Raft, figure 3): a leader never truncates its log, and appends only entries of its own
+// term. Its followers therefore have no reason to truncate entries of that term. A follower that does so
+// because of a late message may lose acknowledged entries.
 
 import { type Checker, type CheckerState } from './checker.ts';
 

@@ -1,6 +1,6 @@
-// All log entries that any replica ever had, as linked chains. A link refers to its predecessor, so it identifies a whole log up to there.
-// Two logs are identical up to an offset if they contain the same link, so that Raft's log properties can be checked by comparing
-// references.
+// All log entries that any replica ever had, as linked chains. A link refers to its predecessor, so it
+// identifies a whole log up to there. Two logs are identical up to an offset if they contain the same link,
+// so that Raft's log properties can be checked by comparing references.
 
 import { type Offset, type Term } from '@tidemark/core';
 import { decodeVoters, type Entry, type EntryKind, type LogPosition, type VoterSet } from '@tidemark/raft';
@@ -49,8 +49,8 @@ export class LogHistory {
   }
 
   /**
-   * Returns the link for `entry` after `previous`. Returns undefined if a different log already ends with the same term and offset, which
-   * means that one term has two histories.
+   * Returns the link for `entry` after `previous`. Returns undefined if a different log already ends with the
+   * same term and offset, which means that one term has two histories.
    */
   extend(previous: LogChainLink, entry: Entry): LogChainLink | undefined {
     const hash = hashOf(previous.hash, entry);
@@ -89,8 +89,8 @@ function votersOf(payload: Uint8Array): VoterSet | undefined {
 const KIND_CODES: Readonly<Record<EntryKind, number>> = { data: 1, leaderChange: 2, voters: 3 };
 
 /**
- * Skip the base offset, length and leader epoch at the start of a record batch. They are set when it is stored, and the entry also contains
- * them.
+ * Skip the base offset, length and leader epoch at the start of a record batch. They are set when it is
+ * stored, and the entry also contains them.
  */
 const STAMPED_BYTES = 16;
 

@@ -1,4 +1,5 @@
-// A replica votes once per term, even across restarts. A vote counts once it has been sent. Before that it may be lost.
+// A replica votes once per term, even across restarts. A vote counts once it has been sent. Before that it
+// may be lost.
 
 import { type Term } from '@tidemark/core';
 import { replicaName } from '@tidemark/raft';

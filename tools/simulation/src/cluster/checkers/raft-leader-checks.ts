@@ -4,7 +4,10 @@ import type { Term } from '@tidemark/core';
 import type { Checker, CheckerState } from './checker.ts';
 import { formatLogLink, logPrefixAt } from './log-history.ts';
 
-/** Election safety (Raft, figure 3): at most one leader per term. A restarted replica counts as a different leader. */
+/**
+ * Election safety (Raft, figure 3): at most one leader per term. A restarted replica counts as a different
+ * leader.
+ */
 export function electionSafety({ report }: CheckerState): Checker {
   const leaders = new Map<Term, string>();
   return {
@@ -18,8 +21,9 @@ export function electionSafety({ report }: CheckerState): Checker {
 }
 
 /**
- * A leader commits by counting replicas only for entries of its own term, and this commits older entries indirectly (Raft, 5.4.2 and figure
- * 8). A violation causes data loss only in combination with three other events, so this checks the rule itself.
+ * A leader commits by counting replicas only for entries of its own term, and this commits older entries
+ * indirectly (Raft, 5.4.2 and figure 8). A violation causes data loss only in combination with three other
+ * events, so this checks the rule itself.
  */
 export function leaderCommitSafety({ report }: CheckerState): Checker {
   return {
@@ -34,8 +38,9 @@ export function leaderCommitSafety({ report }: CheckerState): Checker {
 }
 
 /**
- * Leader completeness (Raft, figure 3): a leader's log contains every entry committed in earlier terms. A candidate whose votes arrive late
- * may become leader of an outdated term. Entries committed in later terms do not matter for it.
+ * Leader completeness (Raft, figure 3): a leader's log contains every entry committed in earlier terms. A
+ * candidate whose votes arrive late may become leader of an outdated term. Entries committed in later terms
+ * do not matter for it.
  */
 export function leaderCompleteness({ report, committed }: CheckerState): Checker {
   return {

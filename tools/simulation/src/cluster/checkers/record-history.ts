@@ -1,5 +1,5 @@
-// Compares acknowledged and consumed records with the final state of the cluster. Every value is written once by one producer, so it
-// identifies a record. The names of anomalies follow Jepsen and Kafka.
+// Compares acknowledged and consumed records with the final state of the cluster. Every value is written once
+// by one producer, so it identifies a record. The names of anomalies follow Jepsen and Kafka.
 
 import { type ReportViolation } from './violations.ts';
 
@@ -73,8 +73,9 @@ export class RecordHistory {
   }
 
   /**
-   * The end of the records after the latest deletion that were read, and whose producers know that they are written, at most `limit`. The
-   * broker cannot distinguish a retry of a deleted batch from a gap, so it would never be acknowledged.
+   * The end of the records after the latest deletion that were read, and whose producers know that they are
+   * written, at most `limit`. The broker cannot distinguish a retry of a deleted batch from a gap, so it
+   * would never be acknowledged.
    */
   settledBefore(partition: string, limit: number): number {
     const { batches, seen, deletingBefore } = this.#of(partition);
@@ -102,8 +103,8 @@ export class RecordHistory {
   }
 
   /**
-   * Checks the final content of the partition, from `baseOffset` to its end. Records below `baseOffset` may be missing if their deletion
-   * was requested.
+   * Checks the final content of the partition, from `baseOffset` to its end. Records below `baseOffset` may
+   * be missing if their deletion was requested.
    */
   check(partition: string, baseOffset: number, kept: readonly RecordValue[]): void {
     const { batches, seen, deletingBefore } = this.#of(partition);

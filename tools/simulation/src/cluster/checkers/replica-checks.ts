@@ -1,7 +1,8 @@
-// Invariants for all replicas of record and group partitions. There is one leader per epoch. Replicas that may become leader have all
-// committed records on disk and no deleted ones, and they were never truncated below the high watermark. A replica's high watermark never
-// decreases (P8, P10). Checks run whenever a leadership starts or its high watermark advances, because a violation is often visible only
-// for a few milliseconds. They also run periodically, for partitions without a leader.
+// Invariants for all replicas of record and group partitions. There is one leader per epoch. Replicas that
+// may become leader have all committed records on disk and no deleted ones, and they were never truncated
+// below the high watermark. A replica's high watermark never decreases (P8, P10). Checks run whenever a
+// leadership starts or its high watermark advances, because a violation is often visible only for a few
+// milliseconds. They also run periodically, for partitions without a leader.
 
 import { OFFSETS_TOPIC, partitionName, type Offset, type PartitionIndex } from '@tidemark/core';
 import { isCompacted, type PartitionLog } from '@tidemark/log';
@@ -25,7 +26,9 @@ export interface OpenReplica {
   readonly leaderEpoch: number;
 }
 
-/** Uses the newest image, because a newly elected controller may not have replayed all committed records yet. */
+/**
+ * Uses the newest image, because a newly elected controller may not have replayed all committed records yet.
+ */
 export function partitionStatesOf(world: SimWorld, topic: string): readonly PartitionMetadata[] {
   return world.furthest()?.partitionsOf(topic) ?? [];
 }
@@ -81,7 +84,10 @@ export class ReplicaChecks {
     }
   }
 
-  /** None while all nodes that know the newest metadata are down. Older metadata can contain replicas that have left the ISR since. */
+  /**
+   * None while all nodes that know the newest metadata are down. Older metadata can contain replicas that
+   * have left the ISR since.
+   */
   #partitionStates(topic: string): readonly PartitionMetadata[] {
     const offset = this.#world.furthest()?.image.offset ?? -1;
     if (offset < this.#imageOffset) return [];
@@ -125,7 +131,10 @@ export class ReplicaChecks {
     }
   }
 
-  /** The other checks trust `flushedOffset`. If it is wrong, records are lost only when the power of all replicas fails at that moment. */
+  /**
+   * The other checks trust `flushedOffset`. If it is wrong, records are lost only when the power of all
+   * replicas fails at that moment.
+   */
   #checkFlushed({ name }: SeenPartition, { id, log }: OpenReplica): void {
     if (!log.isQuiet || log.flushedOffset !== log.nextOffset) return;
     const host = this.#world.hosts.find((each) => each.id === id)!;
@@ -136,7 +145,10 @@ export class ReplicaChecks {
     this.#world.violations.report('flushed-without-sync', what);
   }
 
-  /** Applies to all replicas, because a node is rarely in sync at its restart, and a fetch soon hides the loss. */
+  /**
+   * Applies to all replicas, because a node is rarely in sync at its restart, and a fetch soon hides the
+   * loss.
+   */
   #keepsDeletion({ name, deleted }: SeenPartition, replica: OpenReplica, deletedBefore: number): void {
     const { id, directoryId, log } = replica;
     const stored = deleted.get(directoryId) ?? 0;

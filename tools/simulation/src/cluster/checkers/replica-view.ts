@@ -1,5 +1,5 @@
-// The checkers' view of one incarnation of a replica: its role and log, updated from observer events. Only `ClusterChecks` modifies it.
-// `Checker` defines whether this happens before or after each check.
+// The checkers' view of one incarnation of a replica: its role and log, updated from observer events. Only
+// `ClusterChecks` modifies it. `Checker` defines whether this happens before or after each check.
 
 import { type Term } from '@tidemark/core';
 import { replicaName, type ReplicaKey, type Role } from '@tidemark/raft';

@@ -1,5 +1,5 @@
-// State machine safety (Raft, figure 3): if two replicas have committed an entry at the same offset, their logs are identical up to there.
-// This also applies across restarts and to snapshots.
+// State machine safety (Raft, figure 3): if two replicas have committed an entry at the same offset, their
+// logs are identical up to there. This also applies across restarts and to snapshots.
 
 import { formatLogLink, type LogChainLink } from './log-history.ts';
 import { type Checker, type CheckerState } from './checker.ts';

@@ -1,5 +1,6 @@
-// Checks compacted topics after healing, as tables with the last committed value of each key. Every replica must have the same table, without
-// deleted keys and aborted records, and no transaction may stay open. All replicas are read, because each can become the leader.
+// Checks compacted topics after healing, as tables with the last committed value of each key. Every replica
+// must have the same table, without deleted keys and aborted records, and no transaction may stay open. All
+// replicas are read, because each can become the leader.
 
 import { type Offset, partitionName } from '@tidemark/core';
 import { type PartitionLog } from '@tidemark/log';
@@ -109,7 +110,10 @@ export class TableChecks {
   }
 }
 
-/** Undefined if the log cannot be read at the moment, or if the cleaner has removed tombstones in the meantime. */
+/**
+ * Undefined if the log cannot be read at the moment, or if the cleaner has removed tombstones in the
+ * meantime.
+ */
 async function readTable(log: PartitionLog, startOffset: Offset): Promise<Table | undefined> {
   const table = new Map<string, string>();
   const cursor = new RecordCursor({ codecs: {} as Codecs });

@@ -1,5 +1,5 @@
-// The first violation of a run, with the time and the preceding events. Later violations are usually consequences of the first one and are
-// ignored.
+// The first violation of a run, with the time and the preceding events. Later violations are usually
+// consequences of the first one and are ignored.
 
 import { type SimClock } from '../../ports/sim-clock.ts';
 
@@ -46,7 +46,10 @@ export const checkerNames = [
   'buffer-leak',
   /** A replica that may become leader contains records or keys whose deletion was acknowledged. */
   'deleted-record-back',
-  /** A partition was assigned to two group members in the same generation, or before one of them had revoked it. */
+  /**
+   * A partition was assigned to two group members in the same generation, or before one of them had revoked
+   * it.
+   */
   'two-owners',
   /** A commit with an old generation was accepted after members had learned of a newer one. */
   'stale-generation',
@@ -54,13 +57,21 @@ export const checkerNames = [
   'group-offset-lost',
   /** A leader that others could not reach continued to lead, or returned too early. */
   'unreachable-leader',
-  /** A node whose disk hangs kept a role or stopped the others, or did not return when its disk worked again. */
+  /**
+   * A node whose disk hangs kept a role or stopped the others, or did not return when its disk worked again.
+   */
   'hanging-disk',
-  /** A follower on a slow link got the same bytes repeatedly, did not catch up, or delayed a partition that was in sync. */
+  /**
+   * A follower on a slow link got the same bytes repeatedly, did not catch up, or delayed a partition that
+   * was in sync.
+   */
   'slow-link',
   /** A broker was fenced although it was only slow, or unreachable for only one other broker. */
   'healthy-broker-fenced',
-  /** Compaction or retention did not remove records, readers still get them, a lookup by time stops at one, or the bucket has leftovers. */
+  /**
+   * Compaction or retention did not remove records, readers still get them, a lookup by time stops at one, or
+   * the bucket has leftovers.
+   */
   'removed-record-kept',
   /** Compaction changed the timestamp of a record. */
   'timestamp-changed',
@@ -82,11 +93,17 @@ export const checkerNames = [
   'delivery-not-counted',
   /** A record has used up an attempt although no member had started it. */
   'attempt-not-started',
-  /** A group got a record that its bindings did not match at that time, or a matching record was treated as unroutable. */
+  /**
+   * A group got a record that its bindings did not match at that time, or a matching record was treated as
+   * unroutable.
+   */
   'record-misrouted',
   /** A resend was accepted although the stored state of the share partition was at its limit. */
   'share-state-too-large',
-  /** Retention has removed a record from a replica although a group in `share.retention.groups` had not finished it. */
+  /**
+   * Retention has removed a record from a replica although a group in `share.retention.groups` had not
+   * finished it.
+   */
   'unfinished-job-deleted',
   /** Two jobs with the same ID were accepted or started, although neither was cancelled. */
   'job-id-taken-twice',
@@ -131,7 +148,10 @@ export const checkerNames = [
   'wrong-dead-letter',
   /** A partition with a backlog got nothing in many responses that served other partitions. */
   'starved-partition',
-  /** Without any fault, fetches waited for `minBytes` although their partitions had more than a response can hold. */
+  /**
+   * Without any fault, fetches waited for `minBytes` although their partitions had more than a response can
+   * hold.
+   */
   'delayed-backlog',
   /** A batch in a log or a response cannot be decompressed or parsed. */
   'unreadable-batch',
@@ -147,7 +167,10 @@ export const checkerNames = [
   'remote-object-missing',
   /** An object was overwritten, or its key is not valid in every store. */
   'object-key-reused',
-  /** A cluster has deleted the last object with a record that no history has given up, or an object that a cluster still needs. */
+  /**
+   * A cluster has deleted the last object with a record that no history has given up, or an object that a
+   * cluster still needs.
+   */
   'last-copy-deleted',
   /** A record has left a disk although an object that a reader needs for it was missing. */
   'deleted-without-object',
@@ -165,7 +188,10 @@ export const checkerNames = [
   'input-skipped',
   /** After a restore, what a handler wrote in its transaction exists twice. */
   'effect-repeated',
-  /** An offline partition has kept an unrelated topic out of the backups, or the status hides what is held back. */
+  /**
+   * An offline partition has kept an unrelated topic out of the backups, or the status hides what is held
+   * back.
+   */
   'backup-held-back',
   /** The verification of a backup has missed a damaged object, or has rejected an intact backup. */
   'verification-wrong',

@@ -1,5 +1,6 @@
-// Single-server membership changes (Raft thesis, 4.1): consecutive voter sets in a log differ by one voter. A leader starts a change only
-// after the previous one and an entry of its own term are committed (the correction of 2015).
+// Single-server membership changes (Raft thesis, 4.1): consecutive voter sets in a log differ by one voter. A
+// leader starts a change only after the previous one and an entry of its own term are committed (the
+// correction of 2015).
 
 import { replicaName, VACANT_DIRECTORY, type VoterSet } from '@tidemark/raft';
 import { formatLogLink } from './log-history.ts';

@@ -1,5 +1,6 @@
-// Ends a run, after everything has healed: on each broker, a fetch stream reads the partitions that the broker leads from their start. A push
-// has space for one batch, so the partitions compete, and none may starve.
+// Ends a run, after everything has healed: on each broker, a fetch stream reads the partitions that the
+// broker leads from their start. A push has space for one batch, so the partitions compete, and none may
+// starve.
 
 import { isInternalTopic, partitionName, type PartitionIndex } from '@tidemark/core';
 import type { ReplicaManager } from '@tidemark/replica';

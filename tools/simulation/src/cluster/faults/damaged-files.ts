@@ -1,5 +1,5 @@
-// Damages files that a node can rebuild, while it is down. No record is lost, so every checker applies as usual. Producer snapshots are left
-// alone, because the producers of deleted records are only there.
+// Damages files that a node can rebuild, while it is down. No record is lost, so every checker applies as
+// usual. Producer snapshots are left alone, because the producers of deleted records are only there.
 
 import { fileDamages } from '../../ports/file-damage.ts';
 import { type SimDisk } from '../../ports/sim-disk.ts';

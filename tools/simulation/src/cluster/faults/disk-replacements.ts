@@ -1,5 +1,5 @@
-// Replaces disks as a supervisor does: the next one as soon as the previous node is ready. Checks that a node with a new disk is not ready
-// before it has its vote and the records that were committed when it lost them.
+// Replaces disks as a supervisor does: the next one as soon as the previous node is ready. Checks that a node
+// with a new disk is not ready before it has its vote and the records that were committed when it lost them.
 
 import { NO_LEADER } from '@tidemark/controller';
 import type { OpenNode } from '@tidemark/node';

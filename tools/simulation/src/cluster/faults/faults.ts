@@ -1,5 +1,6 @@
-// The faults that a nemesis can inject, as data. A schedule is a list of faults. It is derived from a seed, shortened when a failure is
-// shrunk, and saved as JSON for regressions. `pick` seeds the choices made when the fault strikes: a node, victims, a direction.
+// The faults that a nemesis can inject, as data. A schedule is a list of faults. It is derived from a seed,
+// shortened when a failure is shrunk, and saved as JSON for regressions. `pick` seeds the choices made when
+// the fault strikes: a node, victims, a direction.
 
 import type { DiskErrorCode } from '@tidemark/core';
 import type { DiskOperation } from '../../ports/disk-step.ts';
@@ -37,11 +38,15 @@ export type Fault = Timed &
       }
     | { readonly type: 'slow-link'; readonly delayFactor: number; readonly bytesPerMs: number }
     | { readonly type: 'crash'; readonly victims: FaultTargets; readonly mode: ProcessEndMode }
-    /** A clean shutdown: the node hands over its leaderships and closes its log directory. `mode` may then add a power failure. */
+    /**
+     * A clean shutdown: the node hands over its leaderships and closes its log directory. `mode` may then add
+     * a power failure.
+     */
     | { readonly type: 'stop'; readonly mode: ProcessEndMode }
     | {
         /**
-         * A power failure right after the node has sent its nth message of this type. Everything that the message promised must be on disk.
+         * A power failure right after the node has sent its nth message of this type. Everything that the
+         * message promised must be on disk.
          */
         readonly type: 'crash-after-send';
         readonly message: 'vote' | 'voteResponse' | 'append' | 'appendResponse' | 'snapshotResponse';
@@ -61,7 +66,9 @@ export type Fault = Timed &
         readonly inStore: boolean;
       }
     | {
-        /** A sync of records fails, and its data is lost. `forMs` later, processes end according to `mode`. */
+        /**
+         * A sync of records fails, and its data is lost. `forMs` later, processes end according to `mode`.
+         */
         readonly type: 'failed-sync';
         readonly skip: number;
         readonly mode: ProcessEndMode;
@@ -75,7 +82,10 @@ export type Fault = Timed &
         readonly cutMs: number;
       }
     | {
-        /** A replica of a compacted topic is away for longer than every retention and expiry time of `OutageLoad`. */
+        /**
+         * A replica of a compacted topic is away for longer than every retention and expiry time of
+         * `OutageLoad`.
+         */
         readonly type: 'long-outage';
         /** Its process is killed, loses its power, or is frozen and continues afterwards. */
         readonly how: 'kill' | 'nothing' | 'pause';
@@ -91,7 +101,10 @@ export type Fault = Timed &
     | { readonly type: 'short-writes'; readonly oneIn: number }
     | { readonly type: 'slow-disk'; readonly factor: number }
     | {
-        /** Operations do not return for `forMs` and `moreMs`, which is often long enough for the node to withdraw. */
+        /**
+         * Operations do not return for `forMs` and `moreMs`, which is often long enough for the node to
+         * withdraw.
+         */
         readonly type: 'hang-disk';
         readonly scope: HangScope;
         readonly victims: FaultTargets;
@@ -108,7 +121,10 @@ export type Fault = Timed &
         readonly first: 'add' | 'remove';
       }
     | {
-        /** A node stays down until it needs a snapshot. Snapshots sent in that time arrive a second time later. */
+        /**
+         * A node stays down until it needs a snapshot. Snapshots sent in that time arrive a second time
+         * later.
+         */
         readonly type: 'late-snapshot';
         readonly awayMs: number;
       }

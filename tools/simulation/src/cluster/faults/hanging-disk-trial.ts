@@ -1,5 +1,6 @@
-// Ends some runs, after everything has healed. First all disks hang at once, and no node may withdraw. Then the disk of one leader hangs.
-// The other nodes must take over and acknowledge commands and records while it still hangs, and the node must return afterwards.
+// Ends some runs, after everything has healed. First all disks hang at once, and no node may withdraw. Then
+// the disk of one leader hangs. The other nodes must take over and acknowledge commands and records while it
+// still hangs, and the node must return afterwards.
 
 import { type NodeId } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
@@ -93,7 +94,10 @@ export class HangingDiskTrial {
     await this.#until(PROGRESS_WITHIN_MS, 'after the disk works again', () => this.#records.missing);
   }
 
-  /** The active controller or the leader of a partition. Undefined if earlier faults have left too few voters to do without it. */
+  /**
+   * The active controller or the leader of a partition. Undefined if earlier faults have left too few voters
+   * to do without it.
+   */
   #victim(): SimHost | undefined {
     const world = this.#world;
     const [partitionState] = partitionStatesOf(world, RECORD_TOPIC);

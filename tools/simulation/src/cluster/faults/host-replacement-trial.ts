@@ -1,5 +1,5 @@
-// Replaces a host of a healthy cluster by one with the same node ID, an empty disk and another address. No node's
-// configuration changes. The old host returns, and its supervisor restarts it whenever it exits.
+// Replaces a host of a healthy cluster by one with the same node ID, an empty disk and another address. No
+// node's configuration changes. The old host returns, and its supervisor restarts it whenever it exits.
 
 import { findVoter } from '@tidemark/raft';
 import type { SimPrng } from '../../ports/sim-prng.ts';

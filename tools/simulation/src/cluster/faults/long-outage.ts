@@ -1,4 +1,5 @@
-// Outages that outlast every retention and expiry time. Only runs with `OutageLoad` have them, because only there these times are short.
+// Outages that outlast every retention and expiry time. Only runs with `OutageLoad` have them, because only
+// there these times are short.
 
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { partitionStatesOf } from '../checkers/replica-checks.ts';

@@ -1,7 +1,8 @@
-// The nemesis injects the faults of a schedule into a simulated cluster and ends all of them in the healing phase. It never destroys data
-// that the cluster must keep. At most one disk is lost at a time, and only if every partition on it has another in-sync replica (see
-// `#mayWipe`). A lost disk counts against the quorum until its vote has moved or was removed. A power failure may hit all nodes,
-// because acknowledged data is synced.
+// The nemesis injects the faults of a schedule into a simulated cluster and ends all of them in the healing
+// phase. It never destroys data that the cluster must keep. At most one disk is lost at a time, and only if
+// every partition on it has another in-sync replica (see `#mayWipe`). A lost disk counts against the quorum
+// until its vote has moved or was removed. A power failure may hit all nodes, because acknowledged data is
+// synced.
 
 import { isInternalTopic, OFFSETS_TOPIC, type NodeId } from '@tidemark/core';
 import type { ReplicaKey } from '@tidemark/raft';
@@ -70,7 +71,10 @@ export class Nemesis {
     }
   }
 
-  /** Whether the nodes that lost a disk have their votes and are ready again. No operator helps them after `heal`. */
+  /**
+   * Whether the nodes that lost a disk have their votes and are ready again. No operator helps them after
+   * `heal`.
+   */
   get areDisksReplaced(): boolean {
     return this.#voters.isComplete && this.#disks.areFinished;
   }
@@ -296,23 +300,29 @@ export class Nemesis {
   }
 
   /**
-   * Whether this host may lose its disk: the quorum does not need it, and each of its partitions has another in-sync replica.
+   * Whether this host may lose its disk: the quorum does not need it, and each of its partitions has another
+   * in-sync replica.
    *
-   * One other replica is sufficient with acks=all, min.insync.replicas=2 and flush.policy=ack. A record is committed only while at least
-   * two replicas are in sync, and then it is on the disk of each of them. A replica that leaves the ISR when this reduces the ISR below the
-   * minimum remains eligible for leadership (KIP-966). Another eligible replica therefore has all committed records on disk, even during an
-   * ISR change. Only the loss of a second disk could destroy them: a simultaneous crash or power failure of the other broker preserves
-   * synced data, and the controller keeps brokers that sync before they acknowledge eligible after an unclean shutdown.
+   * One other replica is sufficient with acks=all, min.insync.replicas=2 and flush.policy=ack. A record is
+   * committed only while at least two replicas are in sync, and then it is on the disk of each of them. A
+   * replica that leaves the ISR when this reduces the ISR below the minimum remains eligible for leadership
+   * (KIP-966). Another eligible replica therefore has all committed records on disk, even during an ISR
+   * change. Only the loss of a second disk could destroy them: a simultaneous crash or power failure of the
+   * other broker preserves synced data, and the controller keeps brokers that sync before they acknowledge
+   * eligible after an unclean shutdown.
    *
-   * The broker that lost its disk loses its eligibility when it registers with its new directory id. Until then the controller may still
-   * elect it as leader, although its process does not count before it has registered. No second disk may therefore be lost until the image
-   * contains that registration.
+   * The broker that lost its disk loses its eligibility when it registers with its new directory id. Until
+   * then the controller may still elect it as leader, although its process does not count before it has
+   * registered. No second disk may therefore be lost until the image contains that registration.
    */
   #mayWipe(host: SimHost): boolean {
     return this.#voters.maySpare(host) && this.#isSpare(host);
   }
 
-  /** Checks the newest image. Returns false while it still contains a registration from before a disk was lost. */
+  /**
+   * Checks the newest image. Returns false while it still contains a registration from before a disk was
+   * lost.
+   */
   #isSpare(host: SimHost): boolean {
     const node = this.#world.furthest();
     if (node === undefined) return false;

@@ -1,4 +1,5 @@
-// Network partitions in shapes that have caused failures in real systems. The returned function removes exactly the blocks that were added.
+// Network partitions in shapes that have caused failures in real systems. The returned function removes
+// exactly the blocks that were added.
 
 import type { NodeId } from '@tidemark/core';
 import type { SimPrng } from '../../ports/sim-prng.ts';

@@ -1,5 +1,6 @@
-// Ends some runs, after everything has healed. First come short pauses and one broken link, for which no broker may be fenced. Then a
-// leader is frozen, isolated, or blocked in one direction. It must be replaced in time and must not return before it has healed.
+// Ends some runs, after everything has healed. First come short pauses and one broken link, for which no
+// broker may be fenced. Then a leader is frozen, isolated, or blocked in one direction. It must be replaced
+// in time and must not return before it has healed.
 
 import { type NodeId } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
@@ -133,7 +134,10 @@ export class ReachabilityTrial {
   }
 }
 
-/** A broker that failed or was stopped shortly before everything healed may still be starting or shutting down. */
+/**
+ * A broker that failed or was stopped shortly before everything healed may still be starting or shutting
+ * down.
+ */
 export async function waitUntilAllBrokersServe(world: SimWorld): Promise<void> {
   const { clock, violations } = world;
   const startMs = clock.monotonicMs();

@@ -1,6 +1,6 @@
-// Ends some runs, after everything has healed. The link to one follower becomes so slow that a batch takes longer
-// than the timeout of a fetch session. The follower gets one batch while it is in sync, and later a backlog. Both must
-// cross the link only once, and the backlog must not delay another partition.
+// Ends some runs, after everything has healed. The link to one follower becomes so slow that a batch takes
+// longer than the timeout of a fetch session. The follower gets one batch while it is in sync, and later a
+// backlog. Both must cross the link only once, and the backlog must not delay another partition.
 
 import type { PartitionIndex, TopicName } from '@tidemark/core';
 import type { ReplicationSettings } from '@tidemark/replica';

@@ -1,5 +1,5 @@
-// Faults that wait for a specific moment. Each one targets a mistake that random faults rarely reveal. After `end` no targeted
-// fault is injected.
+// Faults that wait for a specific moment. Each one targets a mistake that random faults rarely reveal. After
+// `end` no targeted fault is injected.
 
 import { type NodeId } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
@@ -30,7 +30,10 @@ export class TargetedFaults {
     for (const untrap of this.#traps) untrap();
   }
 
-  /** Causes a power failure right after a message was sent. Everything that the message promised must be on disk. */
+  /**
+   * Causes a power failure right after a message was sent. Everything that the message promised must be on
+   * disk.
+   */
   crashAfterSend(fault: FaultOf<'crash-after-send'>): () => void {
     const { clock, hosts } = this.#world;
     let { skip } = fault;
@@ -54,7 +57,10 @@ export class TargetedFaults {
     };
   }
 
-  /** Makes the next sync of a replica fail. A replica that treats the data as durable is detected after its restart. */
+  /**
+   * Makes the next sync of a replica fail. A replica that treats the data as durable is detected after its
+   * restart.
+   */
   failSync({ skip, forMs, mode, victims }: FaultOf<'failed-sync'>, prng: SimPrng): void {
     const { clock, hosts } = this.#world;
     const partitionStates = partitionStatesOf(this.#world, RECORD_TOPIC);
@@ -75,8 +81,8 @@ export class TargetedFaults {
   }
 
   /**
-   * Restarts an ended host so that it cannot reach the leaders of its partitions. Its earlier incarnation was in sync a moment ago. The
-   * leaders must distinguish the two by the metadata alone.
+   * Restarts an ended host so that it cannot reach the leaders of its partitions. Its earlier incarnation was
+   * in sync a moment ago. The leaders must distinguish the two by the metadata alone.
    */
   returnAlone(host: SimHost, cutMs: number): void {
     const { clock, network } = this.#world;
@@ -95,8 +101,8 @@ export class TargetedFaults {
   }
 
   /**
-   * Keeps a host down until the leader's log no longer has its next entries. The snapshot that brings it up to date is delivered a second
-   * time later.
+   * Keeps a host down until the leader's log no longer has its next entries. The snapshot that brings it up
+   * to date is delivered a second time later.
    */
   lateSnapshot(host: SimHost, awayMs: number): void {
     const { clock, network } = this.#world;

@@ -1,5 +1,6 @@
-// Changes the voters on behalf of the nemesis: adds and removes voters, and wipes their disks. At most one voter's disk is lost at
-// a time, and only if the remaining voters are a majority of every set that may take effect.
+// Changes the voters on behalf of the nemesis: adds and removes voters, and wipes their disks. At most one
+// voter's disk is lost at a time, and only if the remaining voters are a majority of every set that may take
+// effect.
 
 import { findVoter, isSameReplica, replicaName, type ReplicaKey, type Voter } from '@tidemark/raft';
 import { type SimPrng } from '../../ports/sim-prng.ts';
@@ -7,7 +8,9 @@ import { type SimHost } from '../nodes/sim-host.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
 
 const COMMAND_TIMEOUT_MS = 1_000;
-/** Number of attempts for a change. Most fail because there is no leader or the replica has not caught up yet. */
+/**
+ * Number of attempts for a change. Most fail because there is no leader or the replica has not caught up yet.
+ */
 const CHANGE_TRIES = 8;
 const RETRY_MS = 120;
 
@@ -37,8 +40,8 @@ export class VoterChanges {
   }
 
   /**
-   * Whether the quorum can tolerate the loss of this host's disk: no other disk is lost, no change is in progress, and all nodes know the
-   * same voter set, which has a majority without the host.
+   * Whether the quorum can tolerate the loss of this host's disk: no other disk is lost, no change is in
+   * progress, and all nodes know the same voter set, which has a majority without the host.
    */
   maySpare(host: SimHost): boolean {
     if (this.#lost !== undefined || this.#underWay > 0) return false;
@@ -51,7 +54,10 @@ export class VoterChanges {
     return !this.isVoter(host) || committed.length >= 3;
   }
 
-  /** Wipes the host's disk. A voter regains its vote by itself, but sometimes an operator removes and adds it at the same time. */
+  /**
+   * Wipes the host's disk. A voter regains its vote by itself, but sometimes an operator removes and adds it
+   * at the same time.
+   */
   lose(host: SimHost, prng: SimPrng): void {
     if (this.isVoter(host)) this.#wiped = host;
     host.wipe();

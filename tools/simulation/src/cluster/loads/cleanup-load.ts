@@ -1,6 +1,7 @@
-// A workload for log cleanup, with a compacted topic and one with a short retention. Records have no timestamps or unusual ones, wall
-// clocks jump by a day, and readers use the brokers' in-memory data. After the producers have stopped, every replica must contain one
-// record per key with its original timestamp, and no expired records.
+// A workload for log cleanup, with a compacted topic and one with a short retention. Records have no
+// timestamps or unusual ones, wall clocks jump by a day, and readers use the brokers' in-memory data. After
+// the producers have stopped, every replica must contain one record per key with its original timestamp, and
+// no expired records.
 
 import { type BrokerConfig, topicConfigOf, type TopicConfig } from '@tidemark/config';
 import type { LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName } from '@tidemark/core';
@@ -86,7 +87,10 @@ export class CleanupLoad {
     this.#isStopped = true;
   }
 
-  /** What the latest check found: records that should have been removed, or failed lookups. Reading this starts the next check. */
+  /**
+   * What the latest check found: records that should have been removed, or failed lookups. Reading this
+   * starts the next check.
+   */
   get missing(): string | undefined {
     if (!this.#isLooking) {
       this.#isLooking = true;

@@ -119,7 +119,10 @@ export class DirectGroupRequests implements GroupRequests {
     };
   }
 
-  /** Returns undefined if no response arrives in time or no coordinator is known. Later responses are discarded. */
+  /**
+   * Returns undefined if no response arrives in time or no coordinator is known. Later responses are
+   * discarded.
+   */
   #call<R>(
     timeoutMs: number,
     send: (groups: GroupCoordinator) => { readonly response: Promise<R>; cancel(): void },

@@ -1,6 +1,6 @@
-// A group member in a simulated cluster, which behaves like a client library: it joins, assigns partitions if it is the group leader,
-// fetches committed offsets, commits, sends heartbeats, and sometimes dies. It sends one request at a time and records the responses in the
-// history.
+// A group member in a simulated cluster, which behaves like a client library: it joins, assigns partitions if
+// it is the group leader, fetches committed offsets, commits, sends heartbeats, and sometimes dies. It sends
+// one request at a time and records the responses in the history.
 
 import { NO_MEMBER_ID } from '@tidemark/group';
 import { type SimPrng } from '../../ports/sim-prng.ts';

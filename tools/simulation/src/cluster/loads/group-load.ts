@@ -1,5 +1,6 @@
-// The consumer group workload: `__consumer_offsets` with three replicas, and groups whose members share the partitions of a topic. At the
-// end every group must settle: one generation, one owner for each partition, and no committed offset lower than an acknowledged one.
+// The consumer group workload: `__consumer_offsets` with three replicas, and groups whose members share the
+// partitions of a topic. At the end every group must settle: one generation, one owner for each partition,
+// and no committed offset lower than an acknowledged one.
 
 import { OFFSETS_TOPIC } from '@tidemark/core';
 import type { SimPrng } from '../../ports/sim-prng.ts';
@@ -87,7 +88,10 @@ export class GroupLoad {
     return undefined;
   }
 
-  /** Wait for both topics, because a coordinator deletes the offsets of topics that its metadata does not contain. */
+  /**
+   * Wait for both topics, because a coordinator deletes the offsets of topics that its metadata does not
+   * contain.
+   */
   get #isCreated(): boolean {
     return [OFFSETS_TOPIC, RECORD_TOPIC].every((topic) => this.#isPresent(topic));
   }

@@ -1,5 +1,5 @@
-// The requests of a simulated group member, whatever protocol carries them. Each resolves with undefined if no coordinator is known or no
-// response arrives in time.
+// The requests of a simulated group member, whatever protocol carries them. Each resolves with undefined if
+// no coordinator is known or no response arrives in time.
 
 export interface Member {
   /** Empty before the first join. */
@@ -13,7 +13,9 @@ export type GroupResponse<Fields = object> =
   | undefined;
 
 export interface JoinResult extends Member {
-  /** The members that need an assignment from this one. Undefined unless it is the leader and has to assign. */
+  /**
+   * The members that need an assignment from this one. Undefined unless it is the leader and has to assign.
+   */
   readonly toAssign: readonly string[] | undefined;
 }
 

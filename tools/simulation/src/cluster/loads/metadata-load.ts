@@ -1,5 +1,6 @@
-// The metadata clients of a simulated cluster. Each one sends one request at a time to a random node and waits for the response or its own
-// timeout. All requests and responses are recorded in the history. Responses from nodes that have ended are lost.
+// The metadata clients of a simulated cluster. Each one sends one request at a time to a random node and
+// waits for the response or its own timeout. All requests and responses are recorded in the history.
+// Responses from nodes that have ended are lost.
 
 import { type Failure } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';

@@ -1,6 +1,7 @@
-// The workload of runs with long outages. Everything that can expire does so within about a second: tombstones and markers, records, producer
-// IDs, transactional IDs and committed offsets. Clients write, delete and abort records in two compacted topics, and leave groups and
-// transactional IDs behind to expire. `TableChecks` compares the replicas afterwards.
+// The workload of runs with long outages. Everything that can expire does so within about a second:
+// tombstones and markers, records, producer IDs, transactional IDs and committed offsets. Clients write,
+// delete and abort records in two compacted topics, and leave groups and transactional IDs behind to expire.
+// `TableChecks` compares the replicas afterwards.
 
 import { NO_LIMIT } from '@tidemark/config';
 import {
@@ -30,7 +31,10 @@ export interface OutageLoadOptions {
   readonly pauseMs: number;
 }
 
-/** The expiry time of producer IDs, transactional IDs and offsets, and how often brokers check it, in milliseconds. */
+/**
+ * The expiry time of producer IDs, transactional IDs and offsets, and how often brokers check it, in
+ * milliseconds.
+ */
 export const outageExpiry = { afterMs: 700, checkMs: 300 };
 
 const COMPACTED: Partial<LogConfig> = {
@@ -52,7 +56,10 @@ const logConfigs: Readonly<Record<string, Partial<LogConfig>>> = {
 export const outageLogConfig = (topic: string): Partial<LogConfig> | undefined => logConfigs[topic];
 
 const TIMEOUT_MS = 400;
-/** Keys that are written again and again, so that compaction leaves gaps, and committed transactions lose all their records. */
+/**
+ * Keys that are written again and again, so that compaction leaves gaps, and committed transactions lose all
+ * their records.
+ */
 const HOT_KEYS = 3;
 /** Above the IDs that the cluster hands out. */
 const FIRST_PRODUCER_ID = 1_000_000;
@@ -151,7 +158,10 @@ export class OutageLoad {
       });
   }
 
-  /** One transaction after another. This takes the part of the coordinator, so that the outcome is known when the record is written. */
+  /**
+   * One transaction after another. This takes the part of the coordinator, so that the outcome is known when
+   * the record is written.
+   */
   #transact(topic: string, producerId: ProducerId): void {
     if (this.#isStopped) return;
     const { clock } = this.#world;
@@ -186,7 +196,10 @@ export class OutageLoad {
     clock.after(this.#prng.below(8 * this.#pauseMs), end);
   }
 
-  /** Commits an offset for a new group and initializes a new transactional ID. Only their coordinators accept that. */
+  /**
+   * Commits an offset for a new group and initializes a new transactional ID. Only their coordinators accept
+   * that.
+   */
   #leaveState(): void {
     const name = `idle-${++this.#count}`;
     const newProducerId = this.#newProducerId();

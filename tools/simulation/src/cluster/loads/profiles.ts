@@ -1,5 +1,6 @@
-// What a run spends its CPU time on. Metadata commands and probes cost several times as much as records, so only few seeds have many of them.
-// The others have a quiet controller, and use the time for more records and faults.
+// What a run spends its CPU time on. Metadata commands and probes cost several times as much as records, so
+// only few seeds have many of them. The others have a quiet controller, and use the time for more records and
+// faults.
 
 import type { ApplicationLoadOptions } from '../../clients/application-load.ts';
 import type { FetchOptions } from '../../kafka/kafka-consumer.ts';
@@ -19,8 +20,10 @@ import { drawApplication, drawRouting, type Workloads } from './workloads.ts';
  * - `kafka-racks`, `clients-racks`: like `kafka` and `clients`, with consumers that read from followers.
  * - `tiering`: tiered topics whose settings change, and a small `records` workload on a tiered topic.
  * - `tiered-clients`, `tiered-kafka`: `clients` and `kafka` on tiered topics.
- * - `restores`: several clusters on one bucket. It has steps instead of a schedule and workloads (`restores/`).
- * - `backups`: a cluster that is lost and restored while applications work (`backups/`). It is not in the rotation.
+ * - `restores`: several clusters on one bucket. It has steps instead of a schedule and workloads
+ *   (`restores/`).
+ * - `backups`: a cluster that is lost and restored while applications work (`backups/`). It is not in the
+ *   rotation.
  */
 export const profiles = [
   'metadata',
@@ -38,7 +41,10 @@ export const profiles = [
 ] as const;
 export type Profile = (typeof profiles)[number];
 
-/** Its length is a prime, because the size of the cluster and the trials also depend on remainders of the seed. */
+/**
+ * Its length is a prime, because the size of the cluster and the trials also depend on remainders of the
+ * seed.
+ */
 const ROTATION: readonly Profile[] = [
   'metadata',
   'kafka',
@@ -77,7 +83,9 @@ export function profileNamed(name: string): Profile {
   throw new RangeError(`--profile must be one of ${profiles.join(', ')}, but is "${name}"`);
 }
 
-/** The faults of a run. Those of profiles other than `metadata` and `outages` are more frequent and shorter. */
+/**
+ * The faults of a run. Those of profiles other than `metadata` and `outages` are more frequent and shorter.
+ */
 export function randomProfileSchedule(prng: SimPrng, profile: Profile): FaultSchedule {
   if (profile === 'metadata') {
     const durationMs = 2_500 + prng.below(4_000);
@@ -88,7 +96,8 @@ export function randomProfileSchedule(prng: SimPrng, profile: Profile): FaultSch
     return withLongOutages(randomFaultSchedule(prng, 8 + prng.below(32), 9_000 + prng.below(6_000)), prng);
   }
   const durationMs = profile === 'clients' ? 5_000 + prng.below(4_000) : 8_000 + prng.below(8_000);
-  // Some faults, such as the loss of a disk, strike only a healthy cluster, so some runs have few faults per second.
+  // Some faults, such as the loss of a disk, strike only a healthy cluster, so some runs have few faults per
+  // second.
   const schedule = randomFaultSchedule(
     prng,
     Math.round((durationMs / 1_000) * prng.pick([5, 9, 13])),

@@ -1,7 +1,8 @@
-// Producers and consumers of a simulated cluster, each for one partition. With acks=all, a producer is idempotent and behaves like the
-// production client: the first batch of a producer id is sent alone, later ones are pipelined, and failed batches are resent in order once
-// no batch is in flight. With acks=1 a producer is not idempotent and has one batch in flight. Every batch is retried until it is
-// acknowledged. `isIdle` is true when no batch is waiting.
+// Producers and consumers of a simulated cluster, each for one partition. With acks=all, a producer is
+// idempotent and behaves like the production client: the first batch of a producer id is sent alone, later
+// ones are pipelined, and failed batches are resent in order once no batch is in flight. With acks=1 a
+// producer is not idempotent and has one batch in flight. Every batch is retried until it is acknowledged.
+// `isIdle` is true when no batch is waiting.
 
 import {
   partitionName,
@@ -28,7 +29,9 @@ interface Batch {
 }
 
 export interface ClientLink {
-  /** One in this many requests is lost. The same rate applies to lost responses and to duplicated requests. */
+  /**
+   * One in this many requests is lost. The same rate applies to lost responses and to duplicated requests.
+   */
   readonly trouble: number;
   readonly timeoutMs: number;
 }
@@ -139,7 +142,8 @@ export class RecordProducer {
 
   /** Sends the batches that may be in flight together. Returns whether all of them were acknowledged. */
   async #round(): Promise<boolean> {
-    // Resend failed batches without new ones, because a leader only remembers as many batches as may be in flight.
+    // Resend failed batches without new ones, because a leader only remembers as many batches as may be in
+    // flight.
     const again = this.#waiting.filter(({ isTried }) => isTried);
     const sent = again.length > 0 ? again : this.#waiting.slice(0, this.#isKnown ? MAX_IN_FLIGHT : 1);
     const found = leaderOf(this.#world, this.#topic, this.#partition, this.#prng);

@@ -1,5 +1,6 @@
-// Deletes records of one partition in a simulated cluster, limited to records that its consumer has read and its producers know to be
-// written. Acknowledged deletions are checked on all replicas that may become leader (`deleted-record-back`).
+// Deletes records of one partition in a simulated cluster, limited to records that its consumer has read and
+// its producers know to be written. Acknowledged deletions are checked on all replicas that may become leader
+// (`deleted-record-back`).
 
 import {
   partitionName,

@@ -1,5 +1,5 @@
-// The data plane workload: a topic with three replicas per partition, and producers and consumers for each partition. At the end all
-// replicas must be identical and contain all records that must not be lost.
+// The data plane workload: a topic with three replicas per partition, and producers and consumers for each
+// partition. At the end all replicas must be identical and contain all records that must not be lost.
 
 import { partitionName, type Offset, type PartitionIndex } from '@tidemark/core';
 import { batchBaseOffset, batchLeaderEpoch, batchSizeBytes } from '@tidemark/record';
@@ -20,7 +20,10 @@ export interface RecordLoadOptions {
   readonly weakPartitions: number;
   /** Average time between two batches of a producer in milliseconds. */
   readonly pauseMs: number;
-  /** Producers alternate between work and rest. In an idle partition, the leader's knowledge of its followers does not change. */
+  /**
+   * Producers alternate between work and rest. In an idle partition, the leader's knowledge of its followers
+   * does not change.
+   */
   readonly turn: { readonly workMs: number; readonly restMs: number };
   /** Average time between two deletions in a partition in milliseconds. Undefined: no deletions. */
   readonly deletePauseMs?: number | undefined;
@@ -164,7 +167,8 @@ export class RecordLoad {
         id,
         log: replica.log,
       }));
-      // A failed leader's followers may have deleted records that its successor kept. That deletion was never acknowledged.
+      // A failed leader's followers may have deleted records that its successor kept. That deletion was never
+      // acknowledged.
       const start = Math.max(...replicas.map(({ log }) => log.logStartOffset)) as Offset;
       // A duplicated request may still arrive and be appended during this read.
       const ends = replicas.map(({ id, log }) => ({ id, log, end: log.logEndOffset }));

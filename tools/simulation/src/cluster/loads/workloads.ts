@@ -1,5 +1,5 @@
-// The client workloads of a run. They are derived from its seed and saved with its schedule when a run fails, so that it can be repeated
-// even if the same seed produces other workloads later.
+// The client workloads of a run. They are derived from its seed and saved with its schedule when a run fails,
+// so that it can be repeated even if the same seed produces other workloads later.
 
 import type { ApplicationLoadOptions } from '../../clients/application-load.ts';
 import type { ClientLoadOptions } from '../../clients/client-load.ts';
@@ -28,11 +28,17 @@ export interface Workloads {
   readonly tiering?: TieringLoadOptions | undefined;
   /** Workload of production clients. Undefined: none. */
   readonly clients?: ClientLoadOptions | undefined;
-  /** Workload of Kafka clients, which includes the members of `groups`. Undefined: none. A run cannot have both kinds of clients. */
+  /**
+   * Workload of Kafka clients, which includes the members of `groups`. Undefined: none. A run cannot have
+   * both kinds of clients.
+   */
   readonly kafka?: KafkaLoadOptions | undefined;
   /** Default: three or five voters and one or two observers, depending on the seed. */
   readonly nodes?: { readonly voters: number; readonly observers: number } | undefined;
-  /** The nodes do less idle work and recover sooner; see `leanVariant`. Such a run has no trial that depends on their timeouts. */
+  /**
+   * The nodes do less idle work and recover sooner; see `leanVariant`. Such a run has no trial that depends
+   * on their timeouts.
+   */
   readonly isLean?: boolean | undefined;
   /** Brokers and consumers are in racks, so that consumers read from followers. */
   readonly hasRacks?: boolean | undefined;
@@ -58,7 +64,10 @@ export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
 /** Which runs have production clients. A job: all, and they do little else. */
 export type ClientWorkloadSelection = 'never' | 'always' | ClientWorkloadKind;
 
-/** Enough commands to keep the metadata changing. With the drawn ones, a run with all jobs would spend much of its time on them. */
+/**
+ * Enough commands to keep the metadata changing. With the drawn ones, a run with all jobs would spend much of
+ * its time on them.
+ */
 const FEW_COMMANDS = { clients: 1, pauseMs: 400 };
 
 export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): Workloads {
@@ -109,8 +118,8 @@ export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): 
 }
 
 /**
- * Uses few clients, and topics with a single replica in three of four runs. Otherwise, half of all events would come from unused topics and
- * idle followers.
+ * Uses few clients, and topics with a single replica in three of four runs. Otherwise, half of all events
+ * would come from unused topics and idle followers.
  */
 function drawCommands(prng: SimPrng): MetadataLoadOptions {
   return {

@@ -1,5 +1,5 @@
-// Routes a node's messages by the addresses that it knows, so that two machines can have the same node ID. The
-// simulated network connects machines. The first machine of a node has the node's ID as its number.
+// Routes a node's messages by the addresses that it knows, so that two machines can have the same node ID.
+// The simulated network connects machines. The first machine of a node has the node's ID as its number.
 
 import type { Network, NodeId, PeerEndpoint } from '@tidemark/core';
 import type { PeerDirectory } from '@tidemark/quorum';

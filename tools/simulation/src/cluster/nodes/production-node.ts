@@ -1,4 +1,5 @@
-// A complete production node in the simulated world: `openNode`, which the server process also uses, with simulated ports.
+// A complete production node in the simulated world: `openNode`, which the server process also uses, with
+// simulated ports.
 
 import type { Listener } from '@tidemark/config';
 import type { ImageDigester, TopicImage } from '@tidemark/controller';
@@ -45,7 +46,9 @@ export function nodeFactoryFor(variant: ClusterVariant): NodeFactory {
   return (env) => open(env, variant);
 }
 
-/** Resolves when the node has joined the quorum. Its broker starts in the background, as in a server process. */
+/**
+ * Resolves when the node has joined the quorum. Its broker starts in the background, as in a server process.
+ */
 function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
   const { clock, prng, disk, store, network, self, endpoint } = env;
   const settings = simulatedSettings(env, variant);
@@ -111,7 +114,10 @@ const fencedErrors: ReadonlySet<string> = new Set([
   'DUPLICATE_BROKER_REGISTRATION',
 ]);
 
-/** The error with which the cluster rejected, replaced or removed the broker. A supervisor then restarts the process. */
+/**
+ * The error with which the cluster rejected, replaced or removed the broker. A supervisor then restarts the
+ * process.
+ */
 function rejectionIn(cause: unknown): TidemarkError | undefined {
   if (cause instanceof StartupError && cause.cause instanceof TidemarkError) return cause.cause;
   return cause instanceof TidemarkError && fencedErrors.has(cause.error) ? cause : undefined;
@@ -135,7 +141,10 @@ export function failureOf({
   };
 }
 
-/** Adds the process log to the trace. An error that does not come from the disk, the object store or the error table is a bug. */
+/**
+ * Adds the process log to the trace. An error that does not come from the disk, the object store or the error
+ * table is a bug.
+ */
 export function logOf(
   { clock, onFatal }: Pick<NodeEnv, 'clock' | 'onFatal'>,
   node: number | string,
@@ -179,7 +188,10 @@ function observeCommits({ onCommitted }: NodeEnv, replicas: ReplicaManager): voi
   });
 }
 
-/** Cache by topic image: this is needed after every change of a high watermark, and stays the same until the topic changes. */
+/**
+ * Cache by topic image: this is needed after every change of a high watermark, and stays the same until the
+ * topic changes.
+ */
 const partitionStatesOfTopic = new WeakMap<TopicImage, readonly PartitionMetadata[]>();
 
 class ProductionNode implements SimulatedNode {

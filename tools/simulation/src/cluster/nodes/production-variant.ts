@@ -1,5 +1,6 @@
-// Settings that vary between simulated clusters, depending on the seed. They are smaller and shorter than those of a server, so that a few
-// seconds include segment rolls, log deletion, and snapshots in one or more pieces.
+// Settings that vary between simulated clusters, depending on the seed. They are smaller and shorter than
+// those of a server, so that a few seconds include segment rolls, log deletion, and snapshots in one or more
+// pieces.
 
 import { type BrokerConfig, NO_LIMIT } from '@tidemark/config';
 import { ImageDigester } from '@tidemark/controller';
@@ -92,8 +93,8 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
     snapshotEveryBytes: anyOf(1024, 2 * 1024, 16 * 1024),
     saveAfterMs: anyOf(10, 100, 1_000),
     replication: {
-      // Either shorter or longer than a session. It is longer by default, so that a leader remembers a follower's position for longer than
-      // the controller keeps the broker's session.
+      // Either shorter or longer than a session. It is longer by default, so that a leader remembers a
+      // follower's position for longer than the controller keeps the broker's session.
       lagTimeMaxMs: anyOf(800, 2_500),
       fetchMaxBytes: anyOf(200, 1024, 64 * 1024),
       responseMaxBytes: anyOf(400, 4 * 1024, 256 * 1024),
@@ -127,8 +128,8 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
 }
 
 /**
- * Nodes probe each other once per second, and roll the metadata log and save snapshots less often. Sessions are shorter, so that a restarted
- * broker returns sooner, and the next fault finds a working cluster.
+ * Nodes probe each other once per second, and roll the metadata log and save snapshots less often. Sessions
+ * are shorter, so that a restarted broker returns sooner, and the next fault finds a working cluster.
  */
 function leanVariant(variant: ClusterVariant): ClusterVariant {
   const { log, replication } = variant;

@@ -1,5 +1,5 @@
-// The buffer pool of a simulated node. Even small batches are pooled, and freed buffers are overwritten, so that a use after release damages a
-// batch or violates an invariant.
+// The buffer pool of a simulated node. Even small batches are pooled, and freed buffers are overwritten, so
+// that a use after release damages a batch or violates an invariant.
 
 import { BufferPool, releaseBytes, retainBytes, type Network } from '@tidemark/core';
 import { peerChannels } from '@tidemark/quorum';

@@ -1,5 +1,6 @@
-// SimHost: one machine of a simulated cluster. Its disk and key-value store outlive its processes. A power failure loses unsynced data, a
-// kill loses nothing, and a wipe loses everything, after which the node returns as a new replica (KIP-853).
+// SimHost: one machine of a simulated cluster. Its disk and key-value store outlive its processes. A power
+// failure loses unsynced data, a kill loses nothing, and a wipe loses everything, after which the node
+// returns as a new replica (KIP-853).
 
 import {
   type BufferPool,
@@ -24,10 +25,15 @@ import { simulatedBufferPool } from './sim-buffers.ts';
 import type { NodeEnv, SimulatedNode } from './simulated-node.ts';
 import type { WorldContext } from './world-context.ts';
 
-/** How a process ends: by a kill, which does not affect the disk, or by a power failure, whose mode decides what survives. */
+/**
+ * How a process ends: by a kill, which does not affect the disk, or by a power failure, whose mode decides
+ * what survives.
+ */
 export type ProcessEndMode = CrashMode | 'kill';
 
-/** What hangs: some operations of both the disk and the store, all operations of one of them, or everything. */
+/**
+ * What hangs: some operations of both the disk and the store, all operations of one of them, or everything.
+ */
 export const hangScopes = ['syncs', 'writes', 'reads', 'log', 'store', 'everything'] as const;
 export type HangScope = (typeof hangScopes)[number];
 
@@ -70,7 +76,10 @@ export class SimHost {
   #wipes = 0;
   #incarnations = 0;
   #current: Incarnation | undefined;
-  /** `failing`: disk faults were injected, so the process may end. `full`: the disk is full, which must not end a running process. */
+  /**
+   * `failing`: disk faults were injected, so the process may end. `full`: the disk is full, which must not
+   * end a running process.
+   */
   #trouble: 'none' | 'full' | 'failing' = 'none';
   #rate = 1;
   #wallOffsetMs = 0;
@@ -214,8 +223,8 @@ export class SimHost {
   }
 
   /**
-   * Starts a clean shutdown: the process hands over its leaderships and closes, then ends according to `mode`. Does nothing unless a
-   * process is running.
+   * Starts a clean shutdown: the process hands over its leaderships and closes, then ends according to
+   * `mode`. Does nothing unless a process is running.
    */
   stop(mode: ProcessEndMode): void {
     const incarnation = this.#current;
@@ -244,7 +253,10 @@ export class SimHost {
     }
   }
 
-  /** Ends the process and replaces its disk with an empty one. The node returns as a new replica without votes or data. */
+  /**
+   * Ends the process and replaces its disk with an empty one. The node returns as a new replica without votes
+   * or data.
+   */
   wipe(): void {
     this.end('kill');
     this.#world.clock.trace.note('wipe', this.id);
@@ -254,7 +266,10 @@ export class SimHost {
     this.#store = new SimKeyValueStore(this.#storeOptions(undefined));
   }
 
-  /** Takes a snapshot of the disk. Returns a function that ends the process and puts a copy of that snapshot in its place. */
+  /**
+   * Takes a snapshot of the disk. Returns a function that ends the process and puts a copy of that snapshot
+   * in its place.
+   */
   snapshot(): () => void {
     const mode = 'all';
     const [disk, store] = [this.#disk.fork(mode, this.#prng), this.#store.fork(mode, this.#prng)];
@@ -292,7 +307,10 @@ export class SimHost {
     this.#current?.clock.jumpWall(wallJumpMs);
   }
 
-  /** Injects faults into the disk or the store. The process may end because of them. The next process finds both repaired. */
+  /**
+   * Injects faults into the disk or the store. The process may end because of them. The next process finds
+   * both repaired.
+   */
   inject(fault: InjectedFault, inStore: boolean): void {
     if (this.#current === undefined) return;
     this.#trouble = 'failing';
@@ -349,7 +367,10 @@ export class SimHost {
     this.#trouble = 'none';
   }
 
-  /** With a full disk, a process may fail to start or to shut down cleanly. With a hanging one, it may fail to shut down. */
+  /**
+   * With a full disk, a process may fail to start or to shut down cleanly. With a hanging one, it may fail to
+   * shut down.
+   */
   #mayEnd({ node, isStopping }: Incarnation): boolean {
     if (isStopping && (this.#diskHang.isActive || this.#storeHang.isActive)) return true;
     return this.#trouble === 'failing' || (this.#trouble === 'full' && (node === undefined || isStopping));
@@ -365,7 +386,10 @@ export class SimHost {
     this.#discardIncarnation(incarnation);
   }
 
-  /** The process has ended itself and is restarted by its supervisor. If its disk fails, it restarts after the repair. */
+  /**
+   * The process has ended itself and is restarted by its supervisor. If its disk fails, it restarts after the
+   * repair.
+   */
   #fenced(incarnation: Incarnation, number: number, why: string): void {
     if (!incarnation.isAlive) return;
     this.#world.clock.trace.note('fenced', this.id, number, why);
@@ -451,8 +475,8 @@ export class SimHost {
   }
 
   /**
-   * Reports a successful sync after a failed one by the same process. A new process reads what is on disk. Other files than logs are always
-   * written completely.
+   * Reports a successful sync after a failed one by the same process. A new process reads what is on disk.
+   * Other files than logs are always written completely.
    */
   #syncedAgain(path: string): void {
     if (!path.endsWith('.log')) return;
@@ -490,7 +514,10 @@ export const raftMessageTypes = {
   snapshotResponse: 6,
 };
 
-/** A UUID in the text form of a topic id: 22 characters of base64url. The low four bits of the last character are 0. */
+/**
+ * A UUID in the text form of a topic id: 22 characters of base64url. The low four bits of the last character
+ * are 0.
+ */
 function directoryIdOf(id: NodeId, wipes: number): string {
   const bytes = new Uint8Array(16);
   bytes[0] = 0xd1;

@@ -163,7 +163,9 @@ export class SimWorld {
     return found;
   }
 
-  /** The node with the newest image. A newly elected leader may not have replayed all committed records yet. */
+  /**
+   * The node with the newest image. A newly elected leader may not have replayed all committed records yet.
+   */
   furthest(): SimulatedNode | undefined {
     let found: SimulatedNode | undefined;
     for (const { node } of this.hosts) {
@@ -172,7 +174,10 @@ export class SimWorld {
     return found;
   }
 
-  /** The current voters according to the running node with the highest commit offset, or the initial voters if no node is running. */
+  /**
+   * The current voters according to the running node with the highest commit offset, or the initial voters if
+   * no node is running.
+   */
   voters(): VoterSet {
     let voters: VoterSet = this.initialVoters;
     let end = -1;

@@ -1,5 +1,5 @@
-// The interface between the simulator and its nodes. A `NodeFactory` connects the simulated world with production code. production-node.ts
-// contains the factory for complete nodes.
+// The interface between the simulator and its nodes. A `NodeFactory` connects the simulated world with
+// production code. production-node.ts contains the factory for complete nodes.
 
 import type { BrokerConfig, Listener } from '@tidemark/config';
 import type { GroupCoordinator } from '@tidemark/coordinators';
@@ -46,7 +46,10 @@ export interface NodeEnv {
   readonly timing: ClusterTiming;
   /** Called after every change of the image, in order. */
   readonly onImage: (image: ImageView) => void;
-  /** Called when the node starts to lead a partition, or when the high watermark of a partition that it leads advances. */
+  /**
+   * Called when the node starts to lead a partition, or when the high watermark of a partition that it leads
+   * advances.
+   */
   readonly onCommitted: (topic: string, partition: number) => void;
   /** The node's broker was replaced or removed. The process ends and is restarted. */
   readonly onFenced: (cause: Pick<Failure, 'error'>) => void;
@@ -136,7 +139,10 @@ export interface SimulatedNode {
   readonly groups?: GroupCoordinator | undefined;
   /** The topic's partitions according to this node's metadata. */
   partitionsOf(topic: string): readonly PartitionMetadata[];
-  /** The directory id with which the broker registered, according to this node's metadata. Undefined if it never registered. */
+  /**
+   * The directory id with which the broker registered, according to this node's metadata. Undefined if it
+   * never registered.
+   */
   registeredDirectory(broker: NodeId): string | undefined;
   /** According to this node's metadata. Undefined if the broker never registered. */
   isFenced(broker: NodeId): boolean | undefined;
@@ -166,7 +172,10 @@ export interface SimulatedNode {
     timeoutMs: number,
   ): Promise<{ readonly ok: true } | Failure>;
   transferLeadership(to: NodeId | undefined, timeoutMs: number): Promise<{ readonly ok: true } | Failure>;
-  /** Shuts down cleanly: hands over leaderships and closes. Calls `onStopping` when the node rejects new requests. */
+  /**
+   * Shuts down cleanly: hands over leaderships and closes. Calls `onStopping` when the node rejects new
+   * requests.
+   */
   close(onStopping: () => void): Promise<void>;
 }
 

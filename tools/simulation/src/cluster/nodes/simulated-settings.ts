@@ -1,4 +1,5 @@
-// The settings of a simulated node: those of a server, but with shorter times and smaller sizes than the configuration allows.
+// The settings of a simulated node: those of a server, but with shorter times and smaller sizes than the
+// configuration allows.
 
 import {
   type BrokerConfig,
@@ -37,7 +38,8 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
   const expiry = variant.hasOutages ? outageExpiry : undefined;
   return {
     ...usual,
-    // With a small cache, batches are evicted while they are in use, and readers get pooled buffers from the disk.
+    // With a small cache, batches are evicted while they are in use, and readers get pooled buffers from the
+    // disk.
     folder: {
       ...usual.folder,
       checkpointBytes: CHECKPOINT_BYTES[(env.self.nodeId + env.incarnation) % CHECKPOINT_BYTES.length],
@@ -179,8 +181,8 @@ function configOf(
 const MIN_COORDINATOR_SEGMENT_BYTES = 8 * 1024;
 
 /**
- * Caches the settings for each set of overrides, because all nodes request them after every change of a topic. As in a server, each call
- * returns a new object.
+ * Caches the settings for each set of overrides, because all nodes request them after every change of a
+ * topic. As in a server, each call returns a new object.
  */
 function topicSettingsOf(
   variant: ClusterVariant,
@@ -198,7 +200,8 @@ function topicSettingsOf(
     variant.settings.set(key, settings);
   }
   if (topic === SLOW_LINK_TOPIC) return settings;
-  // The checkers of the other workloads only expect removals by DeleteRecords, so disable retention and compaction.
+  // The checkers of the other workloads only expect removals by DeleteRecords, so disable retention and
+  // compaction.
   const segmentBytes = isInternalTopic(topic)
     ? Math.max(variant.recordSegmentBytes, MIN_COORDINATOR_SEGMENT_BYTES)
     : variant.recordSegmentBytes;

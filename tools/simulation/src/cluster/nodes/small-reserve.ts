@@ -1,4 +1,5 @@
-// A simulated disk keeps its files in memory and copies them at a crash, so a reserve of the real size would dominate the time of a test.
+// A simulated disk keeps its files in memory and copies them at a crash, so a reserve of the real size would
+// dominate the time of a test.
 
 import type { NodeSettings } from '@tidemark/node';
 

@@ -1,4 +1,5 @@
-// AdminService.AlterConfigs: sets and removes dynamic configs incrementally. Configs that the request does not name keep their values.
+// AdminService.AlterConfigs: sets and removes dynamic configs incrementally. Configs that the request does
+// not name keep their values.
 
 import {
   MAX_ACTIVE_CONFIG,

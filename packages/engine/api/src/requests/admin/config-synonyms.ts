@@ -1,5 +1,5 @@
-// The values that a config has at each level, in order of precedence: topic or group, broker, all brokers, configuration of the node, default. Only the
-// first one is in force.
+// The values that a config has at each level, in order of precedence: topic or group, broker, all brokers,
+// configuration of the node, default. Only the first one is in force.
 
 import {
   type BrokerConfig,

@@ -1,4 +1,5 @@
-// AdminService.CreatePartitions: adds partitions to existing topics. Responds when this broker hosts its replicas of them.
+// AdminService.CreatePartitions: adds partitions to existing topics. Responds when this broker hosts its
+// replicas of them.
 
 import { isFailure } from '@tidemark/core';
 import {

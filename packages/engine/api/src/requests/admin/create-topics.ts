@@ -1,5 +1,5 @@
-// AdminService.CreateTopics. Responds when this broker hosts its replicas of the new topics, so that the client can write to them with its
-// next request.
+// AdminService.CreateTopics. Responds when this broker hosts its replicas of the new topics, so that the
+// client can write to them with its next request.
 
 import { RETENTION_GROUPS_CONFIG, UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import type { NewTopic } from '@tidemark/controller';

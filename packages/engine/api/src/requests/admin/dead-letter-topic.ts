@@ -1,5 +1,5 @@
-// Brokers write the dead letters of a share group for its workers. To choose the topic, a client must therefore be allowed to write to it, and to read
-// the topics that the group is known to consume.
+// Brokers write the dead letters of a share group for its workers. To choose the topic, a client must
+// therefore be allowed to write to it, and to read the topics that the group is known to consume.
 
 import { DEAD_LETTER_TOPIC_CONFIG as SETTING, topicConfigOf } from '@tidemark/config';
 import { failure, isInternalTopic, type Failure } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// AdminService.DeleteTopics. The log directories are renamed immediately and deleted after file.delete.delay.ms.
+// AdminService.DeleteTopics. The log directories are renamed immediately and deleted after
+// file.delete.delay.ms.
 
 import type { DeleteTopic } from '@tidemark/controller';
 import { failure, type Failure, isFailure, type TopicId } from '@tidemark/core';

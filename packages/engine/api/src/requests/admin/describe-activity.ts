@@ -1,4 +1,5 @@
-// AdminService.DescribeActivity: returns what this broker holds, and its recent throughput, latency and backlog.
+// AdminService.DescribeActivity: returns what this broker holds, and its recent throughput, latency and
+// backlog.
 
 import type { DescribeActivityRequestOutput, DescribeActivityResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';

@@ -1,4 +1,5 @@
-// AdminService.DescribeConfigs: returns the effective configs with their sources. Sensitive values are never returned.
+// AdminService.DescribeConfigs: returns the effective configs with their sources. Sensitive values are never
+// returned.
 
 import {
   type BrokerConfig,
@@ -70,7 +71,10 @@ export function effectiveBrokerConfig(context: NodeContext): BrokerConfig {
   return brokerConfigWith(context.config, image.brokerConfigs(''), image.brokerConfigs(context.self));
 }
 
-/** Replaces the defaults that depend on the state of the cluster. Values that were set are reported as they are. */
+/**
+ * Replaces the defaults that depend on the state of the cluster. Values that were set are reported as they
+ * are.
+ */
 function withDefaults(
   entries: readonly Entry[],
   defaults: Readonly<Record<string, number>>,

@@ -1,4 +1,5 @@
-// AdminService.DescribeProducers (KIP-664): lists the idempotent producers of partitions, as this broker's replicas know them.
+// AdminService.DescribeProducers (KIP-664): lists the idempotent producers of partitions, as this broker's
+// replicas know them.
 
 import { failure, isFailure } from '@tidemark/core';
 import {

@@ -1,4 +1,5 @@
-// AdminService.DescribeReplicas: returns this broker's replicas with their offsets, sizes and leader or follower state.
+// AdminService.DescribeReplicas: returns this broker's replicas with their offsets, sizes and leader or
+// follower state.
 
 import {
   errorDetail,

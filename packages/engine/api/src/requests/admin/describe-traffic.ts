@@ -1,4 +1,5 @@
-// AdminService.DescribeTraffic: returns the topics, partitions or clients with the most traffic on this broker.
+// AdminService.DescribeTraffic: returns the topics, partitions or clients with the most traffic on this
+// broker.
 
 import {
   MalformedRequest,

@@ -1,4 +1,5 @@
-// AdminService.UpgradeMetadataVersion: raises the cluster's `metadata.version` after all nodes have been upgraded.
+// AdminService.UpgradeMetadataVersion: raises the cluster's `metadata.version` after all nodes have been
+// upgraded.
 
 import { isFailure, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import type { UpgradeMetadataVersionRequestOutput, UpgradeMetadataVersionResponse } from '@tidemark/messages';

@@ -1,5 +1,5 @@
-// ClusterService.DescribeClusterHealth. Only the active controller has the complete view. If no controller is known, any node responds with
-// what it knows.
+// ClusterService.DescribeClusterHealth. Only the active controller has the complete view. If no controller is
+// known, any node responds with what it knows.
 
 import type { BrokerId } from '@tidemark/core';
 import type { DescribeClusterHealthRequestOutput, DescribeClusterHealthResponse } from '@tidemark/messages';

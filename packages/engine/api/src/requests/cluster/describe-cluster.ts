@@ -105,7 +105,10 @@ function nodeResponses({ metadata }: QuorumContext): ClusterNode[] {
     });
 }
 
-/** Returns the endpoints that a broker has registered. For a controller without the broker role only the PEER address is known. */
+/**
+ * Returns the endpoints that a broker has registered. For a controller without the broker role only the PEER
+ * address is known.
+ */
 function endpointsOf(
   broker: BrokerImage | undefined,
   peer: { readonly host: string; readonly port: number } | undefined,

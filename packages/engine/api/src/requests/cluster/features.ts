@@ -7,10 +7,16 @@ import { onCluster } from '../../access/access-rule.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
-/** Kafka's tools translate the levels of `metadata.version` to releases of Kafka, so Tidemark's own levels have another name. */
+/**
+ * Kafka's tools translate the levels of `metadata.version` to releases of Kafka, so Tidemark's own levels
+ * have another name.
+ */
 export const METADATA_FEATURE = `tidemark.${METADATA_VERSION}`;
 
-/** Kafka's level of `metadata.version` for 4.3, whose protocol Tidemark speaks. Web consoles derive the broker's version from it. */
+/**
+ * Kafka's level of `metadata.version` for 4.3, whose protocol Tidemark speaks. Web consoles derive the
+ * broker's version from it.
+ */
 const KAFKA_METADATA_LEVEL = 30;
 
 /**
@@ -65,7 +71,10 @@ function problemOf(features: ReturnType<typeof featuresOf>, update: Update): str
   return undefined;
 }
 
-/** Validates the updates of Kafka's UpdateFeatures. `upgradeMetadataVersion` applies the only one that can change a level. */
+/**
+ * Validates the updates of Kafka's UpdateFeatures. `upgradeMetadataVersion` applies the only one that can
+ * change a level.
+ */
 export const checkFeatureUpdates = defineRequest({
   name: 'UpdateFeatures',
   allow: onCluster('alter'),

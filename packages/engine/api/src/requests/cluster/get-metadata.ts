@@ -1,5 +1,6 @@
-// ClusterService.GetMetadata: returns the brokers, and the partitions and leaders of the requested topics. If auto.create.topics.enable is
-// set (default: off), missing topics that are requested by name are created first, as in Kafka.
+// ClusterService.GetMetadata: returns the brokers, and the partitions and leaders of the requested topics. If
+// auto.create.topics.enable is set (default: off), missing topics that are requested by name are created
+// first, as in Kafka.
 
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { isFailure, isInternalTopic, isTopicName, parseQueueTopicName } from '@tidemark/core';
@@ -49,7 +50,8 @@ export async function autoCreateTopics(
       mayCreate(name),
   );
   if (missing.length === 0 || checkNoRestoreAwaited(context) !== undefined) return;
-  // Automatic creation counts against the same quota as CreateTopics. Over the quota, the topic is reported as unknown.
+  // Automatic creation counts against the same quota as CreateTopics. Over the quota, the topic is reported
+  // as unknown.
   const quota = context.quotas.of(caller);
   if (quota.waitMs('controller_mutation_rate') > 0) return;
   quota.use('controller_mutation_rate', missing.length * context.config.get('num.partitions'));

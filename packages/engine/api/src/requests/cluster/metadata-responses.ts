@@ -27,7 +27,8 @@ export interface MetadataQuery {
 export const IN_PROCESS_ENDPOINT: Endpoint = { name: 'PEER', host: 'this-node.invalid', port: 1 };
 
 /**
- * The broker's address on the listener that the client used. If it has none of that name, its first listener with the same protocol.
+ * The broker's address on the listener that the client used. If it has none of that name, its first listener
+ * with the same protocol.
  */
 export function clientEndpoint(broker: BrokerImage, listenerName: string): Endpoint | undefined {
   return (
@@ -83,7 +84,10 @@ function findTopic(context: NodeContext, reference: TopicRefOutput): TopicImage 
   return findTopicIn(context.metadata.image, name, id);
 }
 
-/** Removes duplicates, as Kafka does: a topic takes a few bytes in a request, but its response grows with the number of partitions. */
+/**
+ * Removes duplicates, as Kafka does: a topic takes a few bytes in a request, but its response grows with the
+ * number of partitions.
+ */
 function distinct(topics: readonly TopicRefOutput[]): readonly TopicRefOutput[] {
   return [...new Map(topics.map((topic) => [`${topic.name}/${topic.topicId}`, topic])).values()];
 }

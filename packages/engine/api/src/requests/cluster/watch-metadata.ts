@@ -1,8 +1,9 @@
-// ClusterService.WatchMetadata: sends the requested metadata immediately and after every change. At most one message is in flight, so a
-// slow client skips intermediate states and receives the latest one.
+// ClusterService.WatchMetadata: sends the requested metadata immediately and after every change. At most one
+// message is in flight, so a slow client skips intermediate states and receives the latest one.
 //
-// A broker that has lost contact with the controller has no new metadata. It ends all watches and rejects new ones, so that clients watch
-// another broker. It still serves GetMetadata, which keeps clients working while there is no controller.
+// A broker that has lost contact with the controller has no new metadata. It ends all watches and rejects new
+// ones, so that clients watch another broker. It still serves GetMetadata, which keeps clients working while
+// there is no controller.
 
 import { changedTopics, havePermissionsChanged } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';

@@ -1,5 +1,5 @@
-// The topics that one WatchMetadata stream has requested by name or ID, and what the client knows of each. Contract: the work for a change of the
-// metadata depends on the changed topics, not on the watched ones.
+// The topics that one WatchMetadata stream has requested by name or ID, and what the client knows of each.
+// Contract: the work for a change of the metadata depends on the changed topics, not on the watched ones.
 
 import type { TopicImage } from '@tidemark/controller';
 import { MalformedRequest, type TopicMetadata, type TopicRefOutput } from '@tidemark/messages';

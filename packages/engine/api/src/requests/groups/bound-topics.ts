@@ -1,4 +1,5 @@
-// Tells the members of a share group to which topics the group is bound, with the heartbeats that they send anyway.
+// Tells the members of a share group to which topics the group is bound, with the heartbeats that they send
+// anyway.
 
 import type { BoundTopicsOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';

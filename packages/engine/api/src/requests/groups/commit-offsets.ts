@@ -22,7 +22,10 @@ import {
 } from './group-requests.ts';
 
 interface Request extends CommitOffsetsRequestOutput {
-  /** Rejects members with the consumer protocol (KIP-848), because the client would not understand their errors. */
+  /**
+   * Rejects members with the consumer protocol (KIP-848), because the client would not understand their
+   * errors.
+   */
   readonly isClassicOnly?: boolean;
 }
 

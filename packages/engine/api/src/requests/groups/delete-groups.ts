@@ -1,4 +1,5 @@
-// GroupService.DeleteGroups: deletes groups without members, including their offsets and bindings. Retention stops waiting for them.
+// GroupService.DeleteGroups: deletes groups without members, including their offsets and bindings. Retention
+// stops waiting for them.
 
 import { failure, type Failure, isFailure } from '@tidemark/core';
 import {

@@ -1,5 +1,6 @@
-// Members of classic groups name topics inside opaque bytes, which ACLs ignore. A coordinator resolves these names when the group changes to the
-// consumer protocol (KIP-848), so the users of a namespace could learn the IDs and partitions of other topics.
+// Members of classic groups name topics inside opaque bytes, which ACLs ignore. A coordinator resolves these
+// names when the group changes to the consumer protocol (KIP-848), so the users of a namespace could learn
+// the IDs and partitions of other topics.
 import { failure, type Failure, isInNamespace } from '@tidemark/core';
 import { decodeAssignment, decodeSubscription } from '@tidemark/group';
 import { authorizationErrorMessage } from '../../access/authorization-messages.ts';

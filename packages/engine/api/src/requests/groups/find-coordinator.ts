@@ -1,4 +1,5 @@
-// GroupService.FindCoordinator. Any broker can respond. The first call in a cluster creates `__consumer_offsets`.
+// GroupService.FindCoordinator. Any broker can respond. The first call in a cluster creates
+// `__consumer_offsets`.
 
 import type { TopicImage } from '@tidemark/controller';
 import { coordinatorOf } from '@tidemark/coordinators';

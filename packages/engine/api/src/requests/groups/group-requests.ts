@@ -27,7 +27,8 @@ import type { BrokerContext } from '../../node-context.ts';
 import type { ApiCall } from '../../request.ts';
 
 /**
- * Sends a request to the coordinator. If the client disconnects, this node stops waiting, but the coordinator still completes the request.
+ * Sends a request to the coordinator. If the client disconnects, this node stops waiting, but the coordinator
+ * still completes the request.
  */
 export function callGroupCoordinator<T extends GroupReply['type']>(
   { groups }: BrokerContext,
@@ -78,8 +79,9 @@ export function partitionResult(
 }
 
 /**
- * Returns the reason to reject a request with these group ids as a whole, or undefined. Their number is not limited, because Kafka's
- * clients put all groups into one request. Without duplicates, a response cannot exceed what the coordinator holds in memory.
+ * Returns the reason to reject a request with these group ids as a whole, or undefined. Their number is not
+ * limited, because Kafka's clients put all groups into one request. Without duplicates, a response cannot
+ * exceed what the coordinator holds in memory.
  */
 export function checkGroupIds(groupIds: readonly string[]): Failure | undefined {
   return new Set(groupIds).size === groupIds.length

@@ -1,5 +1,6 @@
-// GroupService.ListTopicGroups: the groups of this coordinator that read the given topics, with their positions. Without it, a client has to
-// describe every group of the cluster. It leaves out the groups and topics that the caller may not describe.
+// GroupService.ListTopicGroups: the groups of this coordinator that read the given topics, with their
+// positions. Without it, a client has to describe every group of the cluster. It leaves out the groups and
+// topics that the caller may not describe.
 
 import { withTimeout } from '@tidemark/async';
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';

@@ -72,7 +72,10 @@ function placesOf({ metadata }: BrokerContext, keys: PartitionSet) {
     }));
 }
 
-/** The heartbeat interval that an operator has set for the group or the broker, in ms. Undefined if both have the default. */
+/**
+ * The heartbeat interval that an operator has set for the group or the broker, in ms. Undefined if both have
+ * the default.
+ */
 export function configuredHeartbeatMs(
   { config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>,
   groupId: string,

@@ -1,4 +1,5 @@
-// GroupService.RefreshOffsets: prevents the expiry of offsets while a consumer reads partitions without being a member of the group.
+// GroupService.RefreshOffsets: prevents the expiry of offsets while a consumer reads partitions without being
+// a member of the group.
 
 import {
   failureDetail,

@@ -110,7 +110,9 @@ export async function addRetentionGroup(
   return isFailure(outcome) ? outcome : waitForBrokersToApply(context, call);
 }
 
-/** Removes a deleted group from all topics, which would otherwise keep their records until it starts again. */
+/**
+ * Removes a deleted group from all topics, which would otherwise keep their records until it starts again.
+ */
 export async function releaseRetention(
   context: NodeContext,
   call: ApiCall,

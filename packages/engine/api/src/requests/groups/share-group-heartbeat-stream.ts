@@ -1,5 +1,6 @@
-// GroupService.ShareGroupHeartbeatStream: the heartbeats of many members in few messages. Each is a request of its own, with its own authorization,
-// quotas and metrics. The responses of one turn of the event loop share a message.
+// GroupService.ShareGroupHeartbeatStream: the heartbeats of many members in few messages. Each is a request
+// of its own, with its own authorization, quotas and metrics. The responses of one turn of the event loop
+// share a message.
 
 import type { Timer } from '@tidemark/core';
 import {

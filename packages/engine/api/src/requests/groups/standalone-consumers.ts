@@ -1,5 +1,6 @@
-// Standalone consumers assign partitions manually, and commit offsets without being members. A seek cannot fence them, and their next commit would
-// undo it. The coordinator's broker recognizes them by their connections.
+// Standalone consumers assign partitions manually, and commit offsets without being members. A seek cannot
+// fence them, and their next commit would undo it. The coordinator's broker recognizes them by their
+// connections.
 
 import type { Failure } from '@tidemark/core';
 import { blockedByMembers } from '@tidemark/group';

@@ -26,7 +26,9 @@ export class EventReaders {
     this.#clock = clock;
   }
 
-  /** Returns a function to be called once, when the stream is closed. Throws `MalformedRequest` for a long ID. */
+  /**
+   * Returns a function to be called once, when the stream is closed. Throws `MalformedRequest` for a long ID.
+   */
   opened(readerId: string): () => void {
     if (readerId.length > MAX_READER_ID_LENGTH) {
       throw new MalformedRequest(

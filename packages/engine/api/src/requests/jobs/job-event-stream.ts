@@ -1,5 +1,5 @@
-// LogService.JobEventStream: queries on the event log of one queue. It needs `read` on that topic, which is checked again for every response.
-// Events count against `consumer_byte_rate`.
+// LogService.JobEventStream: queries on the event log of one queue. It needs `read` on that topic, which is
+// checked again for every response. Events count against `consumer_byte_rate`.
 
 import { queueNotFound } from '@tidemark/controller';
 import { failure, isFailure, jobEventsTopicName, type Failure } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// What the requests about jobs and dead letters have in common. Each names a group and one partition, whose leader responds.
+// What the requests about jobs and dead letters have in common. Each names a group and one partition, whose
+// leader responds.
 
 import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import { failure, isFailure, type AclOperation, type Failure } from '@tidemark/core';
@@ -56,7 +57,10 @@ export function checkCount(field: string, count: number, min: number): Failure |
   return failure('INVALID_REQUEST', `${field} is ${count}; use ${min} to ${MAX_COUNT}`);
 }
 
-/** Charges the records of a response to `consumer_byte_rate`, and to the memory for responses until it is sent. */
+/**
+ * Charges the records of a response to `consumer_byte_rate`, and to the memory for responses until it is
+ * sent.
+ */
 export async function chargeResponseQuota(
   context: BrokerContext,
   call: ApiCall,

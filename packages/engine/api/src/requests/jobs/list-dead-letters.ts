@@ -1,4 +1,5 @@
-// LogService.ListDeadLetters: the open dead letters of a share group in one partition of its dead-letter topic.
+// LogService.ListDeadLetters: the open dead letters of a share group in one partition of its dead-letter
+// topic.
 
 import { isFailure, type Failure } from '@tidemark/core';
 import {

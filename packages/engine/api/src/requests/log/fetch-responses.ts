@@ -1,5 +1,5 @@
-// Converts the replica manager's results into fetch responses. Batches are returned as stored, or decoded into records for clients without
-// a batch codec.
+// Converts the replica manager's results into fetch responses. Batches are returned as stored, or decoded
+// into records for clients without a batch codec.
 
 import { failure, type Failure, isFailure, joinBytes } from '@tidemark/core';
 import {
@@ -53,8 +53,9 @@ export function toFetchPartitionResponse(
 }
 
 /**
- * Maximum size of the decoded records in one response, over all partitions, in bytes. Overrides a larger limit from the client: a small
- * record takes a few bytes in a batch but hundreds as an object. Clients that need larger responses must request batches.
+ * Maximum size of the decoded records in one response, over all partitions, in bytes. Overrides a larger
+ * limit from the client: a small record takes a few bytes in a batch but hundreds as an object. Clients that
+ * need larger responses must request batches.
  */
 export const MAX_DECODED_BYTES = 1024 * 1024;
 /** Estimated overhead of one record and of each of its headers, in bytes. */
@@ -66,8 +67,9 @@ interface DecodeAllowance {
 }
 
 /**
- * Decodes up to `maxBytes` of a response. There is one result for each partition of the request. Records are larger than their batches, so one
- * partition can use up the limit. The partition that is decoded first therefore changes as the reader advances.
+ * Decodes up to `maxBytes` of a response. There is one result for each partition of the request. Records are
+ * larger than their batches, so one partition can use up the limit. The partition that is decoded first
+ * therefore changes as the reader advances.
  */
 export function decodeFetchedRecords(
   context: BrokerContext,
@@ -89,8 +91,9 @@ export function decodeFetchedRecords(
 }
 
 /**
- * Replaces the batches by their records from the fetch offset on. Decoding stops when the allowance is used up, but returns at least one
- * record of the first partition that has any. The client continues after the last offset it received.
+ * Replaces the batches by their records from the fetch offset on. Decoding stops when the allowance is used
+ * up, but returns at least one record of the first partition that has any. The client continues after the
+ * last offset it received.
  */
 function decoded(
   context: BrokerContext,

@@ -1,5 +1,6 @@
-// LogService.FetchStream: pushes batches as they become readable, within the reader's credit. While the transport accepts one push, the next one
-// is read, but no more. A reader that stops reading therefore holds at most two pushes in memory.
+// LogService.FetchStream: pushes batches as they become readable, within the reader's credit. While the
+// transport accepts one push, the next one is read, but no more. A reader that stops reading therefore holds
+// at most two pushes in memory.
 
 import { BufferLease, isFailure, type Failure } from '@tidemark/core';
 import {
@@ -48,7 +49,8 @@ export const fetchStream = defineStream({
       // serves as the answer.
       if (message.probe && !stream.isBehind) stream.send({ results: [] });
     });
-    // When the reader half-closes the stream, it can grant no more credit. The remaining credit is still used until the reader cancels.
+    // When the reader half-closes the stream, it can grant no more credit. The remaining credit is still used
+    // until the reader cancels.
     push(context, session, stream, permission, quota).catch((thrown: unknown) => stream.fail(thrown));
     return { close: () => session.close() };
   },
@@ -147,7 +149,8 @@ async function push(
   const { caller, traceParent } = stream;
   const budget = context.replicas.responseBudget;
   const traffic = context.traffic.of(caller);
-  // Waits for the quota before reading, because data that cannot be sent yet would hold memory that other readers need.
+  // Waits for the quota before reading, because data that cannot be sent yet would hold memory that other
+  // readers need.
   const next = async () => {
     if (quota.waitMs > 0) await quota.ready(() => stream.isClosed);
     const lease = new BufferLease();

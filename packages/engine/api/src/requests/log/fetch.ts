@@ -1,4 +1,5 @@
-// LogService.Fetch: the long poll. The response's memory is released when it has been sent or the client has disconnected.
+// LogService.Fetch: the long poll. The response's memory is released when it has been sent or the client has
+// disconnected.
 
 import { BufferLease, type Failure, failure, isFailure, TidemarkError } from '@tidemark/core';
 import {
@@ -114,7 +115,8 @@ async function fetched(
       // decoding can still run after that.
       const lease = request.decodeRecords ? undefined : new BufferLease();
       const fetching = context.replicas.fetch({
-        // If a partition was rejected during validation, respond immediately so that the client learns of the error.
+        // If a partition was rejected during validation, respond immediately so that the client learns of the
+        // error.
         maxWaitMs:
           partitions.length < request.partitions.length ? 0 : Math.min(request.maxWaitMs, MAX_WAIT_MS),
         minBytes: request.minBytes,

@@ -1,5 +1,5 @@
-// LogService.InitProducerId: assigns an ID and epoch to an idempotent producer. With a transactional ID, the coordinator fences earlier
-// producers and aborts their open transaction.
+// LogService.InitProducerId: assigns an ID and epoch to an idempotent producer. With a transactional ID, the
+// coordinator fences earlier producers and aborts their open transaction.
 
 import { retry, Sleeper, type RetryPolicy } from '@tidemark/async';
 import { isFailure, type ProducerEpoch, type ProducerId } from '@tidemark/core';
@@ -15,7 +15,9 @@ import { defineRequest, type ApiCall } from '../../request.ts';
 import { callTransactionCoordinator } from '../transactions/transaction-requests.ts';
 
 interface Request extends InitProducerIdRequestOutput {
-  /** How long to wait for a coordinator that is loading, in ms. Default: 0, for clients that retry quietly. */
+  /**
+   * How long to wait for a coordinator that is loading, in ms. Default: 0, for clients that retry quietly.
+   */
   readonly loadingWaitMs?: number;
 }
 

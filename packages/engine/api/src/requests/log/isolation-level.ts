@@ -3,7 +3,9 @@
 import type { IsolationLevel } from '@tidemark/core';
 import { MalformedRequest, type IsolationLevelOutput } from '@tidemark/messages';
 
-/** Throws `MalformedRequest` for an unknown level, because a reader must not get aborted records by mistake. */
+/**
+ * Throws `MalformedRequest` for an unknown level, because a reader must not get aborted records by mistake.
+ */
 export function isolationLevelOf(level: IsolationLevelOutput): IsolationLevel {
   switch (level) {
     case 'ISOLATION_LEVEL_UNSPECIFIED':

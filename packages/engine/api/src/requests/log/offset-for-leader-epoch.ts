@@ -1,5 +1,5 @@
-// LogService.OffsetForLeaderEpoch: returns the end offset of a leader epoch. After a failover, clients use it to detect log truncation
-// (KIP-320).
+// LogService.OffsetForLeaderEpoch: returns the end offset of a leader epoch. After a failover, clients use it
+// to detect log truncation (KIP-320).
 
 import { failure, isFailure } from '@tidemark/core';
 import {

@@ -1,5 +1,5 @@
-// Validates and appends produce requests for both the unary call and the stream. Requests reach the replica manager synchronously, so that a
-// stream's requests are appended in the order in which they arrive.
+// Validates and appends produce requests for both the unary call and the stream. Requests reach the replica
+// manager synchronously, so that a stream's requests are appended in the order in which they arrive.
 
 import { BufferLease, failure, type Failure, isFailure, isSparseView, occupiedBytesOf } from '@tidemark/core';
 import {
@@ -142,7 +142,10 @@ export interface ProduceArrival {
   readonly resendAgeMs?: number | undefined;
 }
 
-/** Validates and appends in call order. `results` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
+/**
+ * Validates and appends in call order. `results` resolves when `acks` is satisfied. Throws
+ * `MalformedRequest`.
+ */
 export function startProduce(
   context: BrokerContext,
   request: ProduceRequestOutput,

@@ -1,6 +1,7 @@
-// LogService.ProduceStream: appends requests in the order in which they arrive and responds to each one when its acks are satisfied, possibly
-// out of order. Reading pauses while too many requests of the stream are in flight, the node is out of request memory, or the client is
-// over a quota. The transport's flow control then slows the producer down.
+// LogService.ProduceStream: appends requests in the order in which they arrive and responds to each one when
+// its acks are satisfied, possibly out of order. Reading pauses while too many requests of the stream are in
+// flight, the node is out of request memory, or the client is over a quota. The transport's flow control then
+// slows the producer down.
 
 import { TidemarkError } from '@tidemark/core';
 import {
@@ -24,16 +25,24 @@ import {
 import { producePermission, type ProducePermission } from './produce-permission.ts';
 
 /**
- * Maximum number and size of the requests in flight on one stream. High enough to keep a disk busy, and low enough to bound the memory for
- * one client.
+ * Maximum number and size of the requests in flight on one stream. High enough to keep a disk busy, and low
+ * enough to bound the memory for one client.
  */
 const MAX_IN_FLIGHT = 256;
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024;
-/** Maximum number of responses that the client has not read. At the limit its requests are not read either. */
+/**
+ * Maximum number of responses that the client has not read. At the limit its requests are not read either.
+ */
 const MAX_UNREAD_RESPONSES = 1024;
-/** Maximum number of partitions in unread responses. A partition takes 2 bytes in a request, but 300 in a response. */
+/**
+ * Maximum number of partitions in unread responses. A partition takes 2 bytes in a request, but 300 in a
+ * response.
+ */
 const MAX_UNREAD_RESULTS = 10_000;
-/** The client is only notified of an earlier end of its throttle time if the difference is at least this long, in ms. */
+/**
+ * The client is only notified of an earlier end of its throttle time if the difference is at least this long,
+ * in ms.
+ */
 const MIN_EARLIER_MS = 50;
 
 type Stream = MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseData>;
@@ -192,7 +201,10 @@ class ProduceStream implements StreamHandler {
     this.#throttle();
   }
 
-  /** Stops reading while the client is over a quota. Further requests fill the HTTP/2 window and then stay with the client. */
+  /**
+   * Stops reading while the client is over a quota. Further requests fill the HTTP/2 window and then stay
+   * with the client.
+   */
   #throttle(): void {
     const quota = this.#quota;
     if (this.#throttled || this.#throttleMs === 0) return;
@@ -214,7 +226,10 @@ class ProduceStream implements StreamHandler {
     return Math.max(this.#quota.waitMs('producer_byte_rate'), this.#quota.waitMs('request_percentage'));
   }
 
-  /** Computes the throttle time when the response is sent, because the quota may have changed since the request. */
+  /**
+   * Computes the throttle time when the response is sent, because the quota may have changed since the
+   * request.
+   */
   #reportThrottle(): number {
     const throttleMs = this.#throttleMs;
     if (throttleMs === 0) return 0;
@@ -224,7 +239,10 @@ class ProduceStream implements StreamHandler {
     return throttleMs;
   }
 
-  /** The client waits for the throttle time it has received. If a quota change ends the wait earlier, this message notifies it. */
+  /**
+   * The client waits for the throttle time it has received. If a quota change ends the wait earlier, this
+   * message notifies it.
+   */
   #reportReleased(): void {
     const earlierMs = this.#reportedUntilMs - this.#context.clock.monotonicMs();
     this.#reportedUntilMs = -Infinity;

@@ -1,4 +1,5 @@
-// LogService.Produce: one request, one response. The request waits for its share of the request memory before it is validated.
+// LogService.Produce: one request, one response. The request waits for its share of the request memory before
+// it is validated.
 
 import { TidemarkError } from '@tidemark/core';
 import type { ProduceRequestOutput, ProduceResponseData } from '@tidemark/messages';
@@ -41,7 +42,8 @@ export const produce = defineRequest({
       const results = await started.results;
       return { results, throttleMs: quota.use('producer_byte_rate', bytes) };
     } finally {
-      // A request that timed out may still be in the write queue. Its memory is released when the log no longer needs the bytes.
+      // A request that timed out may still be in the write queue. Its memory is released when the log no
+      // longer needs the bytes.
       void (released ?? Promise.resolve()).then(() => budget.release(memoryBytes));
     }
   },

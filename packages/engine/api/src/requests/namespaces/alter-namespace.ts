@@ -1,4 +1,5 @@
-// SecurityService.AlterNamespace. Responds when all brokers confine the new users, so that it is safe to give them passwords.
+// SecurityService.AlterNamespace. Responds when all brokers confine the new users, so that it is safe to give
+// them passwords.
 import { ANONYMOUS, parsePrincipals } from '@tidemark/config';
 import { namespaceLimitNames, type NamespaceLimits, topicsInNamespace } from '@tidemark/controller';
 import { failure, type Failure, isFailure, isInNamespace, validateNamespaceName } from '@tidemark/core';

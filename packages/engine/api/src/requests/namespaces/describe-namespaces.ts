@@ -1,4 +1,5 @@
-// SecurityService.DescribeNamespaces: needs permission to describe the cluster, except for the caller's own namespace.
+// SecurityService.DescribeNamespaces: needs permission to describe the cluster, except for the caller's own
+// namespace.
 import type { ConfigOverrides } from '@tidemark/config';
 import { CLUSTER_RESOURCE, type MetadataImage, namespaceNotFound } from '@tidemark/controller';
 import { namespacePart, TidemarkError } from '@tidemark/core';

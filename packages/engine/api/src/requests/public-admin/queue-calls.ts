@@ -1,5 +1,5 @@
-// The public calls that manage queues. The Node client sends the internal requests instead: it must be able to
-// use an existing queue while no controller is reachable, and brokers refuse public calls then.
+// The public calls that manage queues. The Node client sends the internal requests instead: it must be able
+// to use an existing queue while no controller is reachable, and brokers refuse public calls then.
 
 import { queueNotFound } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';

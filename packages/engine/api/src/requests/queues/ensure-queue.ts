@@ -1,4 +1,5 @@
-// AdminService.EnsureQueue. Every process sends it for each queue that it uses, so a declaration that changes nothing does not reach the controller.
+// AdminService.EnsureQueue. Every process sends it for each queue that it uses, so a declaration that changes
+// nothing does not reach the controller.
 
 import { retry, Sleeper } from '@tidemark/async';
 import { queueOptionChanges } from '@tidemark/config';

@@ -1,4 +1,5 @@
-// What the requests that manage queues have in common. A queue has no ACLs of its own: those of its topic and its group apply.
+// What the requests that manage queues have in common. A queue has no ACLs of its own: those of its topic and
+// its group apply.
 
 import { failure, type AclOperation, type Failure } from '@tidemark/core';
 import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
@@ -23,7 +24,10 @@ export function authorizeOptions(
   return failure('GROUP_AUTHORIZATION_FAILED', withHint(message, authorizer, caller));
 }
 
-/** Charges created or deleted partitions to `controller_mutation_rate` (KIP-599). THROTTLING_QUOTA_EXCEEDED while it is used up. */
+/**
+ * Charges created or deleted partitions to `controller_mutation_rate` (KIP-599). THROTTLING_QUOTA_EXCEEDED
+ * while it is used up.
+ */
 export function chargeMutations(
   { quotas }: NodeContext,
   caller: Caller,

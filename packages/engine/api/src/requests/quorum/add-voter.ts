@@ -1,5 +1,5 @@
-// QuorumService.AddVoter: makes an observer a voter. This handler only validates the request. The leader checks whether the observer has
-// caught up and whether another voter change is in progress.
+// QuorumService.AddVoter: makes an observer a voter. This handler only validates the request. The leader
+// checks whether the observer has caught up and whether another voter change is in progress.
 
 import { failure, type Failure, isFailure, isTopicId, type NodeId } from '@tidemark/core';
 import type { AddVoterRequestOutput, AddVoterResponse } from '@tidemark/messages';

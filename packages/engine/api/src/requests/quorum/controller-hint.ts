@@ -1,11 +1,15 @@
-// Converts errors of the metadata quorum for responses. NOT_CONTROLLER errors include the address of the active controller.
+// Converts errors of the metadata quorum for responses. NOT_CONTROLLER errors include the address of the
+// active controller.
 
 import { failure, type Failure } from '@tidemark/core';
 import { failureDetail, type ControllerHint, type ResponseError } from '@tidemark/messages';
 import { clientEndpoint } from '../cluster/metadata-responses.ts';
 import type { QuorumContext } from './quorum-context.ts';
 
-/** The active controller's address on the listener on which the request arrived, or else on its first client listener. */
+/**
+ * The active controller's address on the listener on which the request arrived, or else on its first client
+ * listener.
+ */
 export function controllerHint({
   metadata,
   listenerName,

@@ -1,5 +1,6 @@
-// QuorumService.DescribeQuorum. The leader first confirms that it still leads. Other nodes return the leader's address, or their own view
-// if `allow_stale` is set. Without a majority, that view is the only one available.
+// QuorumService.DescribeQuorum. The leader first confirms that it still leads. Other nodes return the
+// leader's address, or their own view if `allow_stale` is set. Without a majority, that view is the only one
+// available.
 
 import type {
   DescribeQuorumRequestOutput,

@@ -1,5 +1,5 @@
-// The parts of a node that the cluster and quorum handlers need: the metadata replica and access to the active controller. A subset of
-// NodeContext, so that tests need to provide less.
+// The parts of a node that the cluster and quorum handlers need: the metadata replica and access to the
+// active controller. A subset of NodeContext, so that tests need to provide less.
 
 import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';

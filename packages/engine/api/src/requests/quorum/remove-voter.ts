@@ -1,5 +1,5 @@
-// QuorumService.RemoveVoter: removes a voter from the quorum, for example after a disk failure. Without a directory id, it removes the
-// current voter with the given node id.
+// QuorumService.RemoveVoter: removes a voter from the quorum, for example after a disk failure. Without a
+// directory id, it removes the current voter with the given node id.
 
 import { failure, type Failure, isFailure, type NodeId } from '@tidemark/core';
 import type { RemoveVoterRequestOutput, RemoveVoterResponse, ResponseError } from '@tidemark/messages';

@@ -1,4 +1,5 @@
-// QuorumService.TransferLeadership: transfers leadership to the given voter, or to the most caught-up one (Raft thesis 3.10).
+// QuorumService.TransferLeadership: transfers leadership to the given voter, or to the most caught-up one
+// (Raft thesis 3.10).
 
 import { failure, isFailure, type NodeId } from '@tidemark/core';
 import type { TransferLeadershipRequestOutput, TransferLeadershipResponse } from '@tidemark/messages';

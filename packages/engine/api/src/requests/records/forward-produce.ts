@@ -1,7 +1,7 @@
 // LogService.ForwardProduce: appends the batches that another broker has packed for its clients.
 //
-// Contract: all clients of that broker share the stream, so it never pauses. A batch that would have to wait for a
-// quota or for memory is not appended, and its result says when to send it again.
+// Contract: all clients of that broker share the stream, so it never pauses. A batch that would have to wait
+// for a quota or for memory is not appended, and its result says when to send it again.
 
 import { isSparseView, releaseBytes, retainBytes, TidemarkError } from '@tidemark/core';
 import type {

@@ -34,8 +34,8 @@ const MESSAGE_BYTES = 512 * 1024;
 /** An upper bound for the numbers, tags and topic ID that accompany a batch. */
 const FIELD_BYTES = 128;
 /**
- * The link is closed if no result arrives in an interval of this length, although batches wait for one. A large
- * message gets the time that a slow link needs. The connection's keepalive finds a dead leader sooner.
+ * The link is closed if no result arrives in an interval of this length, although batches wait for one. A
+ * large message gets the time that a slow link needs. The connection's keepalive finds a dead leader sooner.
  */
 const SILENCE_MS = 15_000;
 

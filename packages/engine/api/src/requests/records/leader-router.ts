@@ -1,5 +1,6 @@
-// Takes batches to the leaders of their partitions, which it finds in the metadata image of this broker. The local
-// leader is called directly. The batches of one turn of the event loop share a message to each other leader.
+// Takes batches to the leaders of their partitions, which it finds in the metadata image of this broker. The
+// local leader is called directly. The batches of one turn of the event loop share a message to each other
+// leader.
 
 import { hostAndPort } from '@tidemark/config';
 import type { MetadataImage, PartitionImage } from '@tidemark/controller';

@@ -89,8 +89,8 @@ export function maxPackedBytes({ key, value, headers, id, deliverAtMs, delayMs }
 }
 
 /**
- * Encodes at least one record as one uncompressed batch. The timestamps must have been checked. With `buffers`, the
- * caller must release the batch.
+ * Encodes at least one record as one uncompressed batch. The timestamps must have been checked. With
+ * `buffers`, the caller must release the batch.
  */
 export function packRecords(
   records: readonly UnpackedRecord[],
@@ -120,8 +120,8 @@ function storedHeaders({ headers, id, deliverAtMs, delayMs }: UnpackedRecord): R
 }
 
 /**
- * Spreads consecutive numbers over the partitions with Fibonacci hashing. With a remainder instead, a client that
- * alternates between two topics would use only half of the partitions of each.
+ * Spreads consecutive numbers over the partitions with Fibonacci hashing. With a remainder instead, a client
+ * that alternates between two topics would use only half of the partitions of each.
  */
 export const spreadPartition = (number: number, partitionCount: number): number =>
   Math.floor(((Math.imul(number, 0x9e3779b1) >>> 0) / 2 ** 32) * partitionCount);

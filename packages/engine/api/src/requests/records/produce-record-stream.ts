@@ -1,4 +1,5 @@
-// RecordService.ProduceRecordStream: reads the messages of a producer, applies backpressure, and ends the stream.
+// RecordService.ProduceRecordStream: reads the messages of a producer, applies backpressure, and ends the
+// stream.
 //
 // Contract: if a message cannot be accepted, no later one is, and the earlier writes get their results first.
 

@@ -1,8 +1,8 @@
 // The state of a producer's stream after its last result. It is pure, and is the payload of the resume token.
 //
-// Contract: the partition and the sequence of a record depend only on this state and on the writes before it. So
-// an old stream that is still running stores the same records under the same sequences as the stream that resumes
-// it, and the log keeps one copy.
+// Contract: the partition and the sequence of a record depend only on this state and on the writes before it.
+// So an old stream that is still running stores the same records under the same sequences as the stream that
+// resumes it, and the log keeps one copy.
 
 import { FieldReader, FieldWriter, MalformedRecord } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';

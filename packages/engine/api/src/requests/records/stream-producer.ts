@@ -68,8 +68,8 @@ export class StreamProducer {
   }
 
   /**
-   * The error with which the stream ends after a refused record. The resent writes get their results first, because
-   * an earlier stream may have stored their records for other partitions.
+   * The error with which the stream ends after a refused record. The resent writes get their results first,
+   * because an earlier stream may have stored their records for other partitions.
    */
   get recordError(): TidemarkError | undefined {
     if (!this.#started.session.hasRejectedRecord || this.#resendsLeft > 0) return undefined;
@@ -205,7 +205,8 @@ export class StreamProducer {
 function interruptionError({ error, message }: Failure): TidemarkError {
   const explanation = SEQUENCE_ERRORS[error];
   if (explanation !== undefined) return new TidemarkError(error, `${explanation}; ${START_ANEW}`);
-  // RESOURCE_EXHAUSTED would tell the client that nothing was stored, but other partitions may have had space.
+  // RESOURCE_EXHAUSTED would tell the client that nothing was stored, but other partitions may have had
+  // space.
   if (error === 'THROTTLING_QUOTA_EXCEEDED')
     return new TidemarkError('REQUEST_TIMED_OUT', `${error}: ${message}`);
   return new TidemarkError(error, message);

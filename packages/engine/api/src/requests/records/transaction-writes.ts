@@ -1,5 +1,5 @@
-// The plain records of one transaction. They are validated and assigned to partitions once, and each attempt of
-// the transaction stores them with its own producer epoch.
+// The plain records of one transaction. They are validated and assigned to partitions once, and each attempt
+// of the transaction stores them with its own producer epoch.
 
 import { abortReason, type AbortSignalLike } from '@tidemark/async';
 import type { TopicImage } from '@tidemark/controller';
@@ -62,7 +62,10 @@ export class TransactionWrites {
     }
   }
 
-  /** Resolves when all records are stored. After a rejection, the caller must abort `signal` and the transaction. */
+  /**
+   * Resolves when all records are stored. After a rejection, the caller must abort `signal` and the
+   * transaction.
+   */
   async store(
     producer: Omit<PartitionProducer, 'nextSequence'>,
     signal: AbortSignalLike,

@@ -32,7 +32,10 @@ export function checkWrite({ partition = 0, records }: TopicRecordsOutput): void
   throw new TidemarkError('INVALID_REQUEST', `partition is ${partition}; use 0 or more, or leave it out`);
 }
 
-/** Returns undefined if this broker does not know the topic or the partition. Throws if the caller may not write. */
+/**
+ * Returns undefined if this broker does not know the topic or the partition. Throws if the caller may not
+ * write.
+ */
 export function findWritableTopic(
   context: BrokerContext,
   caller: Caller,
@@ -46,7 +49,10 @@ export function findWritableTopic(
   return topic !== undefined && (target.partition ?? 0) < topic.partitions.length ? topic : undefined;
 }
 
-/** Like `findWritableTopic`, but creates the topic if the settings allow that. Throws UNKNOWN_TOPIC_OR_PARTITION. */
+/**
+ * Like `findWritableTopic`, but creates the topic if the settings allow that. Throws
+ * UNKNOWN_TOPIC_OR_PARTITION.
+ */
 export async function resolveWritableTopic(
   context: BrokerContext,
   call: ApiCall,

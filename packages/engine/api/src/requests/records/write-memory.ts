@@ -72,7 +72,9 @@ export class WriteMemory {
     return this.#state === 'waiting';
   }
 
-  /** Moves the request to the memory for throttled requests, if it fits, so that it delays no other client. */
+  /**
+   * Moves the request to the memory for throttled requests, if it fits, so that it delays no other client.
+   */
   moveToThrottled(): void {
     if (this.#state !== 'granted' || this.bytes < MIN_MOVED_BYTES) return;
     const release = this.#context.quotas.hold(this.bytes);

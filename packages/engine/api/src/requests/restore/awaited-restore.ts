@@ -1,4 +1,5 @@
-// A cluster that waits for its restore creates no topic. The topic would prevent the restore, and applications would continue without their data.
+// A cluster that waits for its restore creates no topic. The topic would prevent the restore, and
+// applications would continue without their data.
 
 import { failure, type Failure } from '@tidemark/core';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';

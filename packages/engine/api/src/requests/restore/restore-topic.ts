@@ -1,4 +1,5 @@
-// AdminService.RestoreTopic. It gives access to any topic in the bucket, so it needs the same permission as a change of ACLs.
+// AdminService.RestoreTopic. It gives access to any topic in the bucket, so it needs the same permission as a
+// change of ACLs.
 
 import { failure, isFailure } from '@tidemark/core';
 import { failureDetail, type RestoreTopicRequestOutput, type RestoreTopicResponse } from '@tidemark/messages';

@@ -1,4 +1,5 @@
-// AdminService.VerifyBackup. It downloads a whole backup of any cluster in the bucket, so it needs the same permission as a restore.
+// AdminService.VerifyBackup. It downloads a whole backup of any cluster in the bucket, so it needs the same
+// permission as a restore.
 
 import { isFailure } from '@tidemark/core';
 import type { VerifyBackupRequestOutput, VerifyBackupResponse } from '@tidemark/messages';

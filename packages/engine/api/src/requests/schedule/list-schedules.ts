@@ -1,4 +1,5 @@
-// ScheduleService.ListSchedules: lists the records that this broker coordinates. Lists and counts leave out topics that the caller may not read.
+// ScheduleService.ListSchedules: lists the records that this broker coordinates. Lists and counts leave out
+// topics that the caller may not read.
 
 import { namespacePart } from '@tidemark/core';
 import {

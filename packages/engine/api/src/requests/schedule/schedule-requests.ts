@@ -1,5 +1,5 @@
-// What the requests about scheduled records have in common. The leader of the partition serves them, because it knows which records are on their
-// way to `__schedules`.
+// What the requests about scheduled records have in common. The leader of the partition serves them, because
+// it knows which records are on their way to `__schedules`.
 
 import {
   deliveryOutcome,

@@ -1,4 +1,5 @@
-// What an acknowledgement adds to the event log of a queue: a result, a stack, progress, log lines, and the transaction that completes the job.
+// What an acknowledgement adds to the event log of a queue: a result, a stack, progress, log lines, and the
+// transaction that completes the job.
 
 import { decodeUtf8Strict, failure, jobEventsTopicName, type Failure } from '@tidemark/core';
 import type { ShareAcknowledgementOutput, ShareAcknowledgeRequestOutput } from '@tidemark/messages';

@@ -1,5 +1,5 @@
-// A resend counts against `producer_byte_rate` of its client, as if it had produced the records again. Otherwise a client that may only read
-// could have brokers write the same dead letter any number of times.
+// A resend counts against `producer_byte_rate` of its client, as if it had produced the records again.
+// Otherwise a client that may only read could have brokers write the same dead letter any number of times.
 
 import { isFailure, TidemarkError } from '@tidemark/core';
 import { sizeOfBatchesAt, type PartitionAddress } from '@tidemark/replica';
@@ -7,7 +7,10 @@ import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import type { ApiCall } from '../../request.ts';
 
-/** Waits until the quota allows it, and charges the batches that contain the records. Throws THROTTLING_QUOTA_EXCEEDED if too many calls wait. */
+/**
+ * Waits until the quota allows it, and charges the batches that contain the records. Throws
+ * THROTTLING_QUOTA_EXCEEDED if too many calls wait.
+ */
 export async function chargeResendQuota(
   context: BrokerContext,
   call: ApiCall,

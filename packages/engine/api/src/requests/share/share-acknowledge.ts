@@ -145,7 +145,9 @@ function onlyRenews(request: ShareAcknowledgeRequestOutput): boolean {
 const throttleMs = ({ quotas }: BrokerContext, { caller }: ApiCall): number =>
   quotas.isOff ? 0 : quotas.of(caller).waitMs('producer_byte_rate');
 
-/** Counts results and reports against `producer_byte_rate`, or returns why they have to be sent again later. */
+/**
+ * Counts results and reports against `producer_byte_rate`, or returns why they have to be sent again later.
+ */
 async function chargeContent(
   context: BrokerContext,
   call: ApiCall,

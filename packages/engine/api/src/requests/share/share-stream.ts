@@ -1,5 +1,6 @@
-// LogService.ShareStream: ShareFetch and ShareAcknowledge over a stream. Each call is a request of its own, with its own authorization, quotas
-// and metrics. Calls and results of the same turn share a message. The stream also tells its member about cancelled records.
+// LogService.ShareStream: ShareFetch and ShareAcknowledge over a stream. Each call is a request of its own,
+// with its own authorization, quotas and metrics. Calls and results of the same turn share a message. The
+// stream also tells its member about cancelled records.
 
 import type { Timer } from '@tidemark/core';
 import {
@@ -72,7 +73,10 @@ class ShareStream implements StreamHandler {
     for (const call of this.#calls) call.end();
   }
 
-  /** Stops reading, and resolves when all requests have completed. The node ends the wait for records when it closes. */
+  /**
+   * Stops reading, and resolves when all requests have completed. The node ends the wait for records when it
+   * closes.
+   */
   drain(): Promise<void> {
     return new Promise((resolve) => {
       this.#onDrained = resolve;

@@ -1,5 +1,5 @@
-// AddPartitionsToTxn from version 4 on, only in Kafka's protocol: adds or verifies the partitions of several transactions (KIP-890). In Kafka,
-// only brokers send it.
+// AddPartitionsToTxn from version 4 on, only in Kafka's protocol: adds or verifies the partitions of several
+// transactions (KIP-890). In Kafka, only brokers send it.
 
 import { errorTable, type Failure, type PartitionIndex } from '@tidemark/core';
 import { failureDetail, type ResponseError } from '@tidemark/messages';

@@ -1,4 +1,5 @@
-// TransactionService.DescribeTransactions: the state of transactional IDs and the partitions of their open transactions.
+// TransactionService.DescribeTransactions: the state of transactional IDs and the partitions of their open
+// transactions.
 
 import {
   failureDetail,

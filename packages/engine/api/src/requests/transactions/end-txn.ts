@@ -1,4 +1,5 @@
-// TransactionService.EndTxn. Responds when the decision is committed. The coordinator then writes it to the partitions.
+// TransactionService.EndTxn. Responds when the decision is committed. The coordinator then writes it to the
+// partitions.
 
 import { failureDetail, type EndTxnRequestOutput, type EndTxnResponse } from '@tidemark/messages';
 import { onTransactionalId } from '../../access/access-rule.ts';

@@ -1,4 +1,5 @@
-// TransactionService.FindTransactionCoordinators. Any broker can respond. The first call in a cluster creates `__transaction_state`.
+// TransactionService.FindTransactionCoordinators. Any broker can respond. The first call in a cluster creates
+// `__transaction_state`.
 
 import { coordinatorOf } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';

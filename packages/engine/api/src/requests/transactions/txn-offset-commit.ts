@@ -1,4 +1,5 @@
-// TransactionService.TxnOffsetCommit, at the coordinator of the group: the offsets count when the transaction commits.
+// TransactionService.TxnOffsetCommit, at the coordinator of the group: the offsets count when the transaction
+// commits.
 
 import { failure, isFailure, type ErrorName, type Failure, type PartitionIndex } from '@tidemark/core';
 import type { Generation } from '@tidemark/group';

@@ -1,5 +1,6 @@
-// Rejects unroutable records, and decides what the log gets: duplicates are dropped, and scheduled and forwarded records are staged.
-// Bindings can change during a wait, so every pass decides again. It sets `stored`, and leaves the records in `sent` as they are.
+// Rejects unroutable records, and decides what the log gets: duplicates are dropped, and scheduled and
+// forwarded records are staged. Bindings can change during a wait, so every pass decides again. It sets
+// `stored`, and leaves the records in `sent` as they are.
 
 import { isFailure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';

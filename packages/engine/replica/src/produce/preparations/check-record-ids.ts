@@ -23,11 +23,14 @@ import { replaceRecords } from './validate-records.ts';
 
 /** Knows the record IDs of the led partitions. `RecordIds` in `delivery` implements it. */
 export interface RecordIdIndexes {
-  /** Returns undefined if the IDs are loaded. Otherwise, it resolves when they are, or after a few seconds. */
+  /**
+   * Returns undefined if the IDs are loaded. Otherwise, it resolves when they are, or after a few seconds.
+   */
   load(partition: Partition): Promise<unknown> | undefined;
   /**
-   * Returns the indexes of the records that repeat a stored one, or an earlier one in the list. The errors are
-   * LEADER_NOT_AVAILABLE if the IDs are not loaded, and THROTTLING_QUOTA_EXCEEDED if the others do not fit.
+   * Returns the indexes of the records that repeat a stored one, or an earlier one in the list. The errors
+   * are LEADER_NOT_AVAILABLE if the IDs are not loaded, and THROTTLING_QUOTA_EXCEEDED if the others do not
+   * fit.
    */
   findRepeated(partition: Partition, records: readonly RequestedRecordId[]): readonly number[] | Failure;
 }

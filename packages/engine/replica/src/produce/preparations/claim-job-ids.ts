@@ -1,6 +1,8 @@
-// Claims the job IDs of the records, so that no other partition takes them before the append. A claim that was lost during a wait is acquired again.
+// Claims the job IDs of the records, so that no other partition takes them before the append. A claim that
+// was lost during a wait is acquired again.
 //
-// Contract: a request with job IDs holds back the later requests of its producer, also those without IDs, until it is appended or rejected.
+// Contract: a request with job IDs holds back the later requests of its producer, also those without IDs,
+// until it is appended or rejected.
 
 import { ANONYMOUS } from '@tidemark/config';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';

@@ -1,4 +1,5 @@
-// Enforces the limits on scheduled and forwarded records. Near a limit, the append waits until the waiting records are counted.
+// Enforces the limits on scheduled and forwarded records. Near a limit, the append waits until the waiting
+// records are counted.
 
 import type { Failure } from '@tidemark/core';
 import type { ValidatedBatch } from '@tidemark/record';
@@ -10,7 +11,10 @@ import type { AppendPreparation } from '../pending-append.ts';
  * of its scheduled records, which may be 0, and their owner.
  */
 export interface ScheduleLimit {
-  /** Returns a promise if the request must wait for a count. Requests of a producer resume in the order of their arrival. */
+  /**
+   * Returns a promise if the request must wait for a count. Requests of a producer resume in the order of
+   * their arrival.
+   */
   count(
     partition: Partition,
     first: ValidatedBatch,

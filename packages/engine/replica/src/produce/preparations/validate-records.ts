@@ -1,5 +1,5 @@
-// Validates the batches once, with the settings that the topic has when they arrive. Large compressed batches wait for the `ValidationQueue`,
-// and all later requests of the partition wait behind them.
+// Validates the batches once, with the settings that the topic has when they arrive. Large compressed batches
+// wait for the `ValidationQueue`, and all later requests of the partition wait behind them.
 
 import type { Failure } from '@tidemark/core';
 import { correctTimestamps, validateBatches, type ValidationRules } from '@tidemark/record';

@@ -1,4 +1,5 @@
-// The dialogs that add and remove a binding. The first and the last binding of a group change much more than the others.
+// The dialogs that add and remove a binding. The first and the last binding of a group change much more than
+// the others.
 
 import { useState } from 'preact/hooks';
 import { post, useQuery, type Input } from '../../api.ts';

@@ -14,7 +14,8 @@ import { DeleteOffsets, Skip } from './group-actions.tsx';
 export function Causes({ group }: { group: Group }) {
   const { gap, kind, groupId } = group;
   const [section, shown] = [useRef<HTMLElement>(null), useRef(group.causes)];
-  // A failing key is no cause while its job is tried again. That must not close the dialog that skips the job.
+  // A failing key is no cause while its job is tried again. That must not close the dialog that skips the
+  // job.
   const isSkipping =
     shown.current.some(({ record }) => record) && section.current?.querySelector('dialog[open]');
   if (!isSkipping) shown.current = group.causes;

@@ -21,7 +21,8 @@ export function Children({
   summary: NonNullable<JobDetails['children']>;
 }) {
   const query = useQuery('job/children', { name: queue, id, ...paging(), pageSize: 20 });
-  // The list knows only how children have ended. The summary has the current states of the first unfinished ones.
+  // The list knows only how children have ended. The summary has the current states of the first unfinished
+  // ones.
   const current = (child: Child) =>
     child.state === 'dead' || child.state === 'pending'
       ? summary.waitingFor.find((each) => each.queue === child.queue && each.id === child.id)

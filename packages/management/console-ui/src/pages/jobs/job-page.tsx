@@ -1,4 +1,5 @@
-// One job of a queue: why it waits, its data and result, and its attempts. Without the name of a queue, it searches all of them.
+// One job of a queue: why it waits, its data and result, and its attempts. Without the name of a queue, it
+// searches all of them.
 
 import type { Payload } from '@tidemark/console';
 import { useQuery, type Output } from '../../api.ts';

@@ -1,4 +1,5 @@
-// A line chart over time. Its legend has the latest values or the totals, or the values at the time that the pointer or the arrow keys have selected.
+// A line chart over time. Its legend has the latest values or the totals, or the values at the time that the
+// pointer or the arrow keys have selected.
 
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { formatTime } from '../../format.ts';

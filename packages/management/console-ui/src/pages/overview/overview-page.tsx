@@ -1,4 +1,5 @@
-// The first page: whether the cluster is healthy, and what it does. Each section loads on its own, so a dead broker delays only some of them.
+// The first page: whether the cluster is healthy, and what it does. Each section loads on its own, so a dead
+// broker delays only some of them.
 
 import { useQuery } from '../../api.ts';
 import { Loaded } from '../../components/feedback.tsx';

@@ -114,7 +114,10 @@ export class Plot {
     ];
   }
 
-  /** The second line is dashed, so that it differs by more than its color, and does not hide an equal first one. */
+  /**
+   * The second line is dashed, so that it differs by more than its color, and does not hide an equal first
+   * one.
+   */
   #line(at: number): uPlot.Series {
     const stroke = (): string => this.#color(at === 0 ? '--accent' : '--second-line');
     return {

@@ -1,4 +1,5 @@
-// Shows and changes the options of a queue. Only edited fields are sent, so a concurrent change of another option stays.
+// Shows and changes the options of a queue. Only edited fields are sent, so a concurrent change of another
+// option stays.
 
 import { useState } from 'preact/hooks';
 import { post, useQuery, type Output } from '../../api.ts';

@@ -1,4 +1,5 @@
-// Edits the bytes of a key, a value or a header as text or hex. What the user does not change keeps its bytes.
+// Edits the bytes of a key, a value or a header as text or hex. What the user does not change keeps its
+// bytes.
 
 import { SelectField, TextField } from '../../components/form.tsx';
 import { formatBytes } from '../../format.ts';

@@ -23,7 +23,8 @@ export function RecordPage() {
   const record = useQuery('record', address, Infinity);
   const formats = useQuery('records/formats', {}, Infinity).data?.formats ?? [];
   const origin = record.data?.deadLetterOf;
-  // A copy in the dead-letter topic would reach no worker, and one in a bound topic would reach the other queues again.
+  // A copy in the dead-letter topic would reach no worker, and one in a bound topic would reach the other
+  // queues again.
   const copyTarget = origin === undefined ? address.topic : '';
   return (
     <Page

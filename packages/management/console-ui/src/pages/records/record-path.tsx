@@ -1,4 +1,5 @@
-// The producer, transaction and replicas of a record, and its state in each group. It queries all groups, so it does not refresh by itself.
+// The producer, transaction and replicas of a record, and its state in each group. It queries all groups, so
+// it does not refresh by itself.
 
 import { useQuery, type Input, type Output } from '../../api.ts';
 import { Badge, Empty, ErrorNotice, Loaded, type Tone } from '../../components/feedback.tsx';

@@ -1,4 +1,5 @@
-// Adds new records to the newest page while the tab is visible. Each poll returns at most one page, however fast the topic grows.
+// Adds new records to the newest page while the tab is visible. Each poll returns at most one page, however
+// fast the topic grows.
 
 import type { ApiError } from '@tidemark/console';
 import { useEffect, useState } from 'preact/hooks';

@@ -1,4 +1,5 @@
-// Runs a search as a series of short requests, which pass any proxy and show progress. It pauses by itself, so that a forgotten tab ends its load.
+// Runs a search as a series of short requests, which pass any proxy and show progress. It pauses by itself,
+// so that a forgotten tab ends its load.
 
 import type { ApiError } from '@tidemark/console';
 import { useEffect, useRef, useState } from 'preact/hooks';

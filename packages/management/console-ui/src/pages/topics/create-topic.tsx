@@ -1,4 +1,5 @@
-// The dialog that creates a topic. The cluster validates the input and fills in its defaults before the user confirms.
+// The dialog that creates a topic. The cluster validates the input and fills in its defaults before the user
+// confirms.
 
 import { useState } from 'preact/hooks';
 import { post, useQuery } from '../../api.ts';

@@ -1,4 +1,5 @@
-// The dialogs that empty and delete a topic. Each keeps the ID that the topic had when it opened, so it cannot affect a later topic with that name.
+// The dialogs that empty and delete a topic. Each keeps the ID that the topic had when it opened, so it
+// cannot affect a later topic with that name.
 
 import { useState } from 'preact/hooks';
 import { post, useQuery, type Output, type Query } from '../../api.ts';

@@ -1,4 +1,5 @@
-// AlterConfigs, which replaces all overrides of Kafka's settings. Deprecated in Kafka in favor of IncrementalAlterConfigs, but still in use.
+// AlterConfigs, which replaces all overrides of Kafka's settings. Deprecated in Kafka in favor of
+// IncrementalAlterConfigs, but still in use.
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -1,5 +1,6 @@
-// AlterReplicaLogDirs (KIP-113). A broker has a single log directory, so every replica is already in the right place, or its directory does not
-// exist. kafka-reassign-partitions.sh names the directories when it rolls back a reassignment.
+// AlterReplicaLogDirs (KIP-113). A broker has a single log directory, so every replica is already in the
+// right place, or its directory does not exist. kafka-reassign-partitions.sh names the directories when it
+// rolls back a reassignment.
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -74,7 +74,10 @@ function configsOf({ name: topic, configs }: NewTopic): Record<string, string> {
   );
 }
 
-/** The configs of new topics are part of the response from version 5 on, if the client may describe them (KIP-525). */
+/**
+ * The configs of new topics are part of the response from version 5 on, if the client may describe them
+ * (KIP-525).
+ */
 async function configsIn({ run }: KafkaCall, results: readonly CreateTopicResult[]) {
   const created = results.filter(({ error }) => error == null).map(({ name = '' }) => name);
   const resources = created.map((resourceName) =>

@@ -1,5 +1,5 @@
-// ListConfigResources (KIP-1142). Topics, brokers and groups have configs; version 0 only requests client metrics, which Tidemark does not
-// have.
+// ListConfigResources (KIP-1142). Topics, brokers and groups have configs; version 0 only requests client
+// metrics, which Tidemark does not have.
 
 import { requests, groupsWithVisibleConfigs } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

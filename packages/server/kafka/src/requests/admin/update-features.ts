@@ -1,5 +1,5 @@
-// UpdateFeatures (KIP-584). Only Tidemark's `metadata.version` can change, and only upwards. Requests for other features can only confirm
-// their level.
+// UpdateFeatures (KIP-584). Only Tidemark's `metadata.version` can change, and only upwards. Requests for
+// other features can only confirm their level.
 
 import { requests, METADATA_FEATURE } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -134,7 +134,10 @@ interface DescribeRequest {
   readonly includeAuthorizedOperations: boolean;
 }
 
-/** Returns the handler that ConsumerGroupDescribe and ShareGroupDescribe have in common. `toResponse` converts one group. */
+/**
+ * Returns the handler that ConsumerGroupDescribe and ShareGroupDescribe have in common. `toResponse` converts
+ * one group.
+ */
 export const describeGroupsOfType = <Group>(
   type: 'consumer' | 'share',
   toResponse: (group: GroupDescription) => Group,

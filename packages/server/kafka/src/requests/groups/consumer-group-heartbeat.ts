@@ -1,7 +1,7 @@
 // ConsumerGroupHeartbeat, for the consumer protocol (KIP-848).
 //
-// Responses wait for a new assignment, as long as the client has no other request on the same connection. So members learn of changes at
-// once.
+// Responses wait for a new assignment, as long as the client has no other request on the same connection. So
+// members learn of changes at once.
 
 import { requests, configuredHeartbeatMs } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

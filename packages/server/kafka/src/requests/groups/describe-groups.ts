@@ -53,7 +53,8 @@ function descriptionResponse({ groupId = '', error, ...group }: GroupDescription
   const { state = '', protocolType = '', protocolName = '', members = [] } = group;
   // Before version 6, a group that does not exist is described as dead (KIP-1043).
   const isDead = error?.code === errorTable.GROUP_ID_NOT_FOUND.code;
-  // As in Kafka, the protocol and the subscriptions of members are only known when all members have an assignment.
+  // As in Kafka, the protocol and the subscriptions of members are only known when all members have an
+  // assignment.
   const isStable = state === 'Stable';
   return {
     errorCode: isDead && version < 6 ? 0 : errorCode(error),

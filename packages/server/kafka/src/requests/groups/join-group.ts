@@ -1,4 +1,5 @@
-// JoinGroup. Responses have no throttle time: kafka-python would take it for a lost connection and join again without end.
+// JoinGroup. Responses have no throttle time: kafka-python would take it for a lost connection and join again
+// without end.
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
@@ -58,7 +59,8 @@ export const joinGroupHandler = defineHandler(joinGroup, {
     if (version < 4 && joined.error?.name === 'MEMBER_ID_REQUIRED')
       joined = await join(joined.memberId ?? '');
     const { error, members = [], skipAssignment = false } = joined;
-    // Before version 9, a leader that must not compute an assignment is not told that it is the leader (KIP-814).
+    // Before version 9, a leader that must not compute an assignment is not told that it is the leader
+    // (KIP-814).
     const isHidden = skipAssignment && version < 9;
     return {
       errorCode: errorCode(error),

@@ -30,7 +30,10 @@ export const listGroups = defineApi({
   },
 });
 
-/** Filters ignore case and surrounding spaces. Clients may send states and types of group protocols that this broker does not have. */
+/**
+ * Filters ignore case and surrounding spaces. Clients may send states and types of group protocols that this
+ * broker does not have.
+ */
 const passes = (filter: readonly string[], value: string): boolean =>
   filter.length === 0 || filter.some((wanted) => wanted.trim().toLowerCase() === value.toLowerCase());
 

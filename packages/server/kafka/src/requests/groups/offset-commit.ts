@@ -1,4 +1,5 @@
-// OffsetCommit. Topics are identified by ID from version 10 on, before by name. Only versions up to 4 have a retention time (KIP-211).
+// OffsetCommit. Topics are identified by ID from version 10 on, before by name. Only versions up to 4 have a
+// retention time (KIP-211).
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -1,4 +1,5 @@
-// OffsetFetch. Since version 8, a request names several groups. Topics are identified by ID from version 10 on, before by name.
+// OffsetFetch. Since version 8, a request names several groups. Topics are identified by ID from version 10
+// on, before by name.
 
 import { checkDuplicates, requests } from '@tidemark/api';
 import { sleep } from '@tidemark/async';

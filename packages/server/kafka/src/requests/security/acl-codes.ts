@@ -1,5 +1,6 @@
-// Kafka's numbers for the fields of ACLs. Tidemark has the same names. An empty string stands for ANY in a filter. Names that Tidemark does
-// not support are passed on, because `api` rejects them with a list of the supported ones.
+// Kafka's numbers for the fields of ACLs. Tidemark has the same names. An empty string stands for ANY in a
+// filter. Names that Tidemark does not support are passed on, because `api` rejects them with a list of the
+// supported ones.
 
 import { aclOperations, aclPatternTypes, aclResourceTypes } from '@tidemark/core';
 import type { Acl, AclOutput } from '@tidemark/messages';

@@ -1,4 +1,5 @@
-// AlterUserScramCredentials (KIP-554). Clients send the salted password, from which the stored keys are computed.
+// AlterUserScramCredentials (KIP-554). Clients send the salted password, from which the stored keys are
+// computed.
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -1,5 +1,6 @@
-// Without an authorizer, Kafka rejects all ACL requests, and tools take success to mean that ACLs are enforced. Tidemark's own API still
-// accepts them, so that ACLs can be prepared before the authorizer is enabled.
+// Without an authorizer, Kafka rejects all ACL requests, and tools take success to mean that ACLs are
+// enforced. Tidemark's own API still accepts them, so that ACLs can be prepared before the authorizer is
+// enabled.
 
 import type { BrokerContext } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';

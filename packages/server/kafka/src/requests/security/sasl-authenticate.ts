@@ -1,4 +1,5 @@
-// SaslAuthenticate: one message of the exchange that SaslHandshake has started. After an error, the connection is closed.
+// SaslAuthenticate: one message of the exchange that SaslHandshake has started. After an error, the
+// connection is closed.
 
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable, TidemarkError } from '@tidemark/core';

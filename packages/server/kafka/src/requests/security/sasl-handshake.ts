@@ -1,4 +1,5 @@
-// SaslHandshake: selects the mechanism. The client then sends its messages in SaslAuthenticate requests, or bare after version 0.
+// SaslHandshake: selects the mechanism. The client then sends its messages in SaslAuthenticate requests, or
+// bare after version 0.
 
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';

@@ -53,7 +53,9 @@ const RENEW = TYPES.indexOf('SHARE_ACKNOWLEDGE_TYPE_RENEW');
 
 type Batch = Topic['partitions'][number]['acknowledgementBatches'][number];
 
-/** Batches are in order and do not overlap, and only a request with `isRenewAck` can renew locks (KIP-1222). */
+/**
+ * Batches are in order and do not overlap, and only a request with `isRenewAck` can renew locks (KIP-1222).
+ */
 const areValid = (batches: readonly Batch[], isRenewAck: boolean): boolean =>
   batches.every(
     ({ firstOffset, acknowledgeTypes }, at) =>
@@ -93,7 +95,9 @@ export function acknowledgedPartitions({
   return dedupeKeepingLast(named, partitionKey);
 }
 
-/** The member that has sent a request. Throws if the request has no IDs, or the client may not read the group. */
+/**
+ * The member that has sent a request. Throws if the request has no IDs, or the client may not read the group.
+ */
 export async function memberOf(
   call: KafkaCall,
   { groupId, memberId }: { readonly groupId: string | null; readonly memberId: string | null },

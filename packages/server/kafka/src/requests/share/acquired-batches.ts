@@ -1,4 +1,5 @@
-// `BatchSize` of ShareFetch: clients get their records in ranges of about this size, which end where a batch of the log ends.
+// `BatchSize` of ShareFetch: clients get their records in ranges of about this size, which end where a batch
+// of the log ends.
 
 import type { ShareFetchPartitionResponse } from '@tidemark/messages';
 import { batchLastOffset, batchSizeBytes } from '@tidemark/record';

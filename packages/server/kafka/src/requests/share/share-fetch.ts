@@ -1,5 +1,5 @@
-// ShareFetch. `ShareSessionCache` adds the partitions that the client has named in earlier requests of its session. Acknowledgements are
-// applied before records are fetched.
+// ShareFetch. `ShareSessionCache` adds the partitions that the client has named in earlier requests of its
+// session. Acknowledgements are applied before records are fetched.
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -1,4 +1,5 @@
-// AddPartitionsToTxn. Clients use versions up to 3. Versions 4 and later name several transactions; in Kafka, only brokers send them.
+// AddPartitionsToTxn. Clients use versions up to 3. Versions 4 and later name several transactions; in Kafka,
+// only brokers send them.
 
 import { requests, type AddedPartitions } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

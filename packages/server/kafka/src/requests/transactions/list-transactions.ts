@@ -1,5 +1,5 @@
-// ListTransactions. Unknown states are returned and do not match any transaction. Patterns (version 2) are not supported, because the regular
-// expression of a client could block the broker.
+// ListTransactions. Unknown states are returned and do not match any transaction. Patterns (version 2) are
+// not supported, because the regular expression of a client could block the broker.
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -25,7 +25,9 @@ export const listOffset = (name: string, timestamp: number, partitionIndex = 0):
     NOT_READY,
   );
 
-/** Defines the symbol `$id:NAME`. Segments neither roll nor expire, because the records have fixed timestamps. */
+/**
+ * Defines the symbol `$id:NAME`. Segments neither roll nor expire, because the records have fixed timestamps.
+ */
 export function createTopic(name: string, numPartitions = 1, settings: Record<string, string> = {}): Step[] {
   const configs = Object.entries({ 'retention.ms': '-1', 'segment.ms': String(100 * TIME), ...settings }).map(
     ([key, value]) => ({ name: key, value }),
@@ -115,7 +117,10 @@ export const syncRequest = (groupId: string, memberId: string) => ({
   assignments: [{ memberId, assignment: ASSIGNMENT }],
 });
 
-/** A classic group in generation 1 that waits for its assignment. A static member has the instance ID `instance`. */
+/**
+ * A classic group in generation 1 that waits for its assignment. A static member has the instance ID
+ * `instance`.
+ */
 export const joinGroup = (groupId: string, isStatic = false): Step =>
   isStatic
     ? step('JoinGroup', 5, { ...joinRequest(groupId), groupInstanceId: 'instance' })

@@ -38,7 +38,10 @@ const commitOffsets = [
 const transactional = steps.produceRequest('~t', steps.inTransaction(PRODUCER, 1), '~x');
 const withBatch = (batch: object) => ({ 'topicData.partitionData.records': [batch] });
 
-/** Those named `not added` are serial, because Kafka's error for them depends on the versions of other requests at the same time. */
+/**
+ * Those named `not added` are serial, because Kafka's error for them depends on the versions of other
+ * requests at the same time.
+ */
 export const transactionScenarios: readonly Scenario[] = [
   {
     api: 'InitProducerId',
