@@ -1,6 +1,7 @@
 // The lint configuration of the whole repository: the rules of ESLint's `recommended` and typescript-eslint's
 // `strictTypeChecked` presets, and our own. The import rules are generated from layers.js.
 import { folderOf, layers, packagesAbove } from './layers.js';
+import comments from './oxlint.comments.js';
 
 const packages = Object.keys(layers);
 const GLOBALS = ['AbortController', 'AbortSignal', 'URL', 'URLSearchParams', 'console', 'fetch', 'process'];
@@ -147,6 +148,7 @@ export default {
   categories: { correctness: 'error' },
   rules: {
     ...recommended,
+    ...comments.rules,
     'import/no-cycle': ['error', { ignoreTypes: false }],
     // Not in the presets. Tests sort only to compare two lists.
     'typescript/require-array-sort-compare': 'off',
