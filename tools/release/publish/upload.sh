@@ -37,7 +37,7 @@ exists() {
 
 # Stores and reads a record with lz4 and snappy, which shows that the native modules load on this architecture.
 test_image() {
-  docker run --rm --interactive --network none --entrypoint timeout "$1" 120 bash -e <<'SCRIPT'
+  docker run --rm --interactive --entrypoint timeout "$1" 120 bash -e <<'SCRIPT'
 tidemark server </dev/null &
 until bash /app/healthcheck.sh >/dev/null 2>&1; do kill -0 $!; sleep 1; done
 tidemark topic create check </dev/null
