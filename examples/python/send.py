@@ -25,4 +25,7 @@ def send(service, topic, key, value):
 if __name__ == "__main__":
     topic, key, value = sys.argv[1:]
     receipt = send(connect(), topic, key.encode(), value.encode())
-    print(f"stored in partition {receipt.partition} at offset {receipt.offset}")
+    if receipt.duplicate:  # The offset of a duplicate is usually unknown (-1).
+        print(f"stored in partition {receipt.partition} by an earlier attempt")
+    else:
+        print(f"stored in partition {receipt.partition} at offset {receipt.offset}")
