@@ -34,7 +34,9 @@ func run(args []string) error {
 	switch {
 	case len(args) == 4 && args[0] == "send":
 		receipt, err := send(ctx, service, args[1], []byte(args[2]), []byte(args[3]))
-		if err == nil {
+		if err == nil && receipt.Duplicate { // The offset of a duplicate is usually unknown (-1).
+			fmt.Printf("stored in partition %d by an earlier attempt\n", receipt.Partition)
+		} else if err == nil {
 			fmt.Printf("stored in partition %d at offset %d\n", receipt.Partition, receipt.Offset)
 		}
 		return err

@@ -25,7 +25,9 @@ public class Send {
     try (var connection = Connection.open()) {
       var record = NewRecord.newBuilder().setKey(copyFromUtf8(args[1])).setValue(copyFromUtf8(args[2]));
       var receipt = send(connection, args[0], record);
-      System.out.printf("stored in partition %d at offset %d%n", receipt.getPartition(), receipt.getOffset());
+      // The offset of a duplicate is usually unknown (-1).
+      var detail = receipt.getDuplicate() ? "by an earlier attempt" : "at offset " + receipt.getOffset();
+      System.out.printf("stored in partition %d %s%n", receipt.getPartition(), detail);
     }
   }
 }

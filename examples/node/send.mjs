@@ -20,6 +20,7 @@ function send(service, topic, key, value) {
 const [topic, key, value] = process.argv.slice(2);
 const service = connect();
 // Pass buffers, because a string in a bytes field would be read as Base64.
-const { partition, offset } = await send(service, topic, Buffer.from(key), Buffer.from(value));
-console.log(`stored in partition ${partition} at offset ${offset}`);
+const { partition, offset, duplicate } = await send(service, topic, Buffer.from(key), Buffer.from(value));
+// The offset of a duplicate is usually unknown (-1).
+console.log(`stored in partition ${partition}`, duplicate ? 'by an earlier attempt' : `at offset ${offset}`);
 service.close();

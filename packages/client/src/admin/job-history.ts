@@ -327,8 +327,8 @@ export class JobHistory {
       (isQueued ? this.#clock.wallMs() - job.ageMs : undefined);
     return {
       ...job,
-      // A `cancelled` event does not carry the number of attempts, so take the highest number among the job's
-      // events.
+      // A `cancelled` event has attempt 0 if the broker did not know the number, so take the highest number
+      // among the job's events.
       attempts: cancelled ? Math.max(...events.map(({ attempt }) => attempt)) : job.attempts,
       state: completed ? 'completed' : cancelled ? 'cancelled' : job.state,
       lastError: completed ? undefined : (job.lastError ?? (failures.at(-1)?.error || undefined)),

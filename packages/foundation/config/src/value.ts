@@ -50,7 +50,7 @@ export function formatSetting(spec: ConfigSpec, value: ConfigValue): string {
     : formatConfigValue(value, spec.type);
 }
 
-/** Describes the valid values, for example `Use a whole number from 0 to 2147483647 (bytes).` */
+/** Returns a sentence for error messages that tells the user which values the setting accepts. */
 export function describeValidValues(spec: ConfigSpec): string {
   switch (spec.type) {
     case 'boolean':

@@ -25,8 +25,9 @@ interface Block {
   /** Number of available records by level. */
   readonly available: number[];
   /**
-   * When the block's first record was written, in ms since the Unix epoch, or -1 if the block has no record
-   * yet.
+   * The approximate time at which the block's records were written, in ms since the Unix epoch, or -1 if it
+   * has no record yet. Blocks that are filled from the same read share the timestamp of that read's first
+   * record.
    */
   timestampMs: number;
   /** Cached number of batches that this block takes in the stored state. */

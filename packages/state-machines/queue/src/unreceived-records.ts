@@ -21,8 +21,8 @@ export function unreceivedRecords(
 ): readonly AcquiredRange[] {
   const inherited: AcquiredRange[] = [];
   for (const { id, ranges, isInherited, deadlineMs } of locks.ofMember(member)) {
-    // Leave an expired lock to `tick`, which flags its records as suspects and so allows a late
-    // acknowledgement. Releasing the records here would prevent both.
+    // Leave an expired lock to `tick`, which flags its records as possibly having crashed their member, and
+    // allows a late acknowledgement. Releasing the records here would prevent both.
     if (!isInherited || deadlineMs <= nowMs) continue;
     for (let at = 0; at < ranges.length; at += 2) {
       states.eachRun(ranges[at]!, ranges[at + 1]!, ({ first, last, state, lockOrDelay, count, flags }) => {

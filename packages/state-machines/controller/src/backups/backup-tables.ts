@@ -90,8 +90,9 @@ const restoredTailCodec = struct({
   scheduledEndOffset: offset,
 });
 /**
- * The last records of a restored partition, which can be newer than the backup. See `restored-tail.ts` in
- * `replica`.
+ * The offset range at the end of a restored partition in which records may be rolled back. Uploads of a
+ * tiered topic continue after a backup, so they can contain work that the restored cluster will repeat. See
+ * `restored-tail.ts` in `replica`.
  */
 export type RestoredTail = CodecValue<typeof restoredTailCodec>;
 
