@@ -135,7 +135,7 @@ pack: build ## Write the npm packages to dist/*.tgz
 	rm -rf dist
 	node tools/build/pack.js
 
-release-files: pack ## Also write the chart, compose files and protos to dist/release: ARGS='--registry ghcr.io/OWNER'
+release-files: pack ## Also write the chart, compose files and protos to dist/release: ARGS='--registry HOST/OWNER'
 	$(TSX) tools/release/publish/main.ts $(or $(NAME),write) $(ARGS)
 
 publish: pack ## Publish the packages that are not in the registry yet: ARGS=--dry-run

@@ -14,7 +14,7 @@ concurrency:
   group: publish-${{ github.ref }}
 
 env:
-  REGISTRY: ghcr.io/${{ github.repository_owner }}
+  REGISTRY: ${{ vars.REGISTRY }}
 
 jobs:
   files:
@@ -27,7 +27,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: make release-files ARGS="--registry $REGISTRY --tag $GITHUB_REF_NAME"
+      - run: make release-files ARGS="--registry ${REGISTRY:?set this variable of the repository} --tag $GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
           name: dist
@@ -55,7 +55,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+      - run: docker login "${REGISTRY%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
       - run: tools/release/publish/upload.sh image
@@ -75,10 +75,10 @@ jobs:
         with:
           name: dist
           path: dist
-      - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+      - run: docker login "${REGISTRY%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
-      - run: helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+      - run: helm registry login "${REGISTRY%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
       - run: tools/release/publish/upload.sh manifest
@@ -97,12 +97,14 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-          registry-url: https://registry.npmjs.org
       - uses: actions/download-artifact@v5
         with:
           name: dist
           path: dist
-      - run: tools/release/publish/upload.sh npm
+      - run: |
+          registry=$(npm config get registry)
+          npm config set "${registry#https:}:_authToken" "$NODE_AUTH_TOKEN"
+          tools/release/publish/upload.sh npm
         env:
           NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
 

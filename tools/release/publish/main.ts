@@ -9,9 +9,7 @@ const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const scenario = defineScenario({
   summary: 'Write the chart, the compose files and the public protos of a release (needs Helm)',
   options: {
-    registry: option
-      .text('prefix', 'the image is PREFIX/tidemark, for example with ghcr.io/OWNER')
-      .required(),
+    registry: option.text('prefix', 'the image is PREFIX/tidemark, for example with HOST/OWNER').required(),
     tag: option.text('name', 'fail unless this git tag fits the version and the changelog'),
   },
   run({ registry, tag }, { folder }) {

@@ -10,7 +10,7 @@ const COMPOSE_FILES = ['docker-compose.yml', 'docker-compose.separate.yml'];
 
 export interface Release {
   readonly version: string;
-  /** The name of the image without a tag, such as `ghcr.io/owner/tidemark`. */
+  /** The name of the image without a tag, such as `HOST/owner/tidemark`. */
   readonly image: string;
 }
 

@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../../.."
 
 usage() {
-  echo 'usage: REGISTRY=ghcr.io/OWNER upload.sh image|manifest|chart|npm|github [--dry-run]' >&2
+  echo 'usage: REGISTRY=HOST/OWNER upload.sh image|manifest|chart|npm|github [--dry-run]' >&2
   exit 2
 }
 [[ -n ${REGISTRY:-} && ($# == 1 || ($# == 2 && $2 == --dry-run)) ]] || usage
