@@ -194,8 +194,6 @@ export interface ReplicaInfo extends TopicPartition {
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly logEndOffset: number;
-  /** How many records the replica is behind the leader; 0 for the leader. */
-  readonly lag: number;
   /** The size of the replica on its broker's disk. */
   readonly sizeBytes: number;
   readonly segmentCount: number;

@@ -21,7 +21,6 @@ const described = (
     logStartOffset: 0,
     highWatermark: end,
     logEndOffset: end,
-    lag: 0,
     sizeBytes: 1,
     segmentCount: 1,
     damage: '',

@@ -133,7 +133,6 @@ describe('AdminService', () => {
       highWatermark: 2,
       logEndOffset: 2,
       flushedOffset: 2,
-      lag: 0,
       sizeBytes: batch.length,
       segmentCount: 1,
     });

@@ -4718,7 +4718,6 @@ export interface ReplicaDescription {
   'logStartOffset'?: (number);
   'highWatermark'?: (number);
   'logEndOffset'?: (number);
-  'lag'?: (number);
   'sizeBytes'?: (number);
   'segmentCount'?: (number);
   'flushedOffset'?: (number);
@@ -4742,7 +4741,6 @@ export interface ReplicaDescriptionOutput {
   'logStartOffset': (number);
   'highWatermark': (number);
   'logEndOffset': (number);
-  'lag': (number);
   'sizeBytes': (number);
   'segmentCount': (number);
   'flushedOffset': (number);

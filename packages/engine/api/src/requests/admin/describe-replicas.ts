@@ -37,7 +37,6 @@ export const describeReplicas = defineRequest({
       logStartOffset: each.logStartOffset,
       highWatermark: each.highWatermark,
       logEndOffset: each.logEndOffset,
-      lag: each.isLeader ? 0 : Math.max(0, each.highWatermark - each.logEndOffset),
       sizeBytes: each.sizeBytes,
       segmentCount: each.segmentCount,
       flushedOffset: each.flushedOffset,

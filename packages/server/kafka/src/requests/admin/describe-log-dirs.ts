@@ -51,10 +51,10 @@ export const describeLogDirsHandler = defineHandler(describeLogDirs, {
         ({ topic = '', partition = 0, error }) => error == null && isRequested(topic, partition),
       ),
       ({ topic = '' }) => topic,
-      ({ partition = 0, sizeBytes = 0, lag = 0 }) => ({
+      ({ partition = 0, sizeBytes = 0, highWatermark = 0, logEndOffset = 0 }) => ({
         partitionIndex: partition,
         partitionSize: sizeBytes,
-        offsetLag: lag,
+        offsetLag: Math.max(0, highWatermark - logEndOffset),
         isFutureKey: false,
       }),
     );
