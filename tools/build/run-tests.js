@@ -7,15 +7,20 @@
 //   node tools/build/run-tests.js --fast                    like the first form, with only the tests on a simulated clock
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { lookupFiles } from 'mocha/lib/cli/lookup-files.js';
 import { isExtendedFile } from './extended-files.js';
 import { runInTestProcess } from './test-process.js';
+import { precompile } from './typescript-hooks.js';
 
 /**
  * These patterns are not in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`.
  */
 const ALL = ['{packages,packages/*,tools}/*/test/**/*.test.ts', 'test/integration/**/*.test.ts'];
+/** The sources that nearly every test process loads. */
+const SOURCES =
+  '{packages/{client,{foundation,state-machines,engine,server}/*},tools/simulation}/src/**/*.ts';
 const SIMULATED =
   '{packages/*,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,tiering,coordinators,delivery,node,simulation}/test/**/*.test.ts';
 /**
@@ -48,6 +53,8 @@ const NODE_OPTIONS = [
   '--max-semi-space-size=64',
   '--initial-old-space-size=512',
   '--no-flush-bytecode',
+  // Short tests do not repay the time that the optimizing compiler spends on inlining.
+  ...(flags.extended ? [] : ['--no-turbo-inlining']),
 ];
 /** These tests wait for about half of the time, so two processes and one simulation fill two cores. */
 const REAL_TIME_PROCESSES = 2;
@@ -108,6 +115,7 @@ async function allTests(patterns) {
     timeout: mocha.timeout,
     killSignal: 'SIGKILL',
   });
+  await precompile([...filesOf([SOURCES]), ...files].map((file) => resolve(file)));
   const workInRealTime = () => bundled.then(() => work(() => real.shift() ?? simulated.pop()));
   await Promise.all([
     ...Array.from({ length: REAL_TIME_PROCESSES }, workInRealTime),

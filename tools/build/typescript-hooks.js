@@ -3,29 +3,45 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { transformSync, version } from 'esbuild';
+import { transform, transformSync, version } from 'esbuild';
 
 const OPTIONS = { loader: 'ts', target: 'es2023', sourcemap: 'inline', sourcesContent: false };
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/tidemark-tests/', import.meta.url));
 mkdirSync(CACHE, { recursive: true });
 
+/** Returns the source of a file, the options for esbuild, and the path of the result in the cache. */
+function locate(path) {
+  const options = { ...OPTIONS, sourcefile: path };
+  const source = readFileSync(path);
+  const hash = createHash('sha256')
+    .update(JSON.stringify([version, options]))
+    .update(source);
+  return { source, options, cached: CACHE + hash.digest('hex') };
+}
+
+function store(cached, { code }) {
+  // Other processes must not read a partly written file.
+  const temporary = `${cached}.${process.pid}`;
+  writeFileSync(temporary, code);
+  renameSync(temporary, cached);
+}
+
+/**
+ * Fills the cache for these absolute paths. Otherwise, all test processes would translate the same files at
+ * the same time, and each would wait for one file after the other.
+ */
+export async function precompile(paths) {
+  const missing = paths.map(locate).filter(({ cached }) => !existsSync(cached));
+  await Promise.all(
+    missing.map(async ({ source, options, cached }) => store(cached, await transform(source, options))),
+  );
+}
+
 /** Works both in the thread of `register` and with `registerHooks`. */
 export function load(url, context, nextLoad) {
   if (!url.startsWith('file:') || !url.endsWith('.ts')) return nextLoad(url, context);
-  const options = { ...OPTIONS, sourcefile: fileURLToPath(url) };
-  const source = readFileSync(options.sourcefile);
-  const cached =
-    CACHE +
-    createHash('sha256')
-      .update(JSON.stringify([version, options]))
-      .update(source)
-      .digest('hex');
-  if (!existsSync(cached)) {
-    // Other processes must not read a partly written file.
-    const temporary = `${cached}.${process.pid}`;
-    writeFileSync(temporary, transformSync(source, options).code);
-    renameSync(temporary, cached);
-  }
+  const { source, options, cached } = locate(fileURLToPath(url));
+  if (!existsSync(cached)) store(cached, transformSync(source, options));
   return { format: 'module', source: readFileSync(cached, 'utf8'), shortCircuit: true };
 }
 
