@@ -69,7 +69,10 @@ export class Connections {
     return new Connections(this.#options);
   }
 
-  /** See `Connection.isMonitored`. False for an address that was not used yet. */
+  /**
+   * Whether this client runs inside a broker that ends calls to fenced peers, so that idle streams need no
+   * probes. False for an address that was not used yet.
+   */
   isMonitored(address: string): boolean {
     return this.#connections.get(address)?.isMonitored === true;
   }
