@@ -2,6 +2,8 @@
 import { expect } from 'chai';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import { connect, Postpone } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
+import { eventually, until } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
 const topic = 'jobs';
@@ -34,7 +36,6 @@ describe('a thinned log @extended', () => {
       settings: {
         listeners: 'CLIENT://127.0.0.1:0,KAFKA://127.0.0.1:0,HTTP://127.0.0.1:0',
         'log.retention.check.interval.ms': '100',
-        'log.retention.bytes': '0',
         'group.initial.rebalance.delay.ms': '0',
       },
     });
@@ -43,6 +44,7 @@ describe('a thinned log @extended', () => {
 
   it('gives kafkajs the old jobs, across gaps, partial batches and empty ones', async () => {
     const tidemark = connect(server.address);
+    const admin = new Admin({ brokers: [server.address] });
     const kafka = new Kafka({ brokers: [server.listeners.KAFKA!], logLevel: logLevel.NOTHING });
     const producer = kafka.producer();
     try {
@@ -58,13 +60,25 @@ describe('a thinned log @extended', () => {
         const messages = jobs.map((job) => ({ value: JSON.stringify(job) }));
         await producer.send({ topic, messages, compression: CompressionTypes.GZIP });
       }
-      queue.process(({ data }) => (data === 'done' ? Promise.resolve() : Promise.reject(new Postpone('1h'))));
-      let offsets = await readOffsets(kafka, 'first');
-      for (let count = 0; offsets.length > 3; count++) offsets = await readOffsets(kafka, `later-${count}`);
-      expect(offsets).to.deep.equal([0, 3, 9]);
+      const worker = queue.process(({ data }) =>
+        data === 'done' ? Promise.resolve() : Promise.reject(new Postpone('1h')),
+      );
+      await until(async () => (await queue.counts()).delayed === 3);
+      await worker.close();
+      // Retention begins only now. A pass while the worker runs could leave a few finished jobs behind, which
+      // would not be worth another pass.
+      await admin.configs.alter({
+        resource: { type: 'topic', name: topic },
+        changes: { 'retention.bytes': '0' },
+      });
+      let reads = 0;
+      await eventually('only the old jobs', async () => {
+        expect(await readOffsets(kafka, `reader-${reads++}`)).to.deep.equal([0, 3, 9]);
+        return true;
+      });
     } finally {
       await producer.disconnect();
-      await tidemark.close();
+      await Promise.all([tidemark.close(), admin.close()]);
     }
   });
 });
