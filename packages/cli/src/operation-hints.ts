@@ -73,7 +73,7 @@ export function operationErrorHint(problem: OperationProblem): Advice {
       );
     case 'no-dead-letter-topic':
       return notFound(
-        `set one with \`tidemark group alter ${problem.groupId} --set errors.deadletterqueue.topic.name=TOPIC\``,
+        `for a share group, set one with \`tidemark group alter ${problem.groupId} --set errors.deadletterqueue.topic.name=TOPIC\`; for topic.process, read the topic ${problem.groupId}-dead`,
       );
     case 'unknown-dead-letter':
       return notFound(`list them with \`tidemark dlq list ${problem.groupId}\``);
