@@ -385,9 +385,9 @@ export class GroupCalls {
   }
 
   /**
-   * Selects the records that a group gets from a topic, starting with those that are written afterwards.
-   * Requires READ on the group and on the topic, and a leader for each partition. See docs/guides/routing.md
-   * for the rules.
+   * Selects the records that a group gets from a topic. The binding applies to records written after this
+   * call. Requires READ on the group and on the topic, and a leader for each partition. See
+   * docs/guides/routing.md for the rules.
    *
    * Resolves with false if the group already had these bindings. The group need not exist. Rejects with
    * UNKNOWN_TOPIC_OR_PARTITION, with INVALID_REQUEST for an invalid binding or an empty list, and with

@@ -214,8 +214,8 @@ export class ConsumerMembership implements GroupMembership {
   }
 
   /**
-   * Returns the partitions to report as owned: those that the consumer holds, plus assigned partitions that
-   * it may start reading at any moment.
+   * Returns the partitions to report as owned: the consumer's current partitions, plus assigned partitions
+   * that it may start reading at any moment.
    */
   #claimed(): readonly TopicPartition[] {
     const owned = this.#options.holder.owned();

@@ -31,7 +31,7 @@ import { PreparedTransactionEnded } from './transaction-errors.ts';
 const POLL = { firstMs: 10_000, maxMs: 10_000 };
 /**
  * Maximum number of concurrent `onPreparedTransaction` calls. The limit protects the application's database,
- * which accepts only so many connections.
+ * which accepts a limited number of connections.
  */
 const MAX_CALLBACKS = 10;
 

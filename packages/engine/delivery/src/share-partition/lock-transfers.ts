@@ -136,7 +136,7 @@ export class LockTransfers {
     // 2. The worker gives up, resumes with stream 2, and gets more jobs.
     // 3. The request of stream 1 arrives here.
     //
-    // That request does not list the new jobs, so applying it would release them while they run.
+    // The delayed request does not list the new jobs, so applying it would release them while they run.
     if (others.some((other) => isLaterStream(other, member))) return FENCED;
     this.#current.set(worker.ownerId, { member, sinceMs: time.nowMs });
     state.usedAtMs = time.nowMs;

@@ -47,7 +47,7 @@ export class EventLoopBudget {
     this.#bytes += bytes;
     if (this.#workedMs < TURN_MS && this.#bytes < CHUNKS_PER_TURN * this.#chunkBytes) return workedMs;
     // The counters are reset only after a pause, so they include work from earlier turns of the event loop.
-    // That causes a few needless pauses, but avoids setting a timer in every turn.
+    // Counting that work causes a few needless pauses, but avoids setting a timer in every turn.
     this.#pause ??= new Promise((resolve) => {
       this.#clock.setTimer(0, () => {
         this.#bytes = 0;

@@ -1,5 +1,5 @@
 // Settings of single groups, as in Kafka: overrides of broker settings, and settings that only groups have.
-// They belong to the ID of the group. It need not exist, and they stay when it is deleted.
+// The settings belong to the group ID, so they can be set before the group exists and outlast its deletion.
 
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from '../broker/broker-configs.ts';
 import { Config, configTable, type ConfigSetting } from '../config.ts';

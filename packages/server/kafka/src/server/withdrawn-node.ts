@@ -1,6 +1,6 @@
 // Decides how a node treats Kafka requests while it has withdrawn from the cluster because its disk hangs.
-// Its metadata is frozen, so it must not describe the cluster. It closes the connection instead, after which
-// clients use another broker.
+// The node's metadata is frozen, so the node must not describe the cluster. It closes the connection instead,
+// after which clients use another broker.
 //
 // Requests of group members are the exception and get NOT_COORDINATOR. After a closed connection, kafkajs
 // would keep trying the same coordinator until its retries are used up. It would then join as a new member,

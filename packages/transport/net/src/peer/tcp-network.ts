@@ -194,8 +194,8 @@ export class TcpNetwork implements Network {
       // The bulk lane is flushed without waiting for the end of the event loop's turn, because fetch sessions
       // have already batched their messages for that turn.
       schedule: lane === 'bulk' ? (own) => process.nextTick(() => own.flush()) : this.#schedule,
-      // Refusals of direct links are not reported. A direct link may lead to an address other than the node's
-      // known one, so a refusal does not show that the node is down.
+      // Refused connections of direct links are not reported. A direct link may lead to an address other than
+      // the node's known one, so ECONNREFUSED does not show that the node is down.
       onRefused: lane === 'direct' ? () => undefined : () => this.#refusalListener?.(to),
     });
     this.#links[lane].set(to, link);
