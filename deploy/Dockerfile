@@ -58,6 +58,9 @@ ENV NODE_ENV=production \
 # Large buffers go back to the system when they are freed. See docs/operations/memory.md.
 ENV MALLOC_MMAP_THRESHOLD_=2097152 \
     MALLOC_TRIM_THRESHOLD_=33554432
+# `tidemark cluster init` writes this name into the compose files. The variable lacks the prefix TIDEMARK_, because it is not a setting.
+ARG IMAGE=tidemark:local
+ENV IMAGE_OF_TIDEMARK=${IMAGE}
 # 9290: clients, 9291: other nodes, 9292: metrics and health. If `listeners` has CONSOLE and KAFKA, 9293: the console, 9092: Kafka clients
 EXPOSE 9290 9291 9292 9293 9092
 STOPSIGNAL SIGTERM

@@ -69,6 +69,11 @@ describe('the files of a cluster on several hosts', () => {
     expect(snapshot()).to.deep.equal(before);
   }
 
+  it('name the image in which the command runs', async () => {
+    await cluster('init --hosts a,b,c', 0, { IMAGE_OF_TIDEMARK: 'example.com/tidemark:1' });
+    expect(compose('b').services.node.image).to.equal('example.com/tidemark:1');
+  });
+
   it('require TLS and a login on every port that other machines reach', async () => {
     await cluster('init --hosts a,b,c');
     const settings = config('b');

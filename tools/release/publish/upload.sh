@@ -36,8 +36,11 @@ exists() {
 }
 
 # Stores and reads a record with lz4 and snappy, which shows that the native modules load on this architecture.
+# Also checks that the compose files of a new cluster name the published image.
 test_image() {
-  docker run --rm --interactive --entrypoint timeout "$1" 120 bash -e <<'SCRIPT'
+  docker run --rm --interactive --entrypoint timeout "$1" 120 bash -es "$image" <<'SCRIPT'
+tidemark cluster init --hosts a,b,c --dir /tmp/cluster </dev/null >/dev/null
+grep -F "$1" /tmp/cluster/hosts/a/compose.yaml
 tidemark server </dev/null &
 until bash /app/healthcheck.sh >/dev/null 2>&1; do kill -0 $!; sleep 1; done
 tidemark topic create check </dev/null
@@ -50,7 +53,7 @@ case $1 in
 image)
   native=$image-$(docker version --format '{{.Server.Arch}}')
   if exists docker buildx imagetools inspect "$native"; then exit 0; fi
-  docker build --file deploy/Dockerfile --tag "$native" --build-arg "VERSION=$version" \
+  docker build --file deploy/Dockerfile --tag "$native" --build-arg "IMAGE=$image" --build-arg "VERSION=$version" \
     --build-arg "REVISION=$(git rev-parse HEAD)" --build-arg "CREATED=$(git log -1 --format=%cI)" .
   test_image "$native"
   publish docker push "$native"

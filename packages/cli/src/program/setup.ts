@@ -21,6 +21,8 @@ const withFolderOptions = (command: Command): Command =>
     );
 
 export function declareSetupCommands(host: ProgramHost, cluster: Command): void {
+  // A container cannot look up the name of its image, so deploy/Dockerfile stores it in this variable.
+  const ownImage = host.io.environment['IMAGE_OF_TIDEMARK'] ?? 'tidemark:local';
   const init = cluster
     .command('init')
     .description('Write compose files, certificates and a profile for a secure cluster on several hosts')
@@ -28,7 +30,7 @@ export function declareSetupCommands(host: ProgramHost, cluster: Command): void 
       '--hosts <host,...>',
       'three or more DNS names or IPv4 addresses that clients and nodes reach',
     )
-    .option('--image <name>', 'the image that the hosts run', 'tidemark:local')
+    .option('--image <name>', 'the image that the hosts run', ownImage)
     .addOption(
       new Option(
         '--alt-names <name,...>',
