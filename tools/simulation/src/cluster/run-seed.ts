@@ -108,6 +108,12 @@ const SLICE_MS = 20;
 const MAX_SAFETY_MS = 120_000;
 /** Time within which the cluster must recover after all faults have ended. */
 export const HEALING_MS = 30_000;
+/**
+ * A Kafka consumer that reads its backlog from the object store may exceed `HEALING_MS`, as long as it
+ * advances within this time. The simulated caches can be so small that each batch needs a dozen downloads, so
+ * no fixed time is enough for every backlog.
+ */
+const REMOTE_READ_MS = 5_000;
 /** A trial takes about 10,000 events. */
 const TRIAL_ONE_IN = 4;
 /**
@@ -290,7 +296,8 @@ class SeedRun {
     prng: SimPrng,
   ): Promise<void> {
     const { clock, violations } = this.#world;
-    const endMs = clock.monotonicMs() + HEALING_MS;
+    const healedMs = clock.monotonicMs();
+    let endMs = healedMs + HEALING_MS;
     const probe = new Probe(this.#world, this.#history, prng);
     for (;;) {
       await clock.advance(SLICE_MS);
@@ -312,8 +319,9 @@ class SeedRun {
       // Check this last: if nothing else is missing, compaction or retention has failed to remove records.
       const missing = others ?? upkeep?.missing ?? this.#tiering?.leftover;
       if (missing === undefined) break;
+      if (missing === kafka?.missing) endMs = Math.max(endMs, kafka.lastRemoteReadMs + REMOTE_READ_MS);
       if (clock.monotonicMs() < endMs) continue;
-      const what = `${HEALING_MS} ms after all faults ended, the run still waits for: ${missing}`;
+      const what = `${Math.round(endMs - healedMs)} ms after all faults ended, the run still waits for: ${missing}`;
       violations.report(
         others === undefined ? 'removed-record-kept' : 'liveness',
         `${what}; ${records.describe()}; ${this.#describe()}`,

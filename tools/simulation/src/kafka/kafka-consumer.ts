@@ -89,6 +89,8 @@ export class KafkaConsumer {
   #faultsStopped = false;
   #isStopped = false;
   lastError = 'none';
+  /** The monotonic time at which the consumer last advanced over records that only the object store has. */
+  lastRemoteReadMs = -Infinity;
 
   constructor(client: KafkaClient, options: ConsumerOptions) {
     this.#client = client;
@@ -160,6 +162,8 @@ export class KafkaConsumer {
           .find(({ partitionIndex }) => partitionIndex === position.partition);
         return this.#take(position, result);
       });
+      if (positions.some((each) => this.position(each) > each.offset && this.#neededDownload(broker, each)))
+        this.lastRemoteReadMs = client.world.clock.monotonicMs();
       // A partition that waits for a download is passed over on purpose.
       if (client.world.objectStore.requests.get === 0) source.fairness.response(progressList);
       const hasLeftBacklog = progressList.some(

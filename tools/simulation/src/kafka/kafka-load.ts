@@ -119,6 +119,11 @@ export class KafkaLoad {
     this.#auditor?.stopFaults();
   }
 
+  /** The latest {@link KafkaConsumer.lastRemoteReadMs} of the consumers. */
+  get lastRemoteReadMs(): number {
+    return Math.max(...this.#consumers.map((consumer) => consumer.lastRemoteReadMs));
+  }
+
   get missing(): string | undefined {
     for (const { missing } of [...this.#producers, ...this.#transactors])
       if (missing !== undefined) return missing;
