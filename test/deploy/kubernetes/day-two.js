@@ -1,6 +1,7 @@
 // What operators do to a running release. Each step checks its own effect; the scenario checks the clients.
 import assert from 'node:assert/strict';
 import { run } from '../compose/steps.js';
+import { CERTIFICATE_DAYS } from './release.js';
 
 const DAY_MS = 86_400_000;
 
@@ -99,12 +100,13 @@ export async function loseVolumes({ release }) {
 
 export async function renewCertificate({ release, authority, hostIps }) {
   const before = await release.containerIds();
-  await release.storeCertificate(authority, hostIps, 20);
+  const formerExpiryMs = Date.now() + CERTIFICATE_DAYS * DAY_MS;
+  await release.storeCertificate(authority, hostIps, CERTIFICATE_DAYS + 1);
   for (const { metadata } of await release.pods()) {
     await release.until('the new expiry on all listeners', async () => {
       const page = await release.page(metadata.name, 9292, '/metrics');
       const samples = [...page.matchAll(/^tidemark_certificate_expiry_timestamp_seconds\S+ (\d+)/gm)];
-      return samples.length > 0 && samples.every(([, time]) => time * 1_000 > Date.now() + 19 * DAY_MS);
+      return samples.length > 0 && samples.every(([, time]) => time * 1_000 > formerExpiryMs);
     });
   }
   assert.deepEqual(await release.containerIds(), before);

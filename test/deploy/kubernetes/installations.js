@@ -6,7 +6,7 @@ import { readAll } from '../compose/load.js';
 import { pause, REPOSITORY, run } from '../compose/steps.js';
 import { KafkaClient, PARTITIONS, saslConfig, startInsideClient, startOutsideClient } from './clients.js';
 import { upgrade } from './day-two.js';
-import { Release } from './release.js';
+import { CERTIFICATE_DAYS, Release } from './release.js';
 
 const topics = [
   { name: 'load-inside', partitions: PARTITIONS },
@@ -51,7 +51,7 @@ async function replaceRelease(test, suffix, values) {
   await release.createNamespace();
   test.release = release;
   if (values.tls !== undefined) {
-    await release.storeCertificate(test.authority, test.hostIps, 10);
+    await release.storeCertificate(test.authority, test.hostIps, CERTIFICATE_DAYS);
     await release.apply('Secret', 'users', { stringData: { app: test.password } });
   }
   return release;

@@ -3,6 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY, run, until } from '../compose/steps.js';
 
+/** The lifetime of the first certificate. The health check would warn about 21 days or fewer. */
+export const CERTIFICATE_DAYS = 25;
+
 export class Release {
   #signal;
 
