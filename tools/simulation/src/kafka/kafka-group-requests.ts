@@ -42,6 +42,7 @@ const expected: Readonly<Record<RequestName, readonly ErrorName[]>> = {
 };
 
 export class KafkaGroupRequests implements GroupRequests {
+  readonly canArriveLate = true;
   readonly #client: KafkaClient;
   readonly #options: GroupClientOptions;
   #coordinator: number | undefined;

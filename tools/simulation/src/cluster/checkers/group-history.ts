@@ -4,8 +4,10 @@
 import { type ReportViolation } from './violations.ts';
 
 interface PartitionOffsets {
-  /** The highest offset that was sent. */
-  sent: number;
+  /** The generation in which each offset was sent. The index is the offset. */
+  readonly sentIn: number[];
+  /** The offsets that were passed to `mayArriveLate`. */
+  readonly late: Set<number>;
   /** By generation: the highest offset known to be committed, because it was acknowledged or fetched. */
   readonly certain: Map<number, number>;
 }
@@ -48,8 +50,20 @@ export class GroupHistory {
   }
 
   /** Returns the offset for the next commit. Call this before sending it. */
-  sending(group: string, partition: number): number {
-    return ++this.#of(group, partition).sent;
+  sending(group: string, partition: number, generation: number): number {
+    return this.#of(group, partition).sentIn.push(generation) - 1;
+  }
+
+  /**
+   * Records that a commit got no response and may still be in the network. It can then replace a later commit
+   * of its generation:
+   *
+   * 1. The commit of 37 is delayed, so the member times out and opens another connection.
+   * 2. The member commits 38 on the new connection, and the coordinator acknowledges that.
+   * 3. The commit of 37 arrives. OffsetCommit has no sequence number, so it looks like an intended rewind.
+   */
+  mayArriveLate(group: string, partition: number, offset: number): void {
+    this.#of(group, partition).late.add(offset);
   }
 
   /** `reportedBefore`: the value of `newestReported` when the commit was sent. */
@@ -84,8 +98,10 @@ export class GroupHistory {
 
   /** `floorBefore`: the value of `floor` when the fetch was sent. -1: no offset. */
   fetched(group: string, partition: number, offset: number, generation: number, floorBefore: number): void {
-    const { sent } = this.#of(group, partition);
-    if (offset < floorBefore || offset > sent) {
+    const { sentIn, late } = this.#of(group, partition);
+    const sent = sentIn.length - 1;
+    const mayBeOvertaken = late.has(offset) && sentIn[offset] === sentIn[floorBefore];
+    if ((offset < floorBefore && !mayBeOvertaken) || offset > sent) {
       this.#report(
         'group-offset-lost',
         `group ${group}, partition ${partition}: fetched the committed offset ${offset}, expected ${floorBefore} to ${sent}`,
@@ -103,7 +119,7 @@ export class GroupHistory {
     const key = `${group} ${partition}`;
     let found = this.#offsets.get(key);
     if (found === undefined) {
-      found = { sent: -1, certain: new Map() };
+      found = { sentIn: [], late: new Set(), certain: new Map() };
       this.#offsets.set(key, found);
     }
     return found;

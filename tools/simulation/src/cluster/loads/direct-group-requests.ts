@@ -21,6 +21,7 @@ import { leaderOf } from './record-client.ts';
 const MAX_DELAY_MS = 3;
 
 export class DirectGroupRequests implements GroupRequests {
+  readonly canArriveLate = false;
   readonly #world: SimWorld;
   readonly #options: GroupClientOptions;
   readonly #prng: SimPrng;

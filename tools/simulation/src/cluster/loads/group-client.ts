@@ -178,10 +178,13 @@ export class GroupClient {
   async #commit(partition: number): Promise<void> {
     const { group } = this.#options;
     const generation = this.#generation;
-    const offset = this.#history.sending(group, partition);
+    const offset = this.#history.sending(group, partition, generation);
     const reportedBefore = this.#history.newestReported(group);
     const response = await this.#requests.commitOffset(this.#member, partition, offset);
-    if (response === undefined) return;
+    if (response === undefined) {
+      if (this.#requests.canArriveLate) this.#history.mayArriveLate(group, partition, offset);
+      return;
+    }
     if (response.error !== undefined) this.#onRejected(response.error);
     else this.#history.acknowledged(group, partition, offset, generation, reportedBefore);
   }

@@ -20,6 +20,8 @@ export interface JoinResult extends Member {
 }
 
 export interface GroupRequests {
+  /** Whether a request that has timed out can reach the broker after the next request. */
+  readonly canArriveLate: boolean;
   join(memberId: string): Promise<GroupResponse<JoinResult>>;
   sync(
     member: Member,
