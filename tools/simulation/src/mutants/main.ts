@@ -42,8 +42,8 @@ interface Verdict {
   readonly hung: number;
   readonly seeds: number;
   readonly seconds: number;
-  /** Reports by other checkers. */
-  readonly others: ReadonlyMap<CheckerName, number>;
+  /** The seeds that other checkers have reported. Such a seed may fail without the mutant, too. */
+  readonly others: ReadonlyMap<CheckerName, readonly number[]>;
 }
 
 async function evaluate(
@@ -54,7 +54,7 @@ async function evaluate(
   let done = 0;
   let used = 0;
   let hung = 0;
-  const others = new Map<CheckerName, number>();
+  const others = new Map<CheckerName, number[]>();
   const job = {
     twice: false,
     shrink: false,
@@ -75,7 +75,7 @@ async function evaluate(
     if (violation === undefined) return true;
     const { checker } = violation;
     if (!mutant.expected.includes(checker)) {
-      others.set(checker, (others.get(checker) ?? 0) + 1);
+      others.set(checker, [...(others.get(checker) ?? []), seed]);
       return true;
     }
     caught ??= { seed, checker };
@@ -129,8 +129,8 @@ async function main(): Promise<void> {
     else if (hung > 0) endless++;
     const checker = caught?.checker ?? (hung > 0 ? 'does not finish' : 'none');
     row(mutant.name, `${caught?.seed ?? '-'}`, checker, `${seeds}`, seconds.toFixed(1));
-    for (const [checker, times] of others)
-      process.stdout.write(`    ${checker} in ${times} seeds, not counted\n`);
+    for (const [checker, reported] of others)
+      process.stdout.write(`    ${checker} in seeds ${reported.join(', ')}, not counted\n`);
   }
   const ended = endless === 0 ? '' : `, ${endless} caused runs that do not finish`;
   process.stdout.write(`${count} of ${chosen.length} caught${ended}\n`);
