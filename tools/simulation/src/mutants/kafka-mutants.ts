@@ -25,6 +25,8 @@ const mutants: readonly Mutant[] = [
     find: 'isForgotten ? this.#awaited(address, batch) : 0',
     replace: 'undefined',
     expected: ['lost-write', 'reordered'],
+    // A broker must reject the first batch of a producer, and accept its second batch.
+    seeds: 150,
   },
   {
     name: 'Kafka: Fetch does not list aborted transactions',
@@ -57,7 +59,7 @@ const mutants: readonly Mutant[] = [
 ];
 
 export const kafkaMutants: readonly Mutant[] = mutants.map((mutant) => ({
-  ...mutant,
   profile: 'kafka',
   seeds: 40,
+  ...mutant,
 }));
