@@ -9,7 +9,7 @@ import { storageError } from './disk/disk-failure.ts';
 import { logClosedFailure, type LogContext } from './log-context.ts';
 import type { LogFiles } from './log-files.ts';
 import type { LogState } from './log-state.ts';
-import { readProducerSnapshot } from './producer/producer-snapshot.ts';
+import { readProducerSnapshot, type ProducerSnapshot } from './producer/producer-snapshot.ts';
 import { truncateFully, truncateLog } from './recovery/truncation.ts';
 
 /**
@@ -104,6 +104,7 @@ export class LogMaintenance {
       if (offset < this.#state.logStartOffset) await truncateFully(this.#context, this.#state, offset);
       else if (offset < this.#state.nextOffset) await truncateLog(this.#context, this.#state, offset);
       else this.#state.epochs.truncateFromEnd(offset);
+      await this.#restoreStartProducers();
     });
   }
 
@@ -112,12 +113,38 @@ export class LogMaintenance {
     { firstBatchOffset = offset, producers }: LogStart,
   ): Promise<Offset> {
     return this.#exclusively(async () => {
+      const { startProducers } = this.#state;
+      // A full disk does not prevent the truncation, because that may be the only way to free space.
+      await this.#files.attempt('The producer state', () =>
+        producers === undefined
+          ? startProducers.remove()
+          : this.#context.space.withReserve(() => startProducers.save(offset, producers)),
+      );
+      this.#assertUsable();
       await truncateFully(this.#context, this.#state, offset, firstBatchOffset);
-      const snapshot = producers && readProducerSnapshot(producers);
-      if (snapshot === undefined) return;
-      this.#state.producers.restore(snapshot, offset);
-      await this.#files.attempt('The producer state', () => this.#files.saveInitialProducers());
+      await this.#files.attempt('The producer state', () =>
+        this.#startWith(producers && readProducerSnapshot(producers)),
+      );
     });
+  }
+
+  restoreStartProducers(): Promise<void> {
+    return this.run(() => this.#restoreStartProducers());
+  }
+
+  async #restoreStartProducers(): Promise<void> {
+    const { segments, producers, startProducers, nextOffset } = this.#state;
+    if (segments.sizeBytes > 0 || producers.size > 0) return;
+    await this.#files.attempt('The producer state', async () =>
+      this.#startWith(await startProducers.load(nextOffset)),
+    );
+  }
+
+  /** Makes the snapshot the producer state of the empty log. */
+  async #startWith(snapshot: ProducerSnapshot | undefined): Promise<void> {
+    if (snapshot === undefined) return;
+    this.#state.producers.restore(snapshot, this.#state.nextOffset);
+    await this.#files.saveInitialProducers();
   }
 
   async checkActiveSegment(): Promise<void> {

@@ -485,6 +485,7 @@ export class LogManager {
       }
       const onClosed = (): void => this.#forget(name);
       const log = new PartitionLog(this.#context, { name, directory, topicId, config, recovered, onClosed });
+      await log.restoreStartProducers();
       this.#open.set(name, log);
       this.#untouched.delete(name);
       return log;

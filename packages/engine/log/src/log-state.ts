@@ -6,6 +6,7 @@ import type { Offset } from '@tidemark/core';
 import type { PurgeTracker } from './compaction/purge-tracker.ts';
 import type { LogConfig } from './log-config.ts';
 import type { ProducerState } from './producer/producer-state.ts';
+import type { StartProducersFile } from './producer/start-producers.ts';
 import type { TailCache } from './read/tail-cache.ts';
 import type { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
 import type { ManifestFile } from './recovery/manifest.ts';
@@ -32,6 +33,7 @@ export interface LogState {
   flushedOffset: number;
   readonly epochs: LeaderEpochCache;
   readonly producers: ProducerState;
+  readonly startProducers: StartProducersFile;
   readonly manifest: ManifestFile;
   readonly tail: TailCache;
   readonly purges: PurgeTracker;

@@ -318,6 +318,14 @@ export class PartitionLog {
     return this.#maintenance.inheritProducers(endProducerId);
   }
 
+  /**
+   * Gives an empty log the producer state of its last `truncateFullyAndStartAt` again, if a crash has lost it.
+   * `LogManager` calls this when it opens the log.
+   */
+  restoreStartProducers(): Promise<void> {
+    return this.#maintenance.restoreStartProducers();
+  }
+
   /** Starts a new leader's epoch at the log end, before its first append. */
   assignLeaderEpoch(epoch: LeaderEpoch): void {
     this.#state.epochs.assign(epoch, this.#state.nextOffset);
@@ -523,6 +531,7 @@ function initialLogState(
     flushedOffset: endOffset,
     epochs,
     producers,
+    startProducers: recovered.startProducers,
     manifest,
     tail: new TailCache(context.tailBudget),
     purges: new PurgeTracker(endOffset),

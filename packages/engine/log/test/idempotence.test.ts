@@ -309,9 +309,42 @@ describe('a replica that starts after deleted records', () => {
     await leaderWorld.logManager.close();
     const world = await openLogManager();
     const log = await openLog(world);
+    const crashes: World['disk'][] = [];
+    const stop = world.disk.observe(() => {
+      for (const kept of ['nothing', 'all'] as const) crashes.push(world.disk.fork(kept, new SimPrng(1)));
+    });
     await log.truncateFullyAndStartAt(at(logStartOffset), start);
-    return { world, log };
+    stop();
+    return { world, log, crashes };
   }
+
+  for (const start of [5, 6]) {
+    it(`recognizes a retry after a crash at any step of its restart at offset ${start}`, async () => {
+      const { world, crashes } = await started(start, 5);
+      await world.logManager.close();
+      const outcomes = new Set<string>();
+      for (const disk of crashes) {
+        const first = await openLogManager(disk);
+        const restarted = await openLog(first);
+        if (restarted.logStartOffset === 0) continue;
+        // The state must also survive a second crash, when the log is no longer empty.
+        send(restarted, 0, { producerId: 7 });
+        await restarted.flush();
+        const second = await openLogManager(disk.crash('nothing', new SimPrng(1)));
+        outcomes.add(outcome(send(await openLog(second), 2, { records: 2 })));
+        await second.logManager.close();
+      }
+      expect([...outcomes]).to.deep.equal(['again 2-3']);
+    });
+  }
+
+  it('does not return to the producers of an earlier restart at the same offset', async () => {
+    const { world, log } = await started(5);
+    await log.truncateFullyAndStartAt(at(5));
+    const next = await openLogManager(world.disk.crash('nothing', new SimPrng(1)));
+    expect((await openLog(next)).producers.all).to.deep.equal([]);
+    await next.logManager.close();
+  });
 
   for (const isCrashed of [false, true]) {
     it(`knows the sequences of their producers${isCrashed ? ' after a crash' : ''}`, async () => {
@@ -383,6 +416,8 @@ describe('a replica that starts after deleted records', () => {
     await log.truncateTo(at(7));
     expect(outcome(send(log, 3, { producerId: 8 }))).to.equal('7-7');
     expect(outcome(send(log, 5))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
+    await log.truncateTo(at(6));
+    expect(outcome(send(log, 2, { records: 2 })), 'without the first batch').to.equal('again 2-3');
     await world.logManager.close();
   });
 });

@@ -6,7 +6,7 @@ import { readWholeFile, replaceFile } from '../disk/atomic-file.ts';
 import { readProducerSnapshot, type ProducerSnapshot } from './producer-snapshot.ts';
 import { fileNames, parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
 
-const MAX_SNAPSHOT_BYTES = 256 * 1024 * 1024;
+export const MAX_SNAPSHOT_BYTES = 256 * 1024 * 1024;
 /** Number of latest snapshots to keep, besides those at segment base offsets. */
 const KEPT = 2;
 

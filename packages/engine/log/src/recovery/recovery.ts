@@ -13,6 +13,7 @@ import type { LogContext } from '../log-context.ts';
 import { endPurgedTransactions, rebuildProducers } from '../producer/producer-rebuild.ts';
 import { ProducerState } from '../producer/producer-state.ts';
 import { removeSnapshots, snapshotOffsets } from '../producer/snapshot-files.ts';
+import { StartProducersFile } from '../producer/start-producers.ts';
 import { replayHeaders } from '../segment/header-replay.ts';
 import {
   isLeftoverFile,
@@ -96,6 +97,7 @@ export interface RecoveredLog {
   readonly endOffset: number;
   readonly epochs: LeaderEpochCache;
   readonly producers: ProducerState;
+  readonly startProducers: StartProducersFile;
   readonly manifest: ManifestFile;
   /**
    * Size of the batches at the end of the last segment that the saved indexes, epochs and producer state do
@@ -510,6 +512,7 @@ class Recovery {
       endOffset,
       epochs: this.#epochs,
       producers: this.#producers,
+      startProducers: new StartProducersFile(this.#context.disk, this.#options.directory, this.#files),
       manifest: this.#manifest,
       unsavedBytes: isSaved ? this.#replayedBytes : undefined,
       isDirectoryDirty: this.#isDirectoryDirty,

@@ -16,6 +16,7 @@ export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint';
 export const PARTITION_METADATA_FILE = 'partition.metadata';
 
 export const MANIFEST_FILE = 'manifest';
+export const START_PRODUCERS_FILE = 'start-producers';
 /** Created by an operator to open a log that has lost records. Removed once the log is open. */
 export const ACCEPT_LOSS_FILE = 'accept-data-loss';
 
@@ -35,7 +36,13 @@ export function parseSegmentFile(
   return { baseOffset, kind: match[2] as SegmentFileKind };
 }
 
-const OTHER_FILES = [LEADER_EPOCH_FILE, PARTITION_METADATA_FILE, MANIFEST_FILE, ACCEPT_LOSS_FILE];
+const OTHER_FILES = [
+  LEADER_EPOCH_FILE,
+  PARTITION_METADATA_FILE,
+  MANIFEST_FILE,
+  START_PRODUCERS_FILE,
+  ACCEPT_LOSS_FILE,
+];
 const SUFFIXES = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX, TEMPORARY_SUFFIX];
 
 /** Whether a log can have a file of this name. */
