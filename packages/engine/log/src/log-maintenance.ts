@@ -5,7 +5,7 @@
 import { Mutex } from '@tidemark/async';
 import { DiskError, type Offset, type ProducerId, TidemarkError } from '@tidemark/core';
 import type { LogWriter } from './append/log-writer.ts';
-import { storageError } from './disk/disk-failure.ts';
+import { isCausedByFullDisk, isCausedByOpenFailure, storageError } from './disk/disk-failure.ts';
 import { logClosedFailure, type LogContext } from './log-context.ts';
 import type { LogFiles } from './log-files.ts';
 import type { LogState } from './log-state.ts';
@@ -101,7 +101,7 @@ export class LogMaintenance {
 
   truncateTo(offset: Offset): Promise<Offset> {
     return this.#exclusively(async () => {
-      if (offset < this.#state.logStartOffset) await truncateFully(this.#context, this.#state, offset);
+      if (offset < this.#state.logStartOffset) await this.#restartAt(offset);
       else if (offset < this.#state.nextOffset) await truncateLog(this.#context, this.#state, offset);
       else this.#state.epochs.truncateFromEnd(offset);
       await this.#restoreStartProducers();
@@ -113,15 +113,7 @@ export class LogMaintenance {
     { firstBatchOffset = offset, producers }: LogStart,
   ): Promise<Offset> {
     return this.#exclusively(async () => {
-      const { startProducers } = this.#state;
-      // A full disk does not prevent the truncation, because that may be the only way to free space.
-      await this.#files.attempt('The producer state', () =>
-        producers === undefined
-          ? startProducers.remove()
-          : this.#context.space.withReserve(() => startProducers.save(offset, producers)),
-      );
-      this.#assertUsable();
-      await truncateFully(this.#context, this.#state, offset, firstBatchOffset);
+      await this.#restartAt(offset, firstBatchOffset, producers);
       await this.#files.attempt('The producer state', () =>
         this.#startWith(producers && readProducerSnapshot(producers)),
       );
@@ -134,10 +126,35 @@ export class LogMaintenance {
 
   async #restoreStartProducers(): Promise<void> {
     const { segments, producers, startProducers, nextOffset } = this.#state;
-    if (segments.sizeBytes > 0 || producers.size > 0) return;
-    await this.#files.attempt('The producer state', async () =>
-      this.#startWith(await startProducers.load(nextOffset)),
+    if (segments.sizeBytes > 0 || producers.size > 0 || this.isStopped) return;
+    try {
+      await this.#startWith(await startProducers.load(nextOffset));
+    } catch (error) {
+      // A missing permission affects only this log, so it must not take the folder offline.
+      if (!isCausedByOpenFailure(error)) this.#context.handleDiskError(error);
+      this.#context.warn(
+        `The producers of the deleted records of ${this.#state.name} may be forgotten.`,
+        error,
+      );
+    }
+  }
+
+  /**
+   * Saves the producer state for `offset`, or removes that of an earlier restart, and then empties the log.
+   */
+  async #restartAt(offset: Offset, firstBatchOffset = offset, producers?: Uint8Array): Promise<void> {
+    const { startProducers } = this.#state;
+    await this.#files.attempt('The producer state', () =>
+      producers === undefined ? startProducers.remove() : startProducers.save(offset, producers),
     );
+    this.#assertUsable();
+    try {
+      await truncateFully(this.#context, this.#state, offset, firstBatchOffset);
+    } catch (error) {
+      if (producers === undefined || !isCausedByFullDisk(error) || this.isStopped) throw error;
+      // The producer state may have taken the last free space, and only the truncation frees more.
+      await this.#restartAt(offset, firstBatchOffset);
+    }
   }
 
   /** Makes the snapshot the producer state of the empty log. */
@@ -257,6 +274,8 @@ export class LogMaintenance {
         // then unknown, so the log must not be truncated.
         this.#assertUsable();
         await work();
+        // Saving the producer state may have taken the folder offline, after which nothing may be written.
+        this.#assertUsable();
       } finally {
         this.#writer.truncated();
         this.#writer.admission.truncations -= 1;

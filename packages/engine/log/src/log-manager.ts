@@ -485,9 +485,9 @@ export class LogManager {
       }
       const onClosed = (): void => this.#forget(name);
       const log = new PartitionLog(this.#context, { name, directory, topicId, config, recovered, onClosed });
-      await log.restoreStartProducers();
       this.#open.set(name, log);
       this.#untouched.delete(name);
+      await log.restoreStartProducers();
       return log;
     } catch (error) {
       // Drop the cached file handles, because an operator may replace the files before the next attempt.

@@ -319,8 +319,8 @@ export class PartitionLog {
   }
 
   /**
-   * Gives an empty log the producer state of its last `truncateFullyAndStartAt` again, if a crash has lost it.
-   * `LogManager` calls this when it opens the log.
+   * Gives an empty log the producer state of its last `truncateFullyAndStartAt` again, if a crash has lost
+   * it. `LogManager` calls this when it opens the log.
    */
   restoreStartProducers(): Promise<void> {
     return this.#maintenance.restoreStartProducers();

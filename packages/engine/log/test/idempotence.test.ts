@@ -338,6 +338,19 @@ describe('a replica that starts after deleted records', () => {
     });
   }
 
+  it('restarts although the producer state has taken the space for a checkpoint', async () => {
+    const { world, log } = await started(5);
+    world.disk.inject({
+      operation: 'write',
+      path: (path) => path.includes('log-start'),
+      error: 'ENOSPC',
+      times: 1,
+    });
+    await log.truncateFullyAndStartAt(at(20), { producers: log.producers.snapshotAtStart() });
+    expect([log.logStartOffset, log.producers.all.length]).to.deep.equal([20, 2]);
+    await world.logManager.close();
+  });
+
   it('does not return to the producers of an earlier restart at the same offset', async () => {
     const { world, log } = await started(5);
     await log.truncateFullyAndStartAt(at(5));

@@ -10,7 +10,7 @@
 
 import type { Disk } from '@tidemark/core';
 import { readWholeFile, removeIfExists, replaceFile } from '../disk/atomic-file.ts';
-import { START_PRODUCERS_FILE } from '../segment/segment-files.ts';
+import { START_PRODUCERS_FILE, TEMPORARY_SUFFIX } from '../segment/segment-files.ts';
 import { readProducerSnapshot, type ProducerSnapshot } from './producer-snapshot.ts';
 import { MAX_SNAPSHOT_BYTES } from './snapshot-files.ts';
 
@@ -50,7 +50,8 @@ export class StartProducersFile {
 
   /** The removal becomes durable with the next sync of the directory. */
   async remove(): Promise<void> {
-    if (this.#mayExist) await removeIfExists(this.#disk, this.#path);
+    if (!this.#mayExist) return;
+    for (const suffix of ['', TEMPORARY_SUFFIX]) await removeIfExists(this.#disk, this.#path + suffix);
     this.#mayExist = false;
   }
 
