@@ -15,6 +15,10 @@ process.on('disconnect', () => process.exit(0));
 process.on('message', ({ name, target, forMs }: AttackOrder) => {
   const attack = attacks[name];
   if (attack === undefined) throw new RangeError(`unknown attack ${name}`);
-  void attack(target, forMs).then(() => process.send!('over'));
+  attack(target, forMs).then(
+    () => process.send!('over'),
+    // The exit fails the run, which would otherwise wait for the response forever.
+    (error: unknown) => process.stderr.write(`${name} failed: ${String(error)}\n`, () => process.exit(1)),
+  );
 });
 process.send!('ready');

@@ -14,7 +14,7 @@ import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/transport/net/src/peer/handshake.ts';
 import { kafkaAttacks } from './kafka-attacks.ts';
 import { publicAttacks } from './public-attacks.ts';
-import { call, closed, frame, http2, repeat, serialized, Sessions } from './raw-grpc.ts';
+import { call, closed, frame, http2, isOpen, repeat, serialized, Sessions } from './raw-grpc.ts';
 import { ignore, MIB, running, tcp, type Target, type Timed } from './target.ts';
 
 export type Attack = (target: Target, forMs: number) => Promise<void>;
@@ -114,7 +114,7 @@ const halfOpenStreams: Timed = async (target, untilMs) => {
   const sessions = Array.from({ length: 10 }, () => http2(target, target.port));
   for (let opened = 0; opened < 1_000 && running(untilMs); opened += 100) {
     for (const session of sessions) {
-      for (let at = 0; at < 100 && !session.destroyed; at++) call(session, logService.ProduceStream.path);
+      for (let at = 0; at < 100 && isOpen(session); at++) call(session, logService.ProduceStream.path);
       await pause(1);
     }
   }

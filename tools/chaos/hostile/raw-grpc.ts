@@ -16,6 +16,9 @@ export function http2({ host }: Target, port: number): ClientHttp2Session {
   return session;
 }
 
+/** A new call throws once the broker has sent GOAWAY or closed the connection. */
+export const isOpen = (session: ClientHttp2Session): boolean => !session.destroyed && !session.closed;
+
 /** Opens a new session when the broker has closed the previous one, which is the expected reaction. */
 export class Sessions {
   readonly #target: Target;
@@ -29,7 +32,7 @@ export class Sessions {
 
   get current(): ClientHttp2Session {
     const known = this.#session;
-    if (known !== undefined && !known.destroyed && !known.closed) return known;
+    if (known !== undefined && isOpen(known)) return known;
     this.#session = http2(this.#target, this.#port);
     return this.#session;
   }
