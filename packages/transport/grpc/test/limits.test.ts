@@ -1,5 +1,10 @@
-import { once } from 'node:events';
-import { connect as connectHttp2, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import { EventEmitter, once } from 'node:events';
+import {
+  connect as connectHttp2,
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  type ServerHttp2Session,
+} from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { createGunzip, gzipSync, type Gunzip } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
@@ -142,13 +147,61 @@ describe('listener limits', () => {
     session.destroy();
   });
 
+  const request = (session: ClientHttp2Session): ClientHttp2Stream =>
+    session
+      .request({ ':method': 'POST', ':path': healthService.Check.path, 'content-type': 'application/grpc' })
+      .on('error', () => undefined);
+
+  for (const [heap, spareCount, allowed] of [
+    ['has room for three more', 3, 8],
+    ['is too full for any call', -100, 6],
+    ['has room for more than the maximum', 100, 20],
+  ] as const) {
+    it(`allow ${allowed} open calls if five are open and the heap ${heap}`, async () => {
+      const openCalls = new OpenCalls(6, 20);
+      await start({ openCalls });
+      const session = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
+      const open = async (count: number): Promise<void> => {
+        for (let opened = openCalls.count; opened < count; opened++) request(session);
+        while (openCalls.count < count && openCalls.abandonedCount === 0) await new Promise(setImmediate);
+      };
+      await open(5);
+      openCalls.limitGrowth(spareCount);
+      await open(allowed);
+      expect(openCalls.abandonedCount).to.equal(0);
+      await open(openCalls.count + 1);
+      expect(openCalls.abandonedCount).to.equal(1);
+      while (openCalls.count > 0) await new Promise(setImmediate);
+      await new Promise(setImmediate);
+      session.destroy();
+    });
+  }
+
+  it('spare a connection that does not grow while aborted calls exceed the limit', () => {
+    const openCalls = new OpenCalls(4, 4);
+    const connect = (remoteAddress: string): (() => EventEmitter) => {
+      const session = Object.assign(new EventEmitter(), { socket: { remoteAddress }, destroyed: true });
+      openCalls.watch(session as unknown as ServerHttp2Session);
+      return () => {
+        const stream = new EventEmitter();
+        session.emit('stream', stream);
+        return stream;
+      };
+    };
+    const [greedy, steady, growing] = ['a', 'b', 'c'].map(connect);
+    for (const stream of Array.from({ length: 5 }, greedy!)) stream.emit('close');
+    expect(openCalls).to.include({ count: 5, abandonedCount: 1 });
+
+    for (let calls = 0; calls < 10; calls++) steady!().emit('close');
+    growing!();
+    expect(openCalls.abandonedCount).to.equal(1);
+    growing!();
+    expect(openCalls.abandonedCount).to.equal(2);
+  });
+
   it('close the connection with the most open calls at their limit, and serve the others', async () => {
-    const openCalls = new OpenCalls(10);
+    const openCalls = new OpenCalls(10, 10);
     await start({ openCalls });
-    const request = (session: ClientHttp2Session): ClientHttp2Stream =>
-      session
-        .request({ ':method': 'POST', ':path': healthService.Check.path, 'content-type': 'application/grpc' })
-        .on('error', () => undefined);
     const greedy = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
     const closed = new Promise((resolve) => greedy.once('close', resolve));
     for (let count = 0; count < 10; count++) request(greedy);

@@ -47,7 +47,7 @@ export class ReceiveMemory {
   readonly buffers: BufferPool;
   /** The flow control windows of gRPC connections, which share a quarter of the limit. */
   readonly windows: ReceiveWindows;
-  readonly #limitBytes: number;
+  #limitBytes: number;
   readonly #addresses = new Holder<string>();
   readonly #connections = new Holder<object>();
   readonly #calls = new Holder<ReceiveAllocation>();
@@ -67,6 +67,14 @@ export class ReceiveMemory {
 
   get limitBytes(): number {
     return this.#limitBytes;
+  }
+
+  /**
+   * Changes the limit, in bytes. A lower one ends calls only when the next call grows. The flow control
+   * windows keep their size.
+   */
+  setLimit(limitBytes: number): void {
+    this.#limitBytes = limitBytes;
   }
 
   /** Number of calls that were ended at the limit. */

@@ -47,11 +47,10 @@ import { SocketListener } from './socket-listener.ts';
 
 const NOT_ACCEPTED = 'a connection could not be accepted; check the limits for open files and memory';
 
-/**
- * In addition to the streams of the public API, one open gRPC call is allowed per this many bytes of heap.
- * This lets the other calls always use about 5 % of the heap.
- */
+/** One open gRPC call per this many bytes of heap is always allowed, however full the heap is. */
 const HEAP_BYTES_PER_CALL = 128 * 1024;
+/** When the heap is too full for more public streams, other calls may still fill this part of it. */
+const CALLS_ONLY_PART = 0.03;
 
 /** Connection limits of the web console. One browser opens up to six connections. */
 const MAX_CONSOLE_CONNECTIONS = { total: 512, perIp: 128 };
@@ -108,14 +107,20 @@ function clientLimits(config: BrokerConfig): GrpcLimits {
 }
 
 /**
- * Returns the maximum number of open gRPC calls of clients. It exceeds the number of public streams that
- * `record.streams.max.bytes` allows, so that streams hit their own limit first. Their clients then get an
- * error status instead of losing the connection.
+ * Returns the limit for open gRPC calls of clients. It exceeds the number of public streams that
+ * `record.streams.max.bytes` and the free heap allow, so that streams hit their own limit first. Their
+ * clients then get an error status instead of losing the connection.
  */
-function maxOpenCalls(config: BrokerConfig): number {
+function createOpenCalls(config: BrokerConfig): OpenCalls {
   const publicStreams =
     (config.get('record.streams.max.bytes') * STREAM_MEMORY_SHARES.streams) / STREAM_BYTES;
-  return Math.floor(publicStreams + oldSpaceLimitBytes() / HEAP_BYTES_PER_CALL);
+  const otherCalls = Math.floor(oldSpaceLimitBytes() / HEAP_BYTES_PER_CALL);
+  return new OpenCalls(otherCalls, Math.floor(publicStreams) + otherCalls);
+}
+
+/** Adapts the limit for open calls to the bytes of the heap that public streams may still take. */
+export function limitOpenCalls({ openCalls }: ListenerMemoryPools, freeHeapBytes: number): void {
+  openCalls.limitGrowth((freeHeapBytes + oldSpaceLimitBytes() * CALLS_ONLY_PART) / STREAM_BYTES);
 }
 
 /** The memory for PEER listeners holds at least one message of the maximum size. */
@@ -126,7 +131,7 @@ export function createListenerMemoryPools(config: BrokerConfig): ListenerMemoryP
   return {
     CLIENT: new ReceiveMemory(limitBytes, buffers),
     PEER: new ReceiveMemory(peerBytes, buffers),
-    openCalls: new OpenCalls(maxOpenCalls(config)),
+    openCalls: createOpenCalls(config),
   };
 }
 

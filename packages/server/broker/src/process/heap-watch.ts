@@ -2,7 +2,7 @@
 // includes garbage and says nothing about the room that is left.
 
 import { constants, PerformanceObserver, type NodeGCPerformanceDetail } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { getHeapStatistics } from 'node:v8';
 
 const MIB = 1024 * 1024;
 /** V8 spends most of its time on collections when more than this part of the heap is in use. */
@@ -13,20 +13,16 @@ export const YOUNG_BYTES = 48 * MIB;
 /** `onFree` gets a negative number if the heap is too full. Returns the function that ends the watch. */
 export function watchFreeHeap(onFree: (bytes: number) => void): () => void {
   const usableBytes = oldSpaceLimitBytes() * USABLE_PART;
+  // Young objects count, too. The observer runs some time after the collection, and during a burst of new
+  // streams, many of them are still young.
+  const report = (): void => onFree(Math.floor(usableBytes - getHeapStatistics().used_heap_size));
   const observer = new PerformanceObserver((list) => {
     const entries = list.getEntries() as readonly { readonly detail?: NodeGCPerformanceDetail }[];
-    if (entries.some(({ detail }) => detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR))
-      onFree(Math.floor(usableBytes - oldObjectBytes()));
+    if (entries.some(({ detail }) => detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR)) report();
   });
   observer.observe({ entryTypes: ['gc'] });
-  onFree(Math.floor(usableBytes - oldObjectBytes()));
+  report();
   return () => observer.disconnect();
-}
-
-function oldObjectBytes(): number {
-  return getHeapSpaceStatistics()
-    .filter((space) => !space.space_name.startsWith('new_'))
-    .reduce((sum, space) => sum + space.space_used_size, 0);
 }
 
 /**

@@ -24,7 +24,7 @@ import { logDirSpace, NodeDisk } from '../disk/node-disk.ts';
 import { PUBLIC_SERVICES } from '../grpc/services.ts';
 import { serveConsole } from '../listeners/console-listener.ts';
 import { createListenerInspector } from '../listeners/listener-inspector.ts';
-import { Listeners, type ListenersOptions } from '../listeners/listeners.ts';
+import { Listeners, type ListenersOptions, limitOpenCalls } from '../listeners/listeners.ts';
 import { ReadinessMonitor } from '../listeners/readiness-monitor.ts';
 import { Readiness } from '../listeners/readiness.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
@@ -207,7 +207,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     await serveConsole(server, listeners);
     const lifecycle = node.broker?.lifecycle;
     const serving = new ReadinessMonitor({ ...node, clock, config, readiness, lifecycle });
-    const stopHeapWatch = watchFreeHeap((bytes) => server.context.streamMemory.limitGrowth(bytes));
+    const stopHeapWatch = limitCallsToFreeHeap(server, listeners);
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {
@@ -303,4 +303,12 @@ function followConnectionLimits(
     listeners.limitConnections(brokerConfigWith(config, image.brokerConfigs(''), image.brokerConfigs(self)));
   apply(metadata.image);
   metadata.onImage(apply);
+}
+
+/** Keeps streams and other gRPC calls from filling the heap. Returns the function that ends the watch. */
+function limitCallsToFreeHeap({ context }: RequestServer, { received }: Listeners): () => void {
+  return watchFreeHeap((bytes) => {
+    context.streamMemory.limitGrowth(bytes);
+    limitOpenCalls(received, bytes);
+  });
 }
