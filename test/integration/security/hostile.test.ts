@@ -5,6 +5,8 @@ import { attacks } from '../../../tools/chaos/hostile/attacks.ts';
 import { HEADER, HostileRun, line } from '../../../tools/chaos/hostile/run-hostile.ts';
 
 const ATTACK_MS = 400;
+/** This attack fills the heap only after it has opened thousands of calls. */
+const LONGER_MS: Readonly<Record<string, number>> = { 'half-open-streams': 3_000 };
 /** As in the compose files: docs/operations/memory.md. */
 const SMALL = {
   'socket.request.max.bytes': '16777216',
@@ -36,9 +38,12 @@ describe('a broker under attack @extended', () => {
     const lines = [HEADER];
     try {
       for (const name of Object.keys(attacks)) {
-        const figures = await run.under(name, ATTACK_MS);
+        const figures = await run.under(name, LONGER_MS[name] ?? ATTACK_MS);
         lines.push(line(figures));
-        const reported = `${lines.join('\n')}\n${figures.lastFailure}`;
+        // The summary of a test run shows only the start of a message, so the failed attack comes first.
+        const reported = [`${JSON.stringify(figures)}, with a limit of ${MAX_RSS_MB} MB`, ...lines].join(
+          '\n',
+        );
         expect(run.server.isRunning, reported).to.equal(true);
         expect(figures.requests, reported).to.be.at.least(1);
         expect(figures.peakRssMb, reported).to.be.below(MAX_RSS_MB);

@@ -155,12 +155,9 @@ export class HostileRun {
         const startedMs = performance.now();
         try {
           const partitions = [{ topic: 'healthy', partition: 0, batches }];
-          const { results } = await this.#channel.unary(
-            logService.Produce,
-            { partitions },
-            { timeoutMs: 10_000 },
-          );
-          if (results[0]?.error != null) failures += 1;
+          const { results } = await this.#channel.unary(logService.Produce, { partitions });
+          const error = results[0]?.error;
+          if (error != null) throw new Error(`the partition failed with ${JSON.stringify(error)}`);
         } catch (error) {
           // Failures are counted and checked at the end.
           failures += 1;
