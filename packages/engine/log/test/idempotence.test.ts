@@ -291,6 +291,8 @@ describe('a producer snapshot file', () => {
 });
 
 describe('a replica that starts after deleted records', () => {
+  const isStartProducers = (path: string): boolean => path.includes('start-producers');
+
   /**
    * Producer 9 has only deleted records, at 0 to 3. Producer 8 has sequence 0 at offset 4, and 1 and 2 in a
    * batch at 5.
@@ -349,6 +351,32 @@ describe('a replica that starts after deleted records', () => {
     await log.truncateFullyAndStartAt(at(20), { producers: log.producers.snapshotAtStart() });
     expect([log.logStartOffset, log.producers.all.length]).to.deep.equal([20, 2]);
     await world.logManager.close();
+  });
+
+  it('keeps its log if the disk fails while it saves the producer state', async () => {
+    const { world, log } = await started(5);
+    world.disk.inject({ operation: 'sync', path: isStartProducers, error: 'EIO', times: 1 });
+    const restart = log.truncateFullyAndStartAt(at(20), { producers: log.producers.snapshotAtStart() });
+    expect(await restart.catch(String)).to.include('KAFKA_STORAGE_ERROR');
+    expect(world.offline).to.have.length(1);
+    const next = await openLogManager(world.disk.crash('all', new SimPrng(1)));
+    expect((await openLog(next)).logStartOffset).to.equal(5);
+    await next.logManager.close();
+  });
+
+  it('warns, and keeps the folder online, if it may not read the saved producer state', async () => {
+    const { world, crashes } = await started(5);
+    await world.logManager.close();
+    const warnings: string[] = [];
+    for (const disk of crashes) {
+      const next = await openLogManager(disk);
+      disk.inject({ operation: 'open', path: isStartProducers, error: 'EACCES', times: 1 });
+      await openLog(next);
+      expect(next.offline).to.deep.equal([]);
+      warnings.push(...next.warnings);
+      await next.logManager.close();
+    }
+    expect(warnings.join()).to.include('may be forgotten');
   });
 
   it('does not return to the producers of an earlier restart at the same offset', async () => {
