@@ -152,10 +152,11 @@ describe('listener limits', () => {
       .request({ ':method': 'POST', ':path': healthService.Check.path, 'content-type': 'application/grpc' })
       .on('error', () => undefined);
 
-  for (const [heap, spareCount, allowed] of [
-    ['has room for three more', 3, 8],
-    ['is too full for any call', -100, 6],
-    ['has room for more than the maximum', 100, 20],
+  for (const [heap, spareCount, admittedCount, allowed] of [
+    ['has room for three more', 3, 0, 8],
+    ['is too full for any call', -100, 0, 6],
+    ['is too full, but four have their own limit', -100, 4, 10],
+    ['has room for more than the maximum', 100, 0, 20],
   ] as const) {
     it(`allow ${allowed} open calls if five are open and the heap ${heap}`, async () => {
       const openCalls = new OpenCalls(6, 20);
@@ -166,7 +167,7 @@ describe('listener limits', () => {
         while (openCalls.count < count && openCalls.abandonedCount === 0) await new Promise(setImmediate);
       };
       await open(5);
-      openCalls.limitGrowth(spareCount);
+      openCalls.limitGrowth(spareCount, () => admittedCount);
       await open(allowed);
       expect(openCalls.abandonedCount).to.equal(0);
       await open(openCalls.count + 1);
@@ -177,8 +178,8 @@ describe('listener limits', () => {
     });
   }
 
-  it('spare a connection that does not grow while aborted calls exceed the limit', () => {
-    const openCalls = new OpenCalls(4, 4);
+  it('limit how much connections grow while aborted calls exceed the limit', () => {
+    const openCalls = new OpenCalls(4, 20);
     const connect = (remoteAddress: string): (() => EventEmitter) => {
       const session = Object.assign(new EventEmitter(), { socket: { remoteAddress }, destroyed: true });
       openCalls.watch(session as unknown as ServerHttp2Session);
@@ -188,15 +189,18 @@ describe('listener limits', () => {
         return stream;
       };
     };
-    const [greedy, steady, growing] = ['a', 'b', 'c'].map(connect);
-    for (const stream of Array.from({ length: 5 }, greedy!)) stream.emit('close');
-    expect(openCalls).to.include({ count: 5, abandonedCount: 1 });
+    const [greedy, steady, growing, bystander] = ['a', 'a', 'a', 'b'].map(connect);
+    for (const stream of Array.from({ length: 21 }, greedy!)) stream.emit('close');
+    expect(openCalls).to.include({ count: 21, abandonedCount: 1 });
 
     for (let calls = 0; calls < 10; calls++) steady!().emit('close');
     growing!();
+    for (let calls = 0; calls < 8; calls++) bystander!();
     expect(openCalls.abandonedCount).to.equal(1);
     growing!();
     expect(openCalls.abandonedCount).to.equal(2);
+    bystander!();
+    expect(openCalls.abandonedCount).to.equal(3);
   });
 
   it('close the connection with the most open calls at their limit, and serve the others', async () => {

@@ -42,6 +42,10 @@ export class PublicCalls {
     replicas?.onIsolated(() => this.#failAll(isolatedError()));
   }
 
+  get streamCount(): number {
+    return this.#streams.size;
+  }
+
   /** Returns the error for a new call, or undefined if this broker can serve it. */
   check(): TidemarkError | undefined {
     if (this.#isClosed) return shuttingDownError();

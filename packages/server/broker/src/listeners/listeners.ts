@@ -47,10 +47,11 @@ import { SocketListener } from './socket-listener.ts';
 
 const NOT_ACCEPTED = 'a connection could not be accepted; check the limits for open files and memory';
 
-/** One open gRPC call per this many bytes of heap is always allowed, however full the heap is. */
+/**
+ * In addition to the streams of the public API, one open gRPC call is allowed per this many bytes of heap.
+ * Half of them are allowed even if the heap is too full for more streams. They take up to 5 % of it.
+ */
 const HEAP_BYTES_PER_CALL = 128 * 1024;
-/** When the heap is too full for more public streams, other calls may still fill this part of it. */
-const CALLS_ONLY_PART = 0.03;
 
 /** Connection limits of the web console. One browser opens up to six connections. */
 const MAX_CONSOLE_CONNECTIONS = { total: 512, perIp: 128 };
@@ -115,12 +116,7 @@ function createOpenCalls(config: BrokerConfig): OpenCalls {
   const publicStreams =
     (config.get('record.streams.max.bytes') * STREAM_MEMORY_SHARES.streams) / STREAM_BYTES;
   const otherCalls = Math.floor(oldSpaceLimitBytes() / HEAP_BYTES_PER_CALL);
-  return new OpenCalls(otherCalls, Math.floor(publicStreams) + otherCalls);
-}
-
-/** Adapts the limit for open calls to the bytes of the heap that public streams may still take. */
-export function limitOpenCalls({ openCalls }: ListenerMemoryPools, freeHeapBytes: number): void {
-  openCalls.limitGrowth((freeHeapBytes + oldSpaceLimitBytes() * CALLS_ONLY_PART) / STREAM_BYTES);
+  return new OpenCalls(Math.floor(otherCalls / 2), Math.floor(publicStreams) + otherCalls);
 }
 
 /** The memory for PEER listeners holds at least one message of the maximum size. */

@@ -5,6 +5,7 @@
 import { join, resolve } from 'node:path';
 import type { Tracer } from '@opentelemetry/api';
 import type { Logger } from 'pino';
+import { STREAM_BYTES } from '@tidemark/api';
 import { nodeCodecs } from '@tidemark/compression';
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId, Clock, Disk, KeyValueStore, ObjectStore, Prng } from '@tidemark/core';
@@ -24,7 +25,7 @@ import { logDirSpace, NodeDisk } from '../disk/node-disk.ts';
 import { PUBLIC_SERVICES } from '../grpc/services.ts';
 import { serveConsole } from '../listeners/console-listener.ts';
 import { createListenerInspector } from '../listeners/listener-inspector.ts';
-import { Listeners, type ListenersOptions, limitOpenCalls } from '../listeners/listeners.ts';
+import { Listeners, type ListenersOptions } from '../listeners/listeners.ts';
 import { ReadinessMonitor } from '../listeners/readiness-monitor.ts';
 import { Readiness } from '../listeners/readiness.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
@@ -309,6 +310,6 @@ function followConnectionLimits(
 function limitCallsToFreeHeap({ context }: RequestServer, { received }: Listeners): () => void {
   return watchFreeHeap((bytes) => {
     context.streamMemory.limitGrowth(bytes);
-    limitOpenCalls(received, bytes);
+    received.openCalls.limitGrowth(bytes / STREAM_BYTES, () => context.publicCalls.streamCount);
   });
 }

@@ -6,6 +6,11 @@ import type { ServerHttp2Session } from 'node:http2';
 import { ReceiveMemory, type ReceiveAllocation } from '@tidemark/net';
 import { abortSession } from './abort-session.ts';
 
+/**
+ * How many streams a connection may always gain above the limit, unless its address has lost a connection.
+ */
+const BYSTANDER_EXCESS = 8;
+
 export class OpenCalls {
   /**
    * `ReceiveMemory` is reused here to choose the connection to close, with streams as the unit instead of
@@ -14,11 +19,15 @@ export class OpenCalls {
   readonly #live: ReceiveMemory;
   readonly #minCount: number;
   readonly #maxCount: number;
+  /** The addresses that have lost a connection since the total was last within the limit. */
+  readonly #suspects = new Set<string>();
+  #heapCount = Infinity;
+  #admittedCount = (): number => 0;
   #count = 0;
   #connectionCount = 0;
   #abandonedCount = 0;
 
-  /** The limit starts at `maxCount`, and `limitGrowth` moves it between the two numbers. */
+  /** The limit is `maxCount` until `limitGrowth` lowers it. */
   constructor(minCount: number, maxCount: number) {
     this.#minCount = minCount;
     this.#maxCount = maxCount;
@@ -40,10 +49,13 @@ export class OpenCalls {
   /**
    * Limits the calls to their current number plus `spareCount`, which may be negative, until this method is
    * called again. A fixed limit cannot protect the heap, because the rest of the node uses it, too.
+   *
+   * `admittedCount` returns the number of open calls that have passed a memory limit of their own. There is
+   * always room for these and `minCount` more, so a full heap alone ends no connection.
    */
-  limitGrowth(spareCount: number): void {
-    const count = this.#count + Math.floor(spareCount);
-    this.#live.setLimit(Math.max(this.#minCount, Math.min(count, this.#maxCount)));
+  limitGrowth(spareCount: number, admittedCount: () => number): void {
+    this.#heapCount = this.#count + Math.floor(spareCount);
+    this.#admittedCount = admittedCount;
   }
 
   watch(session: ServerHttp2Session): void {
@@ -57,6 +69,7 @@ export class OpenCalls {
       abandon: () => {
         isAborted = true;
         this.#abandonedCount += 1;
+        this.#suspects.add(allocation.address);
         this.#live.end(allocation);
         abortSession(session);
       },
@@ -77,12 +90,25 @@ export class OpenCalls {
     session.once('close', () => (this.#connectionCount -= 1));
     session.on('stream', (stream) => {
       stream.on('close', onClose);
+      const limit = Math.min(
+        this.#maxCount,
+        Math.max(this.#heapCount, this.#admittedCount() + this.#minCount),
+      );
+      this.#live.setLimit(limit);
       add(1);
-      // Until the streams of aborted connections are freed, many more connections may open streams. So all
-      // connections together may exceed the limit only by a quarter of `minCount`, or by one stream each.
-      excessCount = this.#count > this.#live.limitBytes ? excessCount + 1 : 0;
-      const share = Math.max(1, this.#minCount / (4 * this.#connectionCount));
-      if (excessCount > share && !isAborted) allocation.abandon();
+      if (this.#count <= limit) {
+        excessCount = 0;
+        this.#suspects.clear();
+      } else if (++excessCount > this.#allowedExcess(allocation.address) && !isAborted) allocation.abandon();
     });
+  }
+
+  /**
+   * Until the streams of aborted connections are freed, many more connections may open streams. So each may
+   * gain only a few, or its share of a quarter of `minCount`.
+   */
+  #allowedExcess(address: string): number {
+    const share = this.#minCount / (4 * this.#connectionCount);
+    return Math.max(share, this.#suspects.has(address) ? 1 : BYSTANDER_EXCESS);
   }
 }
