@@ -9,12 +9,14 @@ export interface CheckContext {
   readonly environment: NodeJS.ProcessEnv;
   /**
    * Runs a program in a clean clone of the commit and returns its output. Rejects unless the exit code is 0.
+   * Programs that run at the same time get each other's output, too.
    */
   readonly run: (...command: readonly string[]) => Promise<string>;
   /**
    * Runs one part of a long check and persists its result, which must be JSON. If an earlier run on this
    * commit has completed the part, returns the persisted result instead. A part that rejects is not
-   * persisted.
+   * persisted. With `--carry-over`, the parts of that earlier commit count, too. So `name` must change
+   * whenever the result could.
    */
   readonly part: <T>(name: string, work: () => Promise<T>) => Promise<T>;
 }

@@ -31,6 +31,12 @@ export function scenarioFigures(output: string, ...patterns: readonly RegExp[]):
     .join('; ');
 }
 
+/** Reads the output of `make mutants`, which may have the rows of other mutants, too. */
+export function catchingSeed(output: string, mutant: string): number {
+  const row = output.split('\n').find((line) => line.startsWith(`${mutant}  `)) ?? '';
+  return Number(requireLine(row.slice(mutant.length), /^ +(\d+) /));
+}
+
 /** Returns the first capture of a line that the output must contain. */
 export function requireLine(output: string, pattern: RegExp): string {
   const match = new RegExp(pattern, 'm').exec(output);

@@ -52,6 +52,11 @@ export class Results {
     });
   }
 
+  /** Adds the completed parts of an earlier commit to those of a check that is required on this commit. */
+  carryOverParts(check: string, earlier: Results): void {
+    this.update(check, { parts: { ...earlier.get(check)?.parts, ...this.get(check)!.parts } });
+  }
+
   /** Copies the result of an earlier commit, unless the check is required on this commit. */
   carryOver(check: string, earlier: Results): void {
     const result = earlier.get(check);

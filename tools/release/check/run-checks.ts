@@ -61,13 +61,16 @@ function select({ repository, checks, only, carryOver, status }: Invocation, res
   const names = checks.map(({ name }) => name);
   const unknown = only?.find((name) => !names.includes(name));
   if (unknown !== undefined) throw new UsageError(`"${unknown}" is not one of ${names.join(', ')}`);
-  if (carryOver !== undefined) {
-    const earlier = resultsOf(repository, carryOver);
+  const earlier = carryOver === undefined ? undefined : resultsOf(repository, carryOver);
+  if (earlier !== undefined) {
     if (only === undefined) throw new UsageError('--carry-over needs --only with the checks to repeat');
     if (!existsSync(earlier.folder)) throw new UsageError(`no check has run on commit ${earlier.commit}`);
     for (const name of names) if (!only.includes(name)) results.carryOver(name, earlier);
   }
-  if (status !== true) for (const name of only ?? []) results.require(name);
+  for (const name of status === true ? [] : (only ?? [])) {
+    results.require(name);
+    if (earlier !== undefined) results.carryOverParts(name, earlier);
+  }
   return checks.filter(
     ({ name, isOptional }) =>
       only?.includes(name) ?? (isOptional !== true || results.get(name) !== undefined),
@@ -102,8 +105,12 @@ async function runCheck(check: Check, results: Results, invocation: Invocation):
   const environment = { ...invocation.environment };
   const run: CheckContext['run'] = (...command) =>
     runCommand(command, { cwd: clone, env: environment, log, signal });
+  let beganMs = performance.now();
   const part = async <T>(key: string, work: () => Promise<T>): Promise<T> => {
-    if (Object.hasOwn(parts, key)) return parts[key]!.value as T;
+    if (Object.hasOwn(parts, key)) {
+      beganMs -= parts[key]!.durationMs;
+      return parts[key]!.value as T;
+    }
     const sinceMs = performance.now();
     const done = { value: await work(), durationMs: performance.now() - sinceMs };
     results.update(name, { parts: { ...results.get(name)!.parts, [key]: done } });
@@ -111,7 +118,6 @@ async function runCheck(check: Check, results: Results, invocation: Invocation):
   };
 
   say(`${name}: running on ${commit}, with the log in ${log}`);
-  const beganMs = performance.now() - Object.values(parts).reduce((sum, each) => sum + each.durationMs, 0);
   try {
     await run('git', 'clone', '--quiet', '--no-checkout', repository, '.');
     await run('git', 'checkout', '--quiet', '--detach', commit);

@@ -1,8 +1,9 @@
 // The release checks that run the simulator. They are divided into parts, so that an interruption loses
 // little.
-import { messageOf } from '@tidemark/harness';
+import { createHash } from 'node:crypto';
+import { availableParallelism } from 'node:os';
 import type { Check } from './check.ts';
-import { requireLine } from './outputs.ts';
+import { catchingSeed, requireLine } from './outputs.ts';
 
 const SIMULATOR = './tools/simulation/dist';
 const SEED_MINUTES = 30;
@@ -12,21 +13,35 @@ const BATCHES = [
   ['--seeds', '8', '--profile', 'backups'],
 ];
 
+/** Prints a hash of the code that a mutant runs in: all sources except the definitions of the mutants. */
+const HASH_OF_CODE = `git ls-tree -r HEAD package-lock.json packages tools/simulation |
+  grep -E 'package-lock.json|/src/' | grep -vE '/mutants/.*mutants.ts$' | git hash-object --stdin`;
+
 export const mutants: Check = {
   name: 'mutants',
   title: '`make mutants`',
   async run({ run, part }) {
     await run('make', 'build');
-    const list = `import('${SIMULATOR}/mutants/mutants.js').then(({ mutants }) => console.log(JSON.stringify(mutants.map(({ name }) => name))))`;
-    const names = JSON.parse(requireLine(await run('node', '-e', list), /^\[".*\]$/)) as string[];
+    const code = requireLine(await run('sh', '-c', HASH_OF_CODE), /^[\da-f]{40,}$/);
+    const list = `import('${SIMULATOR}/mutants/mutants.js').then(({ mutants }) => console.log(JSON.stringify(mutants)))`;
+    const all = JSON.parse(requireLine(await run('node', '-e', list), /^\[\{.*\]$/)) as { name: string }[];
+    const waiting = all.values();
     const missed: string[] = [];
-    for (const name of names) {
-      await part(name, async () => {
-        const output = await run('node', `${SIMULATOR}/mutants/main.js`, `--only=${name}`);
-        return requireLine(output, /^([1-9]\d*) of \1 caught$/);
-      }).catch((error: unknown) => missed.push(`${name} (${messageOf(error)})`));
-    }
-    const figures = `${names.length - missed.length} of ${names.length} caught`;
+    // Most mutants are caught by their first seed, so each core takes whole mutants instead of seeds.
+    const work = async (): Promise<void> => {
+      for (const mutant of waiting) {
+        const { name } = mutant;
+        // The simulation is deterministic, so a result holds until the mutant or the code changes.
+        const hash = createHash('sha256')
+          .update(code + JSON.stringify(mutant))
+          .digest('hex');
+        await part(`${name} (${hash.slice(0, 12)})`, async () =>
+          catchingSeed(await run('node', `${SIMULATOR}/mutants/main.js`, '--jobs=1', `--only=${name}`), name),
+        ).catch(() => missed.push(name));
+      }
+    };
+    await Promise.all(Array.from({ length: availableParallelism() }, work));
+    const figures = `${all.length - missed.length} of ${all.length} caught`;
     if (missed.length > 0) throw new Error(`${figures}; missed: ${missed.join('; ')}`);
     return figures;
   },

@@ -10,7 +10,7 @@ import { eventually } from '../../../test/eventually.ts';
 import { needs } from '../../../test/requirements.ts';
 import type { Check } from '../check/check.ts';
 import { releaseChecks } from '../check/checks.ts';
-import { scenarioFigures, testFigures } from '../check/outputs.ts';
+import { catchingSeed, scenarioFigures, testFigures } from '../check/outputs.ts';
 import { runChecks, type Invocation } from '../check/run-checks.ts';
 import { BEGIN, END, PAGE } from '../check/table.ts';
 
@@ -32,6 +32,13 @@ describe('the release checks', () => {
     expect(() => scenarioFigures('skipped: helm is not installed\n')).to.throw('helm');
     expect(() => scenarioFigures('java: skipped, because\nPASSED\n')).to.throw('java');
     expect(() => scenarioFigures('')).to.throw('PASSED');
+  });
+
+  it('count a mutant as caught only by its own row', () => {
+    const output = 'a bug in Raft      7  lost-write\na bug      -  none      100\n1 of 1 caught\n';
+    expect(catchingSeed(output, 'a bug in Raft')).to.equal(7);
+    expect(() => catchingSeed(output, 'a bug')).to.throw('no line');
+    expect(() => catchingSeed(output, 'another bug')).to.throw('no line');
   });
 });
 
@@ -114,6 +121,21 @@ describe('make release-check @extended', () => {
     expect(page()).to.include(`| b | ${old} (earlier) | passed: old |`);
     await invoke(checks, { only: ['b'], carryOver: old });
     expect(page()).to.include('2 of 2 checks').and.not.include(old);
+  });
+
+  it('takes the parts with the same name from a commit that is carried over, and from no other', async () => {
+    const check = fake('long', async ({ commit, part }) => {
+      const names = ['same', `only in ${commit}`];
+      return (await Promise.all(names.map((name) => part(name, () => Promise.resolve(commit))))).join();
+    });
+    const old = commit('old');
+    await invoke([check]);
+    const fixed = commit('fixed');
+    await invoke([check], { only: ['long'], carryOver: old });
+    expect(page()).to.include(`| passed: ${old},${fixed} |`);
+    const last = commit('last');
+    await invoke([check]);
+    expect(page()).to.include(`| passed: ${last},${last} |`);
   });
 
   it('names missing prerequisites before it runs anything', async () => {

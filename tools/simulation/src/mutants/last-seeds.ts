@@ -1,7 +1,7 @@
 // The seed that last found each mutant. The file is checked in, because a search from seed 1 takes hours for
 // all mutants.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { mutants } from './mutants.ts';
 
 const FILE = new URL('../../mutant-seeds.json', import.meta.url);
@@ -14,5 +14,8 @@ export const readLastSeeds = (): SeedsByName => JSON.parse(readFileSync(FILE, 'u
 export function writeLastSeed(mutant: string, seed: number): void {
   const seeds: SeedsByName = { ...readLastSeeds(), [mutant]: seed };
   const inOrder = Object.fromEntries(mutants.map(({ name }) => [name, seeds[name]]));
-  writeFileSync(FILE, `${JSON.stringify(inOrder, undefined, 2)}\n`);
+  // Another process may read the file at any time.
+  const temporary = new URL(`${FILE.href}.${process.pid}`);
+  writeFileSync(temporary, `${JSON.stringify(inOrder, undefined, 2)}\n`);
+  renameSync(temporary, FILE);
 }

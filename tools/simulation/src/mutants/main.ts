@@ -10,7 +10,7 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { CheckerName } from '../cluster/checkers/violations.ts';
-import { type Profile, profileNamed } from '../cluster/loads/profiles.ts';
+import type { Profile } from '../cluster/loads/profiles.ts';
 import { runSeeds, type SeedJob, type SeedReport } from '../cluster/seed-runner.ts';
 import { readLastSeeds, writeLastSeed } from './last-seeds.ts';
 import { DEFAULT_SEEDS, MUTANT_VARIABLE, applyMutant, type Mutant } from './mutant.ts';
@@ -102,6 +102,11 @@ function row(name: string, seed: string, checker: string, seeds: string, seconds
   process.stdout.write(`${columns.join('  ')}\n`);
 }
 
+/** The profiles import most of the simulator, which takes seconds, and otherwise only the workers need. */
+async function loadProfile(name: string): Promise<Profile> {
+  return (await import('../cluster/loads/profiles.ts')).profileNamed(name);
+}
+
 async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
@@ -118,7 +123,7 @@ async function main(): Promise<void> {
   const bounds = {
     from: Number(values.from),
     seeds: values.seeds === undefined ? undefined : Number(values.seeds),
-    profile: values.profile === undefined ? undefined : profileNamed(values.profile),
+    profile: values.profile === undefined ? undefined : await loadProfile(values.profile),
     workers: Number(values.jobs),
   };
   let count = 0;
