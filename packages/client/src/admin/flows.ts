@@ -79,26 +79,35 @@ export class FlowCalls {
   /**
    * Reads the children of a job and their outcomes. Returns undefined if the event log no longer contains the
    * list of children.
+   *
+   * With `isConfirmed`, missing events are looked up again on a leader that the controllers have confirmed.
+   * That prevents this race:
+   * 1. The leader of the event log is cut off and replaced, and does not know it yet.
+   * 2. The children end, and the new leader stores their outcomes and starts the parent.
+   * 3. The parent's worker asks the old leader, and sees pending children or none at all.
    */
   async #children(
     queue: string,
     { id, topic, record }: ParentReference,
     decode: ResultDecoder,
+    { isConfirmed }: { readonly isConfirmed: boolean },
   ): Promise<ChildJob[] | undefined> {
     const token = flowTokenOf(record.headers);
     // A job without a flow token has no children. Neither has a job that reached this queue through a
     // binding: it is a copy, and the children belong to the original.
     if (token === undefined || topic !== queue) return [];
     let children: ChildJob[] | undefined;
-    for (let fromOffset = 0; children?.every(hasEnded) !== true;) {
-      const page = await this.#log.read(queue, { id, types: [...TYPES], fromOffset, maxCount: PAGE_EVENTS });
+    const query = { id, types: [...TYPES], fromOffset: 0, maxCount: PAGE_EVENTS, linearizable: false };
+    while (children?.every(hasEnded) !== true) {
+      const page = await this.#log.read(queue, query);
       // Earlier jobs may have used the same ID, so select this job's events by its flow token.
       for (const event of page.events.filter((each) => each.token === token)) {
         if (event.type === TYPES[0]) children ??= event.children.map(toPendingChild);
         else if (children !== undefined) addOutcomes(children, event, decode);
       }
-      if (page.atEnd) break;
-      fromOffset = page.nextOffset;
+      if (page.atEnd && (query.linearizable || !isConfirmed)) break;
+      query.linearizable ||= page.atEnd;
+      query.fromOffset = page.nextOffset;
     }
     return children;
   }
@@ -112,7 +121,7 @@ export class FlowCalls {
     job: ParentReference,
     decode: ResultDecoder = decodeJson,
   ): Promise<ChildJob[]> {
-    const children = await this.#children(queue, job, decode);
+    const children = await this.#children(queue, job, decode, { isConfirmed: true });
     if (children !== undefined) return children;
     const text = `the event log of ${queue} does not have the children of job ${JSON.stringify(job.id)}; after its end, they stay only for keepFinished`;
     throw new TidemarkError('RESOURCE_NOT_FOUND', text);
@@ -127,7 +136,7 @@ export class FlowCalls {
     job: ParentReference,
     decode: JsonDecoder,
   ): Promise<ChildrenSummary | undefined> {
-    const children = await this.#children(queue, job, () => undefined);
+    const children = await this.#children(queue, job, () => undefined, { isConfirmed: false });
     if (children === undefined || children.length === 0) return undefined;
     const open = ['dead', 'pending'].flatMap((state) =>
       children.filter((child) => child.state === state && !hasEnded(child)),

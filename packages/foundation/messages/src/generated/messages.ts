@@ -2952,6 +2952,7 @@ export interface JobEventQuery {
   'wait'?: (boolean);
   'last'?: (boolean);
   'lastEpoch'?: (number);
+  'linearizable'?: (boolean);
   'activity'?: (boolean);
   '_fromOffset'?: "fromOffset";
   '_lastEpoch'?: "lastEpoch";
@@ -2966,6 +2967,7 @@ export interface JobEventQueryOutput {
   'wait': (boolean);
   'last': (boolean);
   'lastEpoch'?: (number);
+  'linearizable': (boolean);
   'activity': (boolean);
   '_fromOffset'?: "fromOffset";
   '_lastEpoch'?: "lastEpoch";

@@ -16,6 +16,7 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
+import { catchUp } from '../linearizable-reads.ts';
 import { watchStalledReader } from '../log/stalled-reader.ts';
 import { jobEventResultMessage, parseJobEventQuery } from './job-event-messages.ts';
 
@@ -61,8 +62,27 @@ class JobEventStream implements StreamHandler {
         .catch((thrown: unknown) => this.#stream.fail(thrown));
     }
     for (const correlationId of message.cancelled) this.#session?.cancel(correlationId);
-    if (queries.length > 0) this.#add(queries);
+    if (message.queries.some(({ linearizable }) => linearizable))
+      this.#addAfterBarrier(queries).catch((thrown: unknown) => this.#stream.fail(thrown));
+    else if (queries.length > 0) this.#add(queries);
     else if (count === 0 && !this.#stream.isBehind) this.#stream.send({});
+  }
+
+  /**
+   * After the barrier, this broker knows whether it was replaced, and the session then fails. The stream is
+   * paused meanwhile, so that only one message waits and a cancellation cannot overtake its query.
+   */
+  async #addAfterBarrier(queries: readonly JobEventQuery[]): Promise<void> {
+    this.#stream.pause();
+    const behind = await catchUp(this.#context, BARRIER_MS);
+    if (this.#stream.isClosed) return;
+    if (behind === undefined) {
+      this.#add(queries);
+      this.#stream.resume();
+    } else {
+      const text = `this broker cannot confirm that it still leads the event log: ${behind.message}`;
+      await this.#end(failure('NOT_LEADER_OR_FOLLOWER', text));
+    }
   }
 
   #add(queries: readonly JobEventQuery[]): void {
