@@ -1,6 +1,5 @@
 // A compacted topic with keys that come and go. After each series of changes, its content must equal that of
 // a map with the same changes.
-import { isDeepStrictEqual } from 'node:util';
 import { Consumer, Producer } from '@tidemark/client';
 import { eventually } from '../../../../test/eventually.ts';
 import type { Workload } from '../workload.ts';
@@ -20,7 +19,7 @@ export async function startCompaction(load: Workload): Promise<void> {
   const ledger = load.ledger('compaction');
   const producer = new Producer(load.client);
   const expected = new Map<string, string>();
-  const set = (round: number, value: string | null): Promise<unknown>[] =>
+  const set = (round: number, value: string | null): Promise<{ readonly offset: number }>[] =>
     Array.from({ length: round < 0 ? 0 : KEYS_PER_ROUND }, (_, index) => {
       const key = `${round}-${index}`;
       apply(expected, key, value);
@@ -28,13 +27,18 @@ export async function startCompaction(load: Workload): Promise<void> {
     });
   load.every(20_000, () =>
     ledger.write(async (round) => {
-      await Promise.all([
+      const written = await Promise.all([
         ...set(round, 'first'),
         ...set(round - ROUNDS, 'second'),
         ...set(round - 2 * ROUNDS, null),
       ]);
-      if (!isDeepStrictEqual(await readTable(load), expected))
-        load.options.report(`wrong-table: ${TABLE} differs from its writes after round ${round}`);
+      const table = await readTable(load, Math.max(...written.map(({ offset }) => offset)));
+      const keys = new Set([...table.keys(), ...expected.keys()]);
+      const wrong = [...keys].filter((key) => table.get(key) !== expected.get(key));
+      if (wrong.length > 0)
+        load.options.report(
+          `wrong-table: after round ${round}, ${TABLE} has ${wrong.length} wrong keys, such as ${wrong[0]!}`,
+        );
       ledger.see(round);
     }),
   );
@@ -47,15 +51,18 @@ function apply(table: Map<string, string>, key: string, value: string | null): v
   else table.set(key, value);
 }
 
-async function readTable({ client }: Workload): Promise<Map<string, string>> {
+/**
+ * Reads up to the last acknowledged write. The end offset of the partition could be lower, because it can
+ * come from a leader that was just replaced.
+ */
+async function readTable({ client }: Workload, lastOffset: number): Promise<Map<string, string>> {
   const table = new Map<string, string>();
   const consumer = new Consumer(client);
   try {
-    const [end] = await consumer.endOffsets([AT]);
     consumer.assign([{ ...AT, position: 'start' }]);
     for await (const { key, value, offset } of consumer.records()) {
       apply(table, text(key!), value && text(value));
-      if (offset + 1 >= end!.offset) break;
+      if (offset >= lastOffset) break;
     }
     return table;
   } finally {
