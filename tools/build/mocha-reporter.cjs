@@ -3,8 +3,11 @@
 // `FAILED title: error`, and `N passed, N failed[, N skipped]`.
 const { reporters } = require('mocha');
 
-/** Longest line for a failed test, in characters. */
-const LINE = 400;
+/** The line for a failed test has at most this many characters from each end of its message. */
+const END = 400;
+
+/** Keeps both ends, because chai puts the compared values after the test's own message. */
+const shortened = (text) => (text.length <= 2 * END ? text : `${text.slice(0, END)} ... ${text.slice(-END)}`);
 
 const seconds = (ms) => (ms / 1_000).toFixed(1);
 
@@ -33,7 +36,7 @@ module.exports = class SpecWithCounts extends reporters.Spec {
     for (const reason of this.#skipped) process.stdout.write(`SKIPPED ${reason}\n`);
     for (const test of this.failures) {
       process.stdout.write(
-        `FAILED ${`${test.fullTitle()}: ${test.err?.message}`.replaceAll(/\s+/g, ' ').slice(0, LINE)}\n`,
+        `FAILED ${shortened(`${test.fullTitle()}: ${test.err?.message}`.replaceAll(/\s+/g, ' '))}\n`,
       );
     }
     const skipped = pending > 0 ? `, ${pending} skipped` : '';
