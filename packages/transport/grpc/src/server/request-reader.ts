@@ -1,7 +1,8 @@
 // Reads the requests of a call from its HTTP/2 stream, in place of grpc-js, which has no limit for their
 // memory and pauses the stream for each of them. Contract: a request is passed on in the event that completes
-// it. Whatever remains after an event counts against the listener's memory. RESOURCE_EXHAUSTED tells a client
-// to repeat its call, so it is returned only if that is safe and can help.
+// it, unless the `RequestPacer` delays it. Whatever remains after an event counts against the listener's
+// memory. RESOURCE_EXHAUSTED tells a client to repeat its call, so it is returned only if that is safe and
+// can help.
 
 import { status, type ServerMethodDefinition } from '@grpc/grpc-js';
 import {
@@ -20,6 +21,7 @@ import { abortSession } from './abort-session.ts';
 import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
+import { RequestPacer } from './request-pacer.ts';
 import { EncodedRequest } from './single-request.ts';
 import { UnreadData } from './unread-data.ts';
 import { uploadPings, type OnUpload } from './upload-pings.ts';
@@ -54,12 +56,14 @@ export function requestReaders(
 ): (method: ServerMethodDefinition<unknown, unknown>, call: BaseCall) => RequestSource {
   const unpooled = new BufferPool({ maxIdleBytes: 0 });
   const onUpload = uploadPings(nodeClock);
+  const pacer = new RequestPacer(() => nodeClock.monotonicMs());
   return (method, call) =>
     new RequestReader(call, {
       memory,
       windows,
       unpooled,
       onUpload,
+      pacer,
       maxBytes: maxRequestBytes,
       decode: method.requestDeserialize,
       timeoutMs: beginTimeoutMs,
@@ -77,6 +81,7 @@ interface RequestReaderOptions {
    */
   readonly unpooled: BufferPool;
   readonly onUpload: OnUpload;
+  readonly pacer: RequestPacer;
   readonly maxBytes: number;
   readonly decode: (bytes: Buffer) => unknown;
   /**
@@ -127,6 +132,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #keptBytes = 0;
   /** Size of the single message, as far as `#keptBytes` does not cover it. */
   #singleBytes = 0;
+  /** Encoded size of the single message. */
+  #singleLength = 0;
+  /** True while the pacer lets this call start the request that it has delayed. */
+  #hasTurn = false;
   /**
    * True while the call's single request has not reached its handler. grpc-js holds the request until the
    * request stream ends, and authentication may hold it longer.
@@ -259,12 +268,17 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#isDelivering = true;
     const queue = this.#queue;
     while (this.#wanted > 0 && queue.length > 0 && this.#stopInflating === undefined) {
-      if (queue[0]!.isCompressed && this.#call.incomingEncoding !== 'identity') this.#inflate(queue[0]!);
-      else this.#passOn(queue.shift()!);
+      const next = queue[0]!;
+      if (next.isCompressed && this.#call.incomingEncoding !== 'identity') this.#inflate(next);
+      else if (this.#options.isSingle || this.#mayStart(next.bytes.length)) this.#passOn(queue.shift()!);
+      else break;
     }
     this.#isDelivering = false;
     const isWaiting = this.#wanted > 0 && queue.length === 0;
-    const isHalfClosed = isWaiting && this.#isHalfClosePending;
+    const isComplete = isWaiting && this.#isHalfClosePending;
+    if (isComplete) clearTimeout(this.#deadline);
+    // A single request is decoded and handled only at the end of its stream, so that is where it waits.
+    const isHalfClosed = isComplete && this.#mayStart(this.#singleLength);
     if (isHalfClosed) this.#isSingleWaiting = false;
     this.#count();
     if (this.#isDone) return;
@@ -272,16 +286,30 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     if (!isHalfClosed) return;
     this.#isHalfClosePending = false;
     this.#mayHaveBegun = true;
-    clearTimeout(this.#deadline);
     this.#onHalfClose();
   }
+
+  #mayStart(sizeBytes: number): boolean {
+    const hasTurn = this.#hasTurn;
+    this.#hasTurn = false;
+    return hasTurn || this.#options.pacer.admit(sizeBytes, this.#onTurn);
+  }
+
+  readonly #onTurn = (): void => {
+    this.#hasTurn = true;
+    this.#deliver();
+    this.#hasTurn = false;
+  };
 
   #passOn({ bytes, occupiedBytes }: AssembledMessage): void {
     const { decode, isSingle, keptFactor } = this.#options;
     const keptBytes = Math.max(0, occupiedBytes - USUAL_REQUEST_BYTES) * keptFactor;
     this.#queuedBytes -= occupiedBytes;
     this.#keptBytes += keptBytes;
-    if (isSingle) this.#singleBytes += Math.max(0, occupiedBytes - keptBytes);
+    if (isSingle) {
+      this.#singleBytes += Math.max(0, occupiedBytes - keptBytes);
+      this.#singleLength = bytes.length;
+    }
     this.#wanted -= 1;
     let message: unknown;
     try {
@@ -349,6 +377,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     if (this.#isDone) return;
     this.#isDone = true;
     clearTimeout(this.#deadline);
+    this.#options.pacer.cancel(this.#onTurn);
     this.#options.memory.end(this);
     this.#unread.discard();
     this.#assembler.drop();
