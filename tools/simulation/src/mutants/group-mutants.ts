@@ -20,7 +20,7 @@ export const groupMutants: readonly Mutant[] = [
     find: 'const baseOffset = this.#writes.gather(',
     replace: `this.#parked.respond(output.replies);
         const baseOffset = this.#writes.gather(`,
-    expected: AMNESIA,
+    expected: [...AMNESIA, 'commit-not-replicated'],
   },
   {
     name: 'a batch of commits is acknowledged when it is appended',
@@ -28,9 +28,7 @@ export const groupMutants: readonly Mutant[] = [
     find: 'this.#appended.push(...this.#gathered);',
     replace: 'this.#appended.push(...this.#gathered.map((write) => ({ ...write, endOffset: 0 })));',
     withoutInvariants: true,
-    expected: AMNESIA,
-    // A coordinator must fail between two batches.
-    seeds: 450,
+    expected: ['commit-not-replicated'],
   },
   {
     name: 'a coordinator accepts requests before it has loaded its partition',

@@ -55,6 +55,8 @@ export const checkerNames = [
   'stale-generation',
   /** A fetched offset is older than the committed one, or was never committed. */
   'group-offset-lost',
+  /** A coordinator acknowledged the commit of an offset before its record was below the high watermark. */
+  'commit-not-replicated',
   /** A leader that others could not reach continued to lead, or returned too early. */
   'unreachable-leader',
   /**

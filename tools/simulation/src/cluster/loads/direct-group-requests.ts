@@ -3,6 +3,7 @@
 import type { GroupCoordinator } from '@tidemark/coordinators';
 import { OFFSETS_TOPIC, coordinatorPartitionFor, type PartitionIndex } from '@tidemark/core';
 import type { Generation, GroupId, InstanceId, MemberId } from '@tidemark/group';
+import type { Partition } from '@tidemark/replica';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
 import type { GroupClientOptions } from './group-client.ts';
@@ -100,14 +101,35 @@ export class DirectGroupRequests implements GroupRequests {
 
   async commitOffset(member: Member, partition: number, offset: number): Promise<GroupResponse> {
     const { topic, link } = this.#options;
-    const response = await this.#call(link.timeoutMs, (groups) =>
-      groups.send<'commitOffsets'>({
+    const response = await this.#call(link.timeoutMs, (groups, offsetsLog) => {
+      const checkReplicated = this.#expectReplication(offsetsLog);
+      const pending = groups.send<'commitOffsets'>({
         type: 'commitOffsets',
         ...this.#identity(member),
         offsets: [{ topic, partition: partition as PartitionIndex, offset, leaderEpoch: -1, metadata: '' }],
-      }),
-    );
+      });
+      void pending.response.then((sent) => {
+        if (sent.ok && sent.partitions[0]!.outcome.ok) checkReplicated();
+      });
+      return pending;
+    });
     return response?.ok === true ? response.partitions[0]!.outcome : response;
+  }
+
+  /**
+   * Returns the check for the acknowledgement of a commit that is sent now. Its record will be at the current
+   * end of the log or later, so the high watermark must have passed that offset by then. A member would
+   * notice an early acknowledgement only if the coordinator failed within the next few milliseconds.
+   */
+  #expectReplication(offsetsLog: Partition | undefined): () => void {
+    const [leading, lowestOffset = 0] = [offsetsLog?.leading, offsetsLog?.log.logEndOffset];
+    return () => {
+      if (leading === undefined || leading.isClosed || leading.highWatermark > lowestOffset) return;
+      this.#world.violations.report(
+        'commit-not-replicated',
+        `group ${this.#options.group}: a commit at offset ${lowestOffset} or later was acknowledged at the high watermark ${leading.highWatermark}`,
+      );
+    };
   }
 
   #identity({ memberId, generation }: Member) {
@@ -126,7 +148,10 @@ export class DirectGroupRequests implements GroupRequests {
    */
   #call<R>(
     timeoutMs: number,
-    send: (groups: GroupCoordinator) => { readonly response: Promise<R>; cancel(): void },
+    send: (
+      groups: GroupCoordinator,
+      offsetsLog: Partition | undefined,
+    ) => { readonly response: Promise<R>; cancel(): void },
   ): Promise<R | undefined> {
     const { clock } = this.#world;
     const { group, coordinators, link } = this.#options;
@@ -151,7 +176,10 @@ export class DirectGroupRequests implements GroupRequests {
         const { node, isPaused } = host;
         const groups = node?.groups;
         if (groups === undefined || isPaused) return;
-        const pending = send(groups);
+        const pending = send(
+          groups,
+          node?.replicas?.partition(OFFSETS_TOPIC, found.place.partition as PartitionIndex),
+        );
         cancel = () => pending.cancel();
         void pending.response.then((response) => {
           // Responses from a node that has ended are lost.
