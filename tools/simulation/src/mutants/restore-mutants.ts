@@ -77,9 +77,10 @@ const gaps: readonly Mutant[] = [
   {
     name: 'restores: a read between the tiers returns later records',
     file: 'replica/dist/unified-log.js',
-    find: 'return this.#host.tier().failRead(',
-    replace:
-      'return this.#read(this.#local.logStartOffset, options, readLocal) ?? this.#host.tier().failRead(',
+    find: 'if (this.#mayBeThinned(offset))\n',
+    replace: `if (this.#isBelowLocal(offset) && offset >= this.remoteEndOffset && this.#host.isLeader())
+            offset = this.#local.logStartOffset;
+        if (this.#mayBeThinned(offset))\n`,
     expected: ['poll-skip'],
   },
   {
