@@ -92,6 +92,7 @@ const contents: readonly Mutant[] = [
     find: 'return hold.compactionFloor;',
     replace: 'return Infinity;',
     expected: ['lost-write', 'partial-transaction'],
+    seeds: 200,
   },
   {
     name: 'backups: chunks from before a compaction are kept',

@@ -19,6 +19,8 @@ const mutants: readonly (Mutant & { readonly needs?: Expectation })[] = [
     find: 'return this.#otherMatches() ?? this.#otherCounts();',
     replace: 'return this.#otherMatches();',
     expected: ['liveness'],
+    // Only a quarter of the runs use the classic protocol, and any later rebalance hides the mistake.
+    seeds: 350,
     clients: 'always',
   },
   {
