@@ -251,7 +251,9 @@ describe('a namespace', () => {
       await admin.namespaces.alter('shop', { limits: { maxStorageBytes: 100 } });
       await fixture.pause(1_500);
       expect(await failureOf(queue.cron('yearly', '0 0 1 1 *', 'x'))).to.include('a limit of 100');
-      queue.process(() => Promise.reject(new UnrecoverableError('bad')));
+      // The stack counts as storage, and the length of a real one depends on the path of the checkout.
+      const error = Object.assign(new UnrecoverableError('bad'), { stack: 'UnrecoverableError: bad' });
+      queue.process(() => Promise.reject(error));
       await fixture.pause(5_000);
       expect(await fixture.values('shop.jobs-dead')).to.have.length(0);
       await admin.namespaces.alter('shop', { limits: { maxStorageBytes: 1_000 } });
