@@ -141,7 +141,10 @@ describe('running clients @extended', () => {
     await cli('group skip stream orders:0:0 -y');
     member.acknowledge(stale);
     expect(valuesOf(await member.take(2))).to.deep.equal(['1', '2']);
-    expect((await admin.groups.listOffsets('stream'))[0]).to.include({ offset: 1 });
+    // The acknowledgements are lost, unless the broker had sent the records again before they arrived.
+    await member.until(() => member.lost.length + member.acknowledged.length === stale.length);
+    const offset = member.lost.length > 0 ? 1 : 3;
+    expect((await admin.groups.listOffsets('stream'))[0]).to.include({ offset });
     const { connections } = await admin.cluster.listConnections({ groupId: 'stream' });
     expect(connections.map(({ topics }) => topics)).to.deep.equal([
       [{ topic: 'orders', readBytes: 5, writtenBytes: 0 }],
