@@ -37,7 +37,7 @@ describe('app create @extended', () => {
   before(async () => {
     folder = temporaryFolder();
     const authority = new Authority(folder, 'ca');
-    const node = authority.issue({ commonName: 'node', names: ['127.0.0.1'] });
+    const node = authority.issue({ commonName: 'node', names: ['127.0.0.1', 'localhost'] });
     const operator = authority.issue({ commonName: 'operator' });
     secured = await SecuredBroker.start({
       listeners: 'CLIENT_ADMIN://127.0.0.1:0,CLIENT://127.0.0.1:0,KAFKA://127.0.0.1:0',

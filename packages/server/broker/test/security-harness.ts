@@ -21,7 +21,7 @@ const LISTENERS = 'CLIENT://127.0.0.1:0,CLIENT_SASL://127.0.0.1:0,HTTP://127.0.0
 export type Binding = Pick<AclBinding, 'resourceType' | 'resourceName' | 'principal' | 'operation'> &
   Partial<AclBinding>;
 
-/** A client of one listener with custom headers. */
+/** A client of one listener with custom headers. With TLS, the broker's certificate must name `localhost`. */
 export class TestCaller {
   readonly client: Client;
 
@@ -39,6 +39,8 @@ export class TestCaller {
       });
     this.client = new Client(`127.0.0.1:${port}`, secured, {
       'grpc.use_local_subchannel_pool': 1,
+      // grpc-js would send the IP address as the server name, which Node 26 rejects.
+      'grpc.ssl_target_name_override': 'localhost',
       interceptors: [named],
     });
   }
