@@ -40,7 +40,7 @@ describe('a broker under attack @extended', () => {
       for (const name of Object.keys(attacks)) {
         const figures = await run.under(name, LONGER_MS[name] ?? ATTACK_MS);
         lines.push(line(figures));
-        // The summary of a test run shows only the start of a message, so the failed attack comes first.
+        // The summary of a test run omits the middle of a long message, so the failed attack comes first.
         const reported = [`${JSON.stringify(figures)}, with a limit of ${MAX_RSS_MB} MB`, ...lines].join(
           '\n',
         );
