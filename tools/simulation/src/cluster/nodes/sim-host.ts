@@ -52,6 +52,8 @@ interface Incarnation {
   isAlive: boolean;
   /** A clean shutdown has started. */
   isStopping: boolean;
+  /** A hang of the disk or the store has ended after the shutdown started. */
+  hasHungWhileStopping: boolean;
   node: SimulatedNode | undefined;
 }
 
@@ -160,6 +162,7 @@ export class SimHost {
       leave: () => void joined.close(),
       isAlive: true,
       isStopping: false,
+      hasHungWhileStopping: false,
       node: undefined,
     };
     this.#current = incarnation;
@@ -343,6 +346,7 @@ export class SimHost {
   }
 
   releaseDisk(): void {
+    if (this.#current?.isStopping === true && this.#isHanging) this.#current.hasHungWhileStopping = true;
     this.#diskHang.release();
     this.#storeHang.release();
   }
@@ -358,6 +362,10 @@ export class SimHost {
     this.diskFactor = 1;
   }
 
+  get #isHanging(): boolean {
+    return this.#diskHang.isActive || this.#storeHang.isActive;
+  }
+
   #discardIncarnation(incarnation: Incarnation): void {
     incarnation.isAlive = false;
     incarnation.node = undefined;
@@ -369,10 +377,10 @@ export class SimHost {
 
   /**
    * With a full disk, a process may fail to start or to shut down cleanly. With a hanging one, it may fail to
-   * shut down.
+   * shut down, even if the hang ends between its decision to give up and its exit.
    */
-  #mayEnd({ node, isStopping }: Incarnation): boolean {
-    if (isStopping && (this.#diskHang.isActive || this.#storeHang.isActive)) return true;
+  #mayEnd({ node, isStopping, hasHungWhileStopping }: Incarnation): boolean {
+    if (hasHungWhileStopping || (isStopping && this.#isHanging)) return true;
     return this.#trouble === 'failing' || (this.#trouble === 'full' && (node === undefined || isStopping));
   }
 
