@@ -5,8 +5,8 @@ import { attacks } from '../../../tools/chaos/hostile/attacks.ts';
 import { HEADER, HostileRun, line } from '../../../tools/chaos/hostile/run-hostile.ts';
 
 const ATTACK_MS = 400;
-/** This attack fills the heap only after it has opened thousands of calls. */
-const LONGER_MS: Readonly<Record<string, number>> = { 'half-open-streams': 3_000 };
+/** These attacks fill the heap only after they have opened thousands of calls. */
+const LONGER_MS: Readonly<Record<string, number>> = { 'half-open-streams': 3_000, 'full-heap': 4_000 };
 /** As in the compose files: docs/operations/memory.md. */
 const SMALL = {
   'socket.request.max.bytes': '16777216',

@@ -61,9 +61,10 @@ const malformedFrames: Timed = (target, untilMs) => {
 };
 
 const declaredCounts: Timed = (target, untilMs) => {
-  // 600,000 empty topics of two bytes each.
-  const message = frame(Buffer.alloc(1_200_000, Buffer.from([0x0a, 0x00])));
-  return repeat(target, untilMs, adminService.CreateTopics.path, () => message);
+  // Empty topics of two bytes each, above and below the limit for the size of a request.
+  const messages = [1_200_000, 1_000_000].map((bytes) => frame(Buffer.alloc(bytes, Buffer.of(0x0a, 0x00))));
+  let turn = 0;
+  return repeat(target, untilMs, adminService.CreateTopics.path, () => messages[turn++ % 2]!);
 };
 
 const deepNesting: Timed = (target, untilMs) => {
@@ -418,6 +419,13 @@ const posingAsNode: Timed = async (target, untilMs) => {
   ]);
 };
 
+/** Fills the heap with streams, and sends requests that need much of it, too. */
+const fullHeap: Timed = async (target, untilMs) => {
+  const { 'idle-producers': streams, 'tiny-records': records } = publicAttacks;
+  const { 'kafka-many-topics': accepted, 'kafka-too-many-topics': refused } = kafkaAttacks;
+  await Promise.all([streams, records, accepted, refused].map((attack) => attack!(target, untilMs)));
+};
+
 const timed: Readonly<Record<string, Timed>> = {
   'gzip-bomb': gzipBomb,
   'batch-bomb': batchBomb,
@@ -447,6 +455,7 @@ const timed: Readonly<Record<string, Timed>> = {
   'posing-as-node': posingAsNode,
   ...kafkaAttacks,
   ...publicAttacks,
+  'full-heap': fullHeap,
 };
 
 /**

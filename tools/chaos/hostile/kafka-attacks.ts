@@ -100,20 +100,19 @@ const large = lazily(() => {
 });
 const crowd = requests(64, large);
 
-/**
- * A hundred thousand topics in a request: few bytes on the wire, many objects in memory, and a response for
- * each.
- */
-const manyTopics = lazily(() =>
-  encoded(metadata, 9, {
-    topics: Array.from({ length: 100_000 }, (_, at) => ({ name: `x${at}`, topicId: '' })),
-  }),
-);
+/** Just below the number of elements that every node accepts in a request. */
+const ACCEPTED_ELEMENTS = 16_000;
 
-/** Fetches with fifty thousand partitions each that wait for data. */
+/** Many topics in a request: few bytes on the wire, many objects in memory, and a response for each. */
+const manyTopics = (length: number) =>
+  lazily(() =>
+    encoded(metadata, 9, { topics: Array.from({ length }, (_, at) => ({ name: `x${at}`, topicId: '' })) }),
+  );
+
+/** Fetches with many partitions each that wait for data. */
 const manyPartitions = lazily(() => {
   const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1 };
-  const partitions = Array.from({ length: 50_000 }, () => partition);
+  const partitions = Array.from({ length: ACCEPTED_ELEMENTS }, () => partition);
   return encoded(fetch, 12, {
     maxWaitMs: 300_000,
     minBytes: 1,
@@ -210,7 +209,8 @@ export const kafkaAttacks: Readonly<Record<string, Timed>> = {
   'kafka-crumbs': crumbs,
   'kafka-malformed': malformed,
   'kafka-crowd': crowd,
-  'kafka-many-topics': requests(8, manyTopics),
+  'kafka-many-topics': requests(8, manyTopics(ACCEPTED_ELEMENTS)),
+  'kafka-too-many-topics': requests(8, manyTopics(100_000)),
   'kafka-fat-fetches': requests(60, manyPartitions),
   'kafka-slow-reader': slowReader,
   'kafka-huge-fetch': requests(16, everything),

@@ -182,16 +182,17 @@ export class HostileRun {
       failures,
       lastFailure,
       peakRssMb: peak,
-      heldMb: await this.#heldMb(),
+      heldMb: await this.#heldMb(attack),
     };
   }
 
-  async #heldMb(): Promise<number> {
+  async #heldMb(attack: string): Promise<number> {
     // Use a new connection, because the server may close a kept one just when it is used again.
     const headers = { connection: 'close' };
     const response = await fetch(`http://${this.server.listeners.HTTP}/metrics`, { headers }).catch(
       (cause: unknown) => {
-        throw new Error(`the broker does not respond; its log ends with:\n${this.server.stderr}`, { cause });
+        const text = `the broker does not respond after ${attack}; its log ends with:\n${this.server.stderr}`;
+        throw new Error(text, { cause });
       },
     );
     const page = await response.text();

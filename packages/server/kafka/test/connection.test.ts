@@ -29,6 +29,7 @@ describe('a Kafka connection', () => {
         metadata: { image: { partitionCount: 0 } },
       } as unknown as BrokerContext,
       maxRequestBytes: 1_000_000,
+      heapBytes: 0,
       scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),

@@ -80,6 +80,7 @@ export class KafkaClient {
       handlers,
       caller,
       maxRequestBytes: MAX_BYTES,
+      heapBytes: 0,
       sasl: undefined,
       onDenied: () => undefined,
       onMalformed: onFailure,

@@ -2,6 +2,7 @@
 
 import { expect } from 'chai';
 import { WireReader, WireWriter } from '@tidemark/codec';
+import { entryLimits } from '@tidemark/net';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as apis from '../src/generated/apis.ts';
 import { itemLimit } from '../src/server/item-limit.ts';
@@ -131,8 +132,20 @@ describe('large requests of Kafka clients', () => {
     expect(filterResults[0]!.matchingAcls[0]!.resourceName).equal('id-2');
   });
 
-  it('may reassign every partition of the cluster', () => {
-    expect(itemLimit(apis.alterPartitionReassignments.key, 100_000).max).above(100_000 * 5);
+  it('may reassign every partition of the cluster, even if each has its own topic and five replicas', () => {
+    const partitions = 10_000;
+    const { max, numberWeight } = itemLimit(apis.alterPartitionReassignments.key, entryLimits(0, partitions));
+    expect(max).above(partitions * (2 + 5 * numberWeight));
+  });
+
+  it('get the configs of 200 groups, and an error for each further one', async () => {
+    const resources = times(202, (at) => ({
+      resourceType: 32,
+      resourceName: `id-${at}`,
+      configurationKeys: null,
+    }));
+    const { results } = await client.send(apis.describeConfigs, 4, { resources });
+    expect([codesOf(results.slice(0, 200)), codesOf(results.slice(200))]).deep.equal([[0], [42]]);
   });
 
   it('may name more partitions than topics in OffsetFetch, because topics take more memory @extended', () => {
@@ -140,7 +153,7 @@ describe('large requests of Kafka clients', () => {
       const writer = new WireWriter();
       apis.offsetFetch.request.write(writer, 7, { groupId: 'g', topics, requireStable: false });
       const reader = new WireReader(Buffer.concat(writer.finish()));
-      reader.limitItems(itemLimit(apis.offsetFetch.key, 0));
+      reader.limitItems(itemLimit(apis.offsetFetch.key, entryLimits(4 * 1024 ** 3, 0)));
       apis.offsetFetch.request.read(reader, 7);
     };
     expect(read([{ name: 't', partitionIndexes: times(900_000, (at) => at) }])).not.to.throw();

@@ -64,6 +64,7 @@ describe('the memory of waiting Kafka requests', () => {
       caller: ANONYMOUS_CALLER,
       sasl: undefined,
       maxRequestBytes: 2_000_000,
+      heapBytes: 1024 ** 3,
       scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),

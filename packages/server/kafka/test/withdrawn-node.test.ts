@@ -43,6 +43,7 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
       caller: ANONYMOUS_CALLER,
       sasl: undefined,
       maxRequestBytes: 1_000_000,
+      heapBytes: 0,
       scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { entryLimits } from '@tidemark/net';
 import { UndecodableRequest } from '../src/server/decode-limits.ts';
 import { serverLogService } from '../src/server/log-service.ts';
 import { serverQueueService } from '../src/server/queue-service.ts';
@@ -7,8 +8,8 @@ const MIB = 1024 * 1024;
 const methods = { ...serverLogService(), ...serverQueueService() };
 
 /** Why the request is rejected. */
-function reasonFor(name: string, request: object): string | undefined {
-  const method = methods[name]!;
+function reasonFor(name: string, request: object, service = methods): string | undefined {
+  const method = service[name]!;
   const decoded: unknown = method.requestDeserialize(method.requestSerialize(request));
   return decoded instanceof UndecodableRequest ? decoded.reason : undefined;
 }
@@ -38,5 +39,33 @@ describe('a request with parts of jobs', () => {
     expect(reasonFor('ShareAcknowledge', { partitions: [{ acknowledgements }] })).to.contain(
       `above the limit of ${MIB}`,
     );
+  });
+});
+
+describe('the entries of a request', () => {
+  const { answered, total } = entryLimits(0, 0);
+  const empty = (count: number): object[] => new Array<object>(count).fill({});
+
+  it('are counted at the top level, where each gets a result', () => {
+    expect(reasonFor('ListOffsets', { partitions: empty(answered) })).to.equal(undefined);
+    expect(reasonFor('ListOffsets', { partitions: empty(answered + 1) })).to.equal(
+      `the request has ${answered + 1} entries, above this node's limit of ${answered}; divide it`,
+    );
+  });
+
+  it('may be more on a larger node', () => {
+    const service = serverLogService(() => entryLimits(4096 * MIB, 0));
+    expect(reasonFor('ListOffsets', { partitions: empty(answered + 1) }, service)).to.equal(undefined);
+  });
+
+  it('have a higher limit at all levels together @extended', () => {
+    const nested = (count: number) => ({ partitions: [{ acknowledgements: empty(count - 1) }] });
+    expect(reasonFor('ShareAcknowledge', nested(total))).to.equal(undefined);
+    expect(reasonFor('ShareAcknowledge', nested(total + 1))).to.contain(`limit of ${total};`);
+  });
+
+  it('include the partitions of a produce request', () => {
+    expect(reasonFor('Produce', { partitions: empty(30_000) })).to.equal(undefined);
+    expect(reasonFor('Produce', { partitions: empty(30_001) })).to.contain('at most 30000 partitions');
   });
 });

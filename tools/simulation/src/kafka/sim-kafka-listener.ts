@@ -13,7 +13,7 @@ import type { SimPrng } from '../ports/sim-prng.ts';
 /** How long a shutdown waits for pending requests, in milliseconds. */
 const GRACE_MS = 500;
 const DRAIN_CHECK_MS = 20;
-const limits = { maxRequestBytes: 1024 * 1024, maxIdleMs: 3_000 };
+const limits = { maxRequestBytes: 1024 * 1024, heapBytes: 0, maxIdleMs: 3_000 };
 /** So few that a broker sometimes declines a session. */
 const FETCH_SESSIONS = 3;
 const log = createLogger('silent', {});

@@ -40,6 +40,8 @@ import {
   type HealthRegistry,
   type ServiceRegistration,
 } from '@tidemark/grpc';
+import { entryLimits, type EntryLimits } from '@tidemark/net';
+import { oldSpaceLimitBytes } from '../process/heap-watch.ts';
 import type { ProcessContext } from './grpc-context.ts';
 import { streamCallHandler } from './grpc-stream.ts';
 import { unaryCallHandler } from './unary-call.ts';
@@ -63,18 +65,18 @@ const BROKER_SERVICES: ReadonlySet<string> = new Set([
 ]);
 
 const definitions = {
-  'tidemark.internal.v1.AdminService': () => withDecodeLimits(adminService),
-  'tidemark.internal.v1.ClusterService': () => withDecodeLimits(clusterService),
-  [ADMIN_SERVICE]: () => withDecodeLimits(publicAdminService),
-  [GROUP_SERVICE]: () => withDecodeLimits(groupService),
-  [LOG_SERVICE]: () => serverLogService(),
-  [QUEUE_SERVICE]: () => serverQueueService(),
-  'tidemark.internal.v1.QuorumService': () => withDecodeLimits(quorumService),
-  [SCHEDULE_SERVICE]: () => withDecodeLimits(scheduleService),
-  [RECORD_SERVICE]: () => serverRecordService(),
-  'tidemark.internal.v1.SecurityService': () => withDecodeLimits(securityService),
-  [TRANSACTION_SERVICE]: () => withDecodeLimits(transactionService),
-} satisfies Readonly<Record<string, () => ServiceDefinition>>;
+  'tidemark.internal.v1.AdminService': (entries) => withDecodeLimits(adminService, { entries }),
+  'tidemark.internal.v1.ClusterService': (entries) => withDecodeLimits(clusterService, { entries }),
+  [ADMIN_SERVICE]: (entries) => withDecodeLimits(publicAdminService, { entries }),
+  [GROUP_SERVICE]: (entries) => withDecodeLimits(groupService, { entries }),
+  [LOG_SERVICE]: serverLogService,
+  [QUEUE_SERVICE]: serverQueueService,
+  'tidemark.internal.v1.QuorumService': (entries) => withDecodeLimits(quorumService, { entries }),
+  [SCHEDULE_SERVICE]: (entries) => withDecodeLimits(scheduleService, { entries }),
+  [RECORD_SERVICE]: serverRecordService,
+  'tidemark.internal.v1.SecurityService': (entries) => withDecodeLimits(securityService, { entries }),
+  [TRANSACTION_SERVICE]: (entries) => withDecodeLimits(transactionService, { entries }),
+} satisfies Readonly<Record<string, (entries: () => EntryLimits) => ServiceDefinition>>;
 
 export const PUBLIC_SERVICES = Object.keys(definitions) as readonly (keyof typeof definitions)[];
 
@@ -94,8 +96,10 @@ export function clientServices(
   onDenied: OnDenied,
 ): readonly ServiceRegistration[] {
   const served = publicServiceNames(context);
+  const heapBytes = oldSpaceLimitBytes();
+  const entries = (): EntryLimits => entryLimits(heapBytes, context.metadata.image.partitionCount);
   return [
-    ...served.map((name) => registration(context, definitions[name](), onDenied)),
+    ...served.map((name) => registration(context, definitions[name](entries), onDenied)),
     healthHandlers(health),
     ...reflectionHandlers(() => [...served, 'grpc.health.v1.Health', 'grpc.reflection.v1.ServerReflection']),
   ];
@@ -172,7 +176,9 @@ export interface ServedMethod {
 
 /** The RPCs of a broker by their path, for calls from the same process. */
 export function servedMethods(): ReadonlyMap<string, ServedMethod> {
-  const methods = Object.values(definitions).flatMap((define) => Object.entries(define()));
+  // The entries of these calls are in memory already, so a limit would protect nothing.
+  const entries = (): EntryLimits => ({ answered: Infinity, total: Infinity });
+  const methods = Object.values(definitions).flatMap((define) => Object.entries(define(entries)));
   return new Map(methods.map(([name, codec]) => [codec.path, { codec, ...findHandler(name) }]));
 }
 

@@ -385,7 +385,15 @@ function protocolOf(
   }
   const limits = clientLimits(config);
   if (kind === 'KAFKA') {
-    return { kafka: new KafkaListener({ ...accepting, limits, fetchSessions, received: received.CLIENT }) };
+    const kafkaLimits = { ...limits, heapBytes: oldSpaceLimitBytes() };
+    return {
+      kafka: new KafkaListener({
+        ...accepting,
+        limits: kafkaLimits,
+        fetchSessions,
+        received: received.CLIENT,
+      }),
+    };
   }
   return {
     grpc: new GrpcListener(

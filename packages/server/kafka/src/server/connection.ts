@@ -13,7 +13,7 @@ import {
   errorDetailFromThrown,
   type ResponseError as ErrorDetail,
 } from '@tidemark/messages';
-import { LENGTH_PREFIX_BYTES, type ReceiveAllocation, type ReceiveMemory } from '@tidemark/net';
+import { entryLimits, LENGTH_PREFIX_BYTES, type ReceiveAllocation, type ReceiveMemory } from '@tidemark/net';
 import { apiVersions } from '../requests/api-versions.ts';
 import { fetch } from '../requests/fetch.ts';
 import { metadata } from '../requests/metadata.ts';
@@ -65,6 +65,8 @@ export interface ConnectionOptions {
   readonly context: BrokerContext;
   readonly handlers: ReadonlyMap<number, Handler>;
   readonly maxRequestBytes: number;
+  /** See `entryLimits`. */
+  readonly heapBytes: number;
   /** Memory for requests that are being received, shared by all connections. */
   readonly received: ReceiveMemory;
   /** Shared by all connections. */
@@ -304,7 +306,8 @@ export class Connection implements ReceiveAllocation {
     const error = sasl?.rejection(header.apiKey);
     if (error !== undefined) throw new ProtocolError(error);
     if (requestHeaderVersion(handler.api, header.apiVersion) === 2) skipTaggedFields(reader);
-    reader.limitItems(itemLimit(header.apiKey, this.#options.context.metadata.image.partitionCount));
+    const { partitionCount } = this.#options.context.metadata.image;
+    reader.limitItems(itemLimit(header.apiKey, entryLimits(this.#options.heapBytes, partitionCount)));
     const request = handler.api.request.read(reader, header.apiVersion);
     const { disk } = this.#options.context;
     const action = disk?.isWithdrawn === true ? actionWhileWithdrawn(header.apiKey) : 'serve';

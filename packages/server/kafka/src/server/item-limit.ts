@@ -1,24 +1,36 @@
-// The maximum number of array elements in a request. Kafka's clients cannot split a request, so the limit
-// grows with the cluster: a request that names every partition always fits.
+// The maximum number of array elements in a request. The limits are those of `entryLimits`, and this file
+// says which one applies to an API.
 
-import { MAX_ITEMS, type ItemLimit } from '@tidemark/codec';
+import type { ItemLimit } from '@tidemark/codec';
+import type { EntryLimits } from '@tidemark/net';
+import { alterPartitionReassignments } from '../requests/admin/alter-partition-reassignments.ts';
+import { createPartitions } from '../requests/admin/create-partitions.ts';
+import { createTopics } from '../requests/admin/create-topics.ts';
+import { consumerGroupHeartbeat } from '../requests/groups/consumer-group-heartbeat.ts';
 import { offsetFetch } from '../requests/groups/offset-fetch.ts';
+import { shareAcknowledge } from '../requests/share/share-acknowledge.ts';
+import { shareFetch } from '../requests/share/share-fetch.ts';
 
-/**
- * Array elements allowed per partition of the cluster. The value is sized for a reassignment, which needs the
- * most: the topic, the partition and its replicas.
- */
-const ITEMS_PER_PARTITION = 8;
-/**
- * A partition number in OffsetFetch counts as only this fraction of an element, because lag monitors request
- * the partitions of all groups at once. The handler processes the numbers in slices, so each needs far less
- * memory than a topic or a group.
- */
-const OFFSET_FETCH_PARTITION_WEIGHT = 1 / 5;
+/** In these APIs, most elements get no result or a very small one, and ordinary clients send many of them. */
+const WITH_CHEAP_ELEMENTS: ReadonlySet<number> = new Set([
+  consumerGroupHeartbeat.key,
+  offsetFetch.key,
+  shareAcknowledge.key,
+  shareFetch.key,
+]);
+/** In other APIs, a number is usually a partition that gets its own result, so it counts as one element. */
+const NUMBER_WEIGHTS: ReadonlyMap<number, number> = new Map([
+  // Lag monitors request the partitions of all groups at once, and the handler processes them in slices.
+  [offsetFetch.key, 1 / 5],
+  // These numbers are the brokers of replicas.
+  [alterPartitionReassignments.key, 1 / 8],
+  [createPartitions.key, 1 / 8],
+  [createTopics.key, 1 / 8],
+]);
 
-export function itemLimit(apiKey: number, clusterPartitions: number): ItemLimit {
+export function itemLimit(apiKey: number, { answered, total }: EntryLimits): ItemLimit {
   return {
-    max: MAX_ITEMS + ITEMS_PER_PARTITION * clusterPartitions,
-    numberWeight: apiKey === offsetFetch.key ? OFFSET_FETCH_PARTITION_WEIGHT : 1,
+    max: WITH_CHEAP_ELEMENTS.has(apiKey) ? total : answered,
+    numberWeight: NUMBER_WEIGHTS.get(apiKey) ?? 1,
   };
 }

@@ -18,6 +18,8 @@ export interface RequestLimits {
    * before they are read.
    */
   readonly maxRequestBytes: number;
+  /** The limit of V8's old generation in bytes. It decides how many elements a request may have. */
+  readonly heapBytes: number;
   /** Connections without requests are closed after this time, in ms (`connections.max.idle.ms`). */
   readonly maxIdleMs: number;
 }
@@ -104,6 +106,7 @@ export class KafkaServer {
       onMalformed,
       onFatal,
       maxRequestBytes: limits.maxRequestBytes,
+      heapBytes: limits.heapBytes,
       scheduler: this.#scheduler,
       shareSessions: this.#shareSessions,
       sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),

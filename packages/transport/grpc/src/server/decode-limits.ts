@@ -1,10 +1,11 @@
 // Wraps every request decoder. A small message can decode to a large object (an empty repeated message takes
 // 2 bytes on the wire and 200 in memory), so requests without record data have a lower limit than
-// `socket.request.max.bytes`. If decoding fails, the handler receives an UndecodableRequest and returns the
-// reason, while grpc-js alone would return INTERNAL.
+// `socket.request.max.bytes`, and their entries are counted first. If decoding fails, the handler receives an
+// UndecodableRequest and returns the reason, while grpc-js alone would return INTERNAL.
 
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
+import { entryLimits, type EntryLimits } from '@tidemark/net';
 import { requestShape } from '../definitions.ts';
 import { MessageReader, WIRE_BYTES } from '../protobuf-wire.ts';
 import type { MessageShape } from '../service-codecs.ts';
@@ -16,6 +17,9 @@ export const MAX_CONTROL_REQUEST_BYTES = 1024 * 1024;
  * fields, the request must still fit into `MAX_CONTROL_REQUEST_BYTES`.
  */
 const MAX_CONTENT_REQUEST_BYTES = 4 * 1024 * 1024;
+const SMALLEST_LIMITS = entryLimits(0, 0);
+/** An entry takes at least two bytes, so a request up to this size is within all limits. */
+const UNCHECKED_BYTES = 2 * SMALLEST_LIMITS.answered;
 
 /** Replaces a request that could not be decoded. */
 export class UndecodableRequest {
@@ -31,39 +35,70 @@ export class UndecodableRequest {
 
 type AnyMethod = MethodDefinition<unknown, unknown>;
 
-/** The size of the strings and bytes in a message, which do not grow when they are decoded. */
-function contentBytes(reader: MessageReader, shape: MessageShape): number {
-  let bytes = 0;
-  while (reader.next()) {
-    const field = reader.wire === WIRE_BYTES ? shape.fields.find(({ id }) => id === reader.field) : undefined;
-    if (field === undefined || field.kind === 'map') reader.skip();
-    else if (field.message !== undefined) bytes += contentBytes(reader.nested(), field.message);
-    else if (field.type === 'string' || field.type === 'bytes') bytes += reader.bytes().length;
-    else reader.skip();
-  }
-  return bytes;
+export interface DecodeLimits {
+  /** The current limits for entries. The default is those of the smallest node. */
+  readonly entries?: (() => EntryLimits) | undefined;
+  /** Methods with record data. The listener limits their size, and their own decoders count their entries. */
+  readonly recordMethods?: readonly string[];
+  /** Methods with parts of jobs. They may be larger, and their entries are cheap to answer. */
+  readonly contentMethods?: readonly string[];
 }
 
-function checkStructure({ path }: AnyMethod, request: Buffer): void {
-  const bytes = request.length - contentBytes(new MessageReader(request), requestShape(path));
+interface Structure {
+  /** The size of the strings and bytes, which do not grow when they are decoded. */
+  contentBytes: number;
+  /** The elements of lists and maps at all levels. Numbers are left out, because they stay small. */
+  entryCount: number;
+}
+
+/** Adds a message to `totals` without decoding it. Returns the number of entries at its own level. */
+function measure(reader: MessageReader, shape: MessageShape, totals: Structure): number {
+  let ownCount = 0;
+  while (reader.next()) {
+    const field = reader.wire === WIRE_BYTES ? shape.fields.find(({ id }) => id === reader.field) : undefined;
+    if (field?.kind === 'map') reader.skip();
+    else if (field?.message !== undefined) measure(reader.nested(), field.message, totals);
+    else if (field?.type === 'string' || field?.type === 'bytes')
+      totals.contentBytes += reader.bytes().length;
+    else {
+      reader.skip();
+      continue;
+    }
+    if (field.kind !== 'single') ownCount += 1;
+  }
+  totals.entryCount += ownCount;
+  return ownCount;
+}
+
+function checkEntryCount(count: number, maxCount: number): void {
+  if (count > maxCount)
+    throw new Error(`the request has ${count} entries, above this node's limit of ${maxCount}; divide it`);
+}
+
+function checkStructure(
+  shape: MessageShape,
+  request: Buffer,
+  limits: EntryLimits,
+  hasContent: boolean,
+): void {
+  const totals = { contentBytes: 0, entryCount: 0 };
+  // Responses have their results for the lists at the top level of a request.
+  const answeredCount = measure(new MessageReader(request), shape, totals);
+  const bytes = request.length - totals.contentBytes;
   if (bytes > MAX_CONTROL_REQUEST_BYTES)
     throw new Error(
       `the request has ${bytes} bytes besides its strings and bytes, above the limit of ${MAX_CONTROL_REQUEST_BYTES}`,
     );
+  if (!hasContent) checkEntryCount(answeredCount, limits.answered);
+  checkEntryCount(totals.entryCount, limits.total);
 }
 
-function guarded(method: AnyMethod, maxBytes: number): AnyMethod {
+function guarded(method: AnyMethod, check: (request: Buffer) => void): AnyMethod {
   return {
     ...method,
     requestDeserialize: (bytes: Buffer): unknown => {
-      if (bytes.length > maxBytes) {
-        return new UndecodableRequest(
-          `the request has ${bytes.length} bytes, above the limit of ${maxBytes}`,
-        );
-      }
       try {
-        if (maxBytes === MAX_CONTENT_REQUEST_BYTES && bytes.length > MAX_CONTROL_REQUEST_BYTES)
-          checkStructure(method, bytes);
+        check(bytes);
         return method.requestDeserialize(bytes);
       } catch (thrown) {
         return new UndecodableRequest(thrown);
@@ -72,23 +107,26 @@ function guarded(method: AnyMethod, maxBytes: number): AnyMethod {
   };
 }
 
-/**
- * Wraps the decoders of a service. `recordMethods` contain record data and are limited only by the listener.
- * `contentMethods` contain parts of jobs.
- */
+/** Wraps the decoders of a service. */
 export function withDecodeLimits(
   service: object,
-  recordMethods: readonly string[] = [],
-  contentMethods: readonly string[] = [],
+  { entries = () => SMALLEST_LIMITS, recordMethods = [], contentMethods = [] }: DecodeLimits = {},
 ): ServiceDefinition {
-  const limitOf = (name: string): number => {
-    if (recordMethods.includes(name)) return Infinity;
-    return contentMethods.includes(name) ? MAX_CONTENT_REQUEST_BYTES : MAX_CONTROL_REQUEST_BYTES;
+  const checkFor = (name: string, path: string): ((request: Buffer) => void) => {
+    if (recordMethods.includes(name)) return () => undefined;
+    const hasContent = contentMethods.includes(name);
+    const maxBytes = hasContent ? MAX_CONTENT_REQUEST_BYTES : MAX_CONTROL_REQUEST_BYTES;
+    return (request) => {
+      if (request.length > maxBytes)
+        throw new Error(`the request has ${request.length} bytes, above the limit of ${maxBytes}`);
+      if (request.length > UNCHECKED_BYTES)
+        checkStructure(requestShape(path), request, entries(), hasContent);
+    };
   };
   return Object.fromEntries(
     Object.entries(service as ServiceDefinition).map(([name, method]) => [
       name,
-      guarded(method as AnyMethod, limitOf(name)),
+      guarded(method as AnyMethod, checkFor(name, method.path)),
     ]),
   );
 }

@@ -4,7 +4,7 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { logService } from '../definitions.ts';
 import { asSerializer } from '../grpc-internals/copied-message.ts';
-import { withDecodeLimits } from './decode-limits.ts';
+import { withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 import { encodeFetchResponse, encodeFetchStreamResponse } from './fetch-codec.ts';
 import { forwardProduceMethod } from './forward-codec.ts';
 import {
@@ -17,7 +17,7 @@ import { encodeShareFetchResponse, encodeShareStreamResponse } from './share-fet
 
 type AnyMethod = MethodDefinition<unknown, unknown>;
 
-export function serverLogService(): ServiceDefinition {
+export function serverLogService(entries?: DecodeLimits['entries']): ServiceDefinition {
   const override = (method: object, codec: object): AnyMethod => ({ ...method, ...codec }) as AnyMethod;
   const service: ServiceDefinition = {
     ...(logService as unknown as ServiceDefinition),
@@ -41,9 +41,9 @@ export function serverLogService(): ServiceDefinition {
       responseSerialize: asSerializer(encodeFetchStreamResponse),
     }),
   };
-  return withDecodeLimits(
-    service,
-    ['Produce', 'ProduceStream', 'ForwardProduce'],
-    ['ShareStream', 'ShareAcknowledge', 'AddParents'],
-  );
+  return withDecodeLimits(service, {
+    entries,
+    recordMethods: ['Produce', 'ProduceStream', 'ForwardProduce'],
+    contentMethods: ['ShareStream', 'ShareAcknowledge', 'AddParents'],
+  });
 }

@@ -24,6 +24,8 @@ const EMPTY = Buffer.alloc(0);
  * wire but about 200 bytes in memory, so the limit on the request size is not sufficient.
  */
 export const MAX_PRODUCE_ITEMS = 100_000;
+/** A partition needs three times as much memory as a record, because it gets its own result. */
+const MAX_PRODUCE_PARTITIONS = 30_000;
 
 /** The remaining number of items that one request may contain. */
 export interface ItemBudget {
@@ -154,7 +156,10 @@ function readRequest(reader: MessageReader): ProduceRequestOutput {
     else if (reader.field === 2) request.timeoutMs = reader.int32();
     else if (reader.field === 3) {
       chargeItemBudget(allowance);
-      request.partitions.push(readPartition(reader.nested(), allowance));
+      if (request.partitions.push(readPartition(reader.nested(), allowance)) > MAX_PRODUCE_PARTITIONS) {
+        const text = `a request can have at most ${MAX_PRODUCE_PARTITIONS} partitions; divide it`;
+        throw new TidemarkError('INVALID_REQUEST', text);
+      }
     } else if (reader.field === 4) request.transactionalId = reader.string();
     else if (reader.field === 5) request.partitionsAdded = reader.int32() !== 0;
     else if (reader.field === 6) {

@@ -6,7 +6,7 @@ import { TidemarkError } from '@tidemark/core';
 import type { AddJobsRequestOutput } from '@tidemark/messages';
 import { queueService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
-import { withDecodeLimits } from './decode-limits.ts';
+import { withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 import { MAX_PRODUCE_ITEMS } from './produce-codec.ts';
 
 /** Maximum size of an AddJobs request. It equals the default message size limit of gRPC clients. */
@@ -44,10 +44,13 @@ function requireAtMost(count: number, unit: string, max: number): void {
   throw new TidemarkError('MESSAGE_TOO_LARGE', text);
 }
 
-export function serverQueueService(): ServiceDefinition {
+export function serverQueueService(entries?: DecodeLimits['entries']): ServiceDefinition {
   const AddJobs = {
     ...queueService.AddJobs,
     requestDeserialize: decodeAddJobsRequest,
   } as MethodDefinition<unknown, unknown>;
-  return withDecodeLimits({ ...queueService, AddJobs }, ['AddJobs'], ['AddFlow']);
+  return withDecodeLimits(
+    { ...queueService, AddJobs },
+    { entries, recordMethods: ['AddJobs'], contentMethods: ['AddFlow'] },
+  );
 }

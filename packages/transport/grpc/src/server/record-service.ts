@@ -14,7 +14,7 @@ import type {
 } from '@tidemark/messages';
 import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
-import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits } from './decode-limits.ts';
+import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 import { newItemBudget, readAcks, readHeader, chargeItemBudget, type ItemBudget } from './produce-codec.ts';
 import { encodeProduceRecordsResponse, encodeProduceRecordStreamResponse } from './receipts-codec.ts';
 import { withEncodedResponses } from './received-records-codec.ts';
@@ -161,7 +161,7 @@ const decoders = {
   ProduceRecordStream: decodeProduceRecordStreamRequest,
 };
 
-export function serverRecordService(): ServiceDefinition {
+export function serverRecordService(entries?: DecodeLimits['entries']): ServiceDefinition {
   const service: Record<string, object> = {
     ...recordService,
     ProduceRecords: { ...recordService.ProduceRecords, responseSerialize: encodeProduceRecordsResponse },
@@ -175,5 +175,5 @@ export function serverRecordService(): ServiceDefinition {
   for (const [name, requestDeserialize] of Object.entries(decoders)) {
     service[name] = { ...service[name], requestDeserialize };
   }
-  return withDecodeLimits(service, Object.keys(decoders));
+  return withDecodeLimits(service, { entries, recordMethods: Object.keys(decoders) });
 }

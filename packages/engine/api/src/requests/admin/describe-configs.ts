@@ -27,6 +27,16 @@ import { waitForReadBarrier } from '../linearizable-reads.ts';
 import { checkTopicName } from '../partition-validation.ts';
 import { configSynonyms } from './config-synonyms.ts';
 
+/**
+ * Any name is a group with a full list of configs, which takes tens of KB of the heap. So unlike topics,
+ * groups do not limit the size of a response by their existence.
+ */
+const MAX_GROUPS = 200;
+const TOO_MANY_GROUPS = errorDetail(
+  'INVALID_REQUEST',
+  `a request can describe at most ${MAX_GROUPS} groups; ask for the others in another request`,
+);
+
 function sourceOf({ kind }: Entry['source']): ConfigSource {
   switch (kind) {
     case 'default':
@@ -156,6 +166,7 @@ export const describeConfigs = defineRequest({
     const synonymsOf = request.includeSynonyms ? synonymsIn(context) : () => [];
     // Rejects duplicates, because a resource takes a few bytes in the request and thousands in the response.
     const seen = new Set<string>();
+    let groupCount = 0;
     const results = request.resources.map((resource) => {
       const named = `${resource.type}/${resource.name}`;
       if (seen.has(named)) {
@@ -165,6 +176,8 @@ export const describeConfigs = defineRequest({
         };
       }
       seen.add(named);
+      if (resource.type === 'CONFIG_RESOURCE_TYPE_GROUP' && ++groupCount > MAX_GROUPS)
+        return { resource, error: TOO_MANY_GROUPS };
       const entries = entriesOf(context, resource);
       if (isFailure(entries)) return { resource, error: failureDetail(entries) };
       const unknown = [...(keys ?? [])].find((key) => !entries.some(({ name }) => name === key));
