@@ -116,3 +116,12 @@ export async function writeWithBackpressure(stream: Writable, chunk: string | Ui
   // oxlint-disable-next-line typescript/no-unnecessary-condition -- both can change during the await
   return !stream.destroyed && stream.errored === null;
 }
+
+/**
+ * Resolves when all earlier chunks have left the process, or the stream has failed. Waiting for backpressure
+ * is not enough before an exit, because a stream reports none while it buffers less than its high-water mark.
+ */
+export function waitUntilWritten(stream: Writable): Promise<void> {
+  if (stream.destroyed || stream.errored !== null) return Promise.resolve();
+  return new Promise((resolve) => void stream.write('', () => resolve()));
+}

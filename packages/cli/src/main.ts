@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // The entry point of the `tidemark` command: connects the command to the streams and signals of the process.
 // To start quickly, each command loads its own code only when it runs.
-import { writeWithBackpressure } from './command-context.ts';
+import { waitUntilWritten } from './command-context.ts';
 import { exitCodes } from './exit.ts';
 import { tuneHeap } from './heap-settings.ts';
 import { Interruption } from './interruption.ts';
@@ -39,5 +39,5 @@ const exitCode = await runCommandLine(
   interruption,
 );
 // Wait until the output has been written, then exit even if connections or timers are still open.
-await writeWithBackpressure(process.stdout, '');
+await waitUntilWritten(process.stdout);
 process.exit(exitCode);
