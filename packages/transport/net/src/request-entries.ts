@@ -1,8 +1,9 @@
 // Limits the number of entries in one request, in every protocol. An entry, such as a topic or a partition,
 // takes a few bytes on the wire, so the limit on the size of a request does not protect the heap.
 //
-// Contract: apart from the allowance for the cluster's partitions, a request within these limits needs at
-// most `REQUEST_HEAP_BYTES` or a twelfth of the heap, whichever is more. A node keeps that much free.
+// The limits are sized so that a request needs about `REQUEST_HEAP_BYTES` or a twelfth of the heap, whichever
+// is more, and a node keeps that much free. A request can need more in a cluster with many partitions, or if
+// its results are large, like the configs of existing topics.
 
 /** The heap that one request may need on a small node, in bytes. */
 export const REQUEST_HEAP_BYTES = 32 * 1024 * 1024;

@@ -28,8 +28,8 @@ import { checkTopicName } from '../partition-validation.ts';
 import { configSynonyms } from './config-synonyms.ts';
 
 /**
- * Any name is a group with a full list of configs, which takes tens of KB of the heap. So unlike topics,
- * groups do not limit the size of a response by their existence.
+ * A group gets a full list of configs even if it does not exist, and each list takes tens of KB of the heap.
+ * Without this limit, a short request with invented names could fill the heap.
  */
 const MAX_GROUPS = 200;
 const TOO_MANY_GROUPS = errorDetail(
