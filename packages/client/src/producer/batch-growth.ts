@@ -68,6 +68,6 @@ export function expiresWithOpenBatch(
   if (earlierMs <= DEADLINE_SLACK_MS) return earlierMs >= 0;
   // A record with an abort signal does not get the larger slack, because a cancelled record is dropped only
   // if all other records in its batch are cancelled too.
-  if (queue.inFlight < settings.maxBatchesInFlight || callback?.signal !== undefined) return false;
+  if (queue.windowUsed < settings.maxBatchesInFlight || callback?.signal !== undefined) return false;
   return earlierMs <= (batch.deadlineMs - batch.createdAtMs) * BLOCKED_SLACK_SHARE;
 }

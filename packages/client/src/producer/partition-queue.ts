@@ -60,6 +60,8 @@ export class PartitionQueue {
   #closed: ProducerBatch[] = [];
   #inFlight: ProducerBatch[] = [];
   #returned: ProducerBatch[] = [];
+  /** Ordinals of the batches with sequence numbers that were completed while an earlier batch was not. */
+  #completedEarly: number[] = [];
   #producerId = -1;
   #producerEpoch = -1;
   #nextSequence = 0;
@@ -88,6 +90,20 @@ export class PartitionQueue {
 
   get inFlight(): number {
     return this.#inFlight.length;
+  }
+
+  /**
+   * The number of batches that count towards `max.in.flight.requests.per.connection`: those in flight, and
+   * those that were completed before an earlier one. A leader remembers only the last five batches of a
+   * producer. If a completed batch freed its place at once, a batch could be stored twice:
+   *
+   * 1. The leader stores batch 1, but its response is lost or its retries time out.
+   * 2. Batches 2 to 5 are acknowledged, so batch 6 is sent and stored. The leader forgets batch 1.
+   * 3. The leader restarts, and reports the next retry of batch 1 as out of order.
+   * 4. The queue takes that for a gap, and sends batch 1 again under a new epoch.
+   */
+  get windowUsed(): number {
+    return this.#inFlight.length + this.#completedEarly.length;
   }
 
   /** The incomplete batches before the open one. */
@@ -162,14 +178,12 @@ export class PartitionQueue {
   stored(batch: ProducerBatch): void {
     this.#isKnown = true;
     this.rejectedBy = undefined;
-    this.#land(batch);
-    this.#settleDown();
+    this.#complete(batch);
   }
 
   /** Drops the batch. */
   discard(batch: ProducerBatch): void {
-    this.#land(batch);
-    this.#settleDown();
+    this.#complete(batch);
   }
 
   /** Replaces the batch with its parts, which are sent once nothing is in flight. */
@@ -297,7 +311,22 @@ export class PartitionQueue {
     this.#inFlight.splice(at, 1);
   }
 
+  #complete(batch: ProducerBatch): void {
+    this.#land(batch);
+    if (this.#producerId >= 0) this.#completedEarly.push(batch.ordinal);
+    this.#settleDown();
+  }
+
+  /** Frees the places of the completed batches that no incomplete batch precedes. */
+  #advanceWindow(): void {
+    if (this.#completedEarly.length === 0) return;
+    let oldest = this.#closed[0]?.ordinal ?? Infinity;
+    for (const { ordinal } of [...this.#inFlight, ...this.#returned]) oldest = Math.min(oldest, ordinal);
+    this.#completedEarly = this.#completedEarly.filter((ordinal) => ordinal > oldest);
+  }
+
   #settleDown(): void {
+    this.#advanceWindow();
     if (this.#inFlight.length > 0) return;
     if (this.#returned.length > 0) {
       this.#returned.sort((a, b) => a.ordinal - b.ordinal);

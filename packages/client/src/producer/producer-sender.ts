@@ -213,7 +213,7 @@ export class ProducerSender {
         if (broker === undefined) continue;
         const stream = broker.streams.choose(queue, requests);
         if (stream === undefined) stuck(broker, now);
-        if (stream === undefined || queue.inFlight >= settings.maxBatchesInFlight) continue;
+        if (stream === undefined || queue.windowUsed >= settings.maxBatchesInFlight) continue;
         if (full.has(stream)) continue;
         if (id !== undefined && queue.rejects(id.producerId)) {
           identity?.replace(id);
@@ -359,7 +359,8 @@ export class ProducerSender {
       bytes += batch.bytes.length;
       const { next } = queue;
       if (next === undefined || batch.attempts > 1 || next.attempts > 0 || settings.retries === 0) break;
-      if (queue.inFlight >= settings.maxBatchesInFlight || bytes + next.builder.sizeBytes > freeBytes) break;
+      if (queue.windowUsed >= settings.maxBatchesInFlight || bytes + next.builder.sizeBytes > freeBytes)
+        break;
       if (isOvergrown(queue, next, freeBytes, settings)) break;
     }
     return taken;

@@ -125,6 +125,31 @@ describe('producer fault handling', () => {
     expect((await Promise.all(sent)).map(({ offset }) => offset)).to.deep.equal([1, 2, 3, 4]);
   });
 
+  for (const [what, faults] of [
+    ['has no response', ['lose-answer']],
+    ['is refused again and again', ['store-and-cut', ...Array<Fault>(3).fill('REQUEST_TIMED_OUT')]],
+  ] as const) {
+    it(`keeps a batch that ${what} among the last five that the leader has stored`, async () => {
+      const producer = fixture.producer({ config: oneByOne });
+      await producer.send({ topic: 'orders', value: 'first' });
+      const remaining: Fault[] = [...faults];
+      fixture.cluster.onProduce = ({ producerEpoch, baseSequence }) => {
+        if (producerEpoch !== 0 || baseSequence !== 1) return 'store';
+        // A leader that has restarted from a snapshot knows nothing about batches before the last five.
+        const isForgotten = log().endOffset - baseSequence > 5;
+        return remaining.shift() ?? (isForgotten ? 'OUT_OF_ORDER_SEQUENCE_NUMBER' : 'store');
+      };
+      const [slow] = await sendApart(producer, ['slow']);
+      const later = numbered(20).map((value) => producer.send({ topic: 'orders', value }));
+      await later[3];
+      await quiet();
+      fixture.cluster.broker(1).sever();
+      const [receipt] = await Promise.all([slow, ...later]);
+      expect(log().values()).to.deep.equal(['first', 'slow', ...numbered(20)]);
+      expect(receipt).to.include({ offset: 1, duplicate: true });
+    });
+  }
+
   it('retries later batches if an earlier one failed', async () => {
     const producer = fixture.producer({ config: oneByOne });
     await producer.send({ topic: 'orders', value: 'first' });
