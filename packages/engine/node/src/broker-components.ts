@@ -6,6 +6,7 @@ import { BrokerLifecycle, ProducerIdManager, type MetadataNode, peerChannels } f
 import { InternalProducer, ReplicaManager, type ProducePath } from '@tidemark/replica';
 import { FullDiskHandler } from './disk/full-disk-handler.ts';
 import type { FeatureServices } from './features/broker-features.ts';
+import { featureErrorLogger } from './features/feature-errors.ts';
 import type { FeatureContext } from './features/feature.ts';
 import type { MetaProperties } from './meta-properties.ts';
 import type { NodePorts } from './node-ports.ts';
@@ -163,7 +164,7 @@ export function createFeatureContext(
       metadata.submit({ type: 'allocateProducerIds', brokerId: self, brokerEpoch: epoch }, requestTimeoutMs),
     ),
     internalProducer: new InternalProducer({ ...calls, replicas, readBarrier }),
-    onError: (cause, doing) => log.error({ err: cause }, doing),
+    onError: featureErrorLogger(log, calls.image),
     fatalIn: (subject) => (cause) =>
       failure.raise(cause, `${subject} failed because of a bug; the process exits`),
   };
