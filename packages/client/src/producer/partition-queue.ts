@@ -94,13 +94,14 @@ export class PartitionQueue {
 
   /**
    * The number of batches that count towards `max.in.flight.requests.per.connection`: those in flight, and
-   * those that were completed before an earlier one. A leader remembers only the last five batches of a
-   * producer. If a completed batch freed its place at once, a batch could be stored twice:
+   * those that were completed before an earlier one. The leader keeps the sequence numbers of only the last
+   * five batches per producer. If a completed batch stopped counting at once, a batch could be stored twice:
    *
    * 1. The leader stores batch 1, but its response is lost or its retries time out.
-   * 2. Batches 2 to 5 are acknowledged, so batch 6 is sent and stored. The leader forgets batch 1.
+   * 2. Batches 2 to 5 are acknowledged, so batch 6 is sent and stored. The leader drops the entry for
+   *    batch 1.
    * 3. The leader restarts, and reports the next retry of batch 1 as out of order.
-   * 4. The queue takes that for a gap, and sends batch 1 again under a new epoch.
+   * 4. The queue treats that as a gap, and sends batch 1 again under a new epoch.
    */
   get windowUsed(): number {
     return this.#inFlight.length + this.#completedEarly.length;
@@ -317,7 +318,7 @@ export class PartitionQueue {
     this.#settleDown();
   }
 
-  /** Frees the places of the completed batches that no incomplete batch precedes. */
+  /** Stops counting a completed batch once all earlier batches are complete. */
   #advanceWindow(): void {
     if (this.#completedEarly.length === 0) return;
     let oldest = this.#closed[0]?.ordinal ?? Infinity;
