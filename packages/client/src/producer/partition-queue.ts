@@ -93,9 +93,11 @@ export class PartitionQueue {
   }
 
   /**
-   * The number of batches that count towards `max.in.flight.requests.per.connection`: those in flight, and
-   * those that were completed before an earlier one. The leader keeps the sequence numbers of only the last
-   * five batches per producer. If a completed batch stopped counting at once, a batch could be stored twice:
+   * The number of batches that count towards `max.in.flight.requests.per.connection`. A batch counts while it
+   * is in flight. After it completes, it still counts until all older batches are complete, too.
+   *
+   * The reason is that the leader keeps the sequence numbers of only the last five batches per producer. If a
+   * completed batch stopped counting at once, a batch could be stored twice:
    *
    * 1. The leader stores batch 1, but its response is lost or its retries time out.
    * 2. Batches 2 to 5 are acknowledged, so batch 6 is sent and stored. The leader drops the entry for
