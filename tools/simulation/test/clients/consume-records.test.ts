@@ -164,6 +164,23 @@ describe('ConsumeRecords', () => {
       }),
     );
 
+    for (const kind of ['earliest', 'latest', 'timestampMs', 'offsets'] as const) {
+      it(
+        `reads a partition that was added while it was away from the beginning, with the start ${kind}`,
+        withTopic(1, async (s) => {
+          const starts = { earliest: {}, latest: {}, timestampMs: 2 ** 42, offsets: { positions: [] } };
+          const join = { start: { [kind]: starts[kind] } };
+          const first = s.consume(join);
+          await s.until(() => first.told('assigned').length);
+          first.leave();
+          await s.until(() => first.end === 'OK');
+          await s.fixture.admin.topics.createPartitions({ name: topic, totalCount: 2 });
+          for (const partition of [0, 1]) await s.send([`in ${partition}`], partition);
+          expect((await s.holding(2, join)).values).to.have.members(['in 0', 'in 1']);
+        }),
+      );
+    }
+
     it(
       'tells of a deleted topic, and does not apply its IDs to the next one',
       withTopic(1, async (s) => {

@@ -52,18 +52,17 @@ export class GroupOffsets {
    * 3. The group starts after the record, and never receives it.
    */
   async initialize(partitions: readonly PartitionRef[], start: Start): Promise<void> {
-    const offsets = await this.#fetch(partitions);
-    const known = new Set(offsets.filter(({ offset }) => offset >= 0).map(partitionKey));
-    const begun = new Set(
-      offsets.filter((each) => each.offset >= 0 || each.startsAtBeginning).map(({ topic }) => topic),
+    const unstarted = await this.#unstarted(partitions, start);
+    if (unstarted.length === 0) return;
+    const positions = await findStart(this.#client, start, unstarted, this.#groupId);
+    // Another member may have begun the topic during the lookup, without knowing of an added partition. The
+    // end that was found for that partition could then follow records that were written after its join.
+    const usesEnds = start.kind === 'latest' || start.kind === 'time';
+    const remaining = new Set(
+      (usesEnds ? await this.#unstarted(partitions, start) : unstarted).map(partitionKey),
     );
-    // If the group already reads a topic, a partition without an offset was added later. All its records are
-    // new to the group, so `latest` must not skip them.
-    const isAdded = ({ topic }: PartitionRef): boolean => start.kind === 'latest' && begun.has(topic);
-    await this.#storeStart(
-      partitions.filter((each) => !known.has(partitionKey(each)) && !isAdded(each)),
-      start,
-    );
+    const valid = positions.filter((each) => remaining.has(partitionKey(each)));
+    await this.commit(valid, { ifAbsent: true });
   }
 
   /**
@@ -75,7 +74,7 @@ export class GroupOffsets {
       const { committed } = await this.#stable.find(at);
       if (committed !== undefined)
         return { ...at, offset: committed.offset, leaderEpoch: committed.leaderEpoch };
-      await this.#storeStart([at], EARLIEST);
+      await this.commit(await findStart(this.#client, EARLIEST, [at], this.#groupId), { ifAbsent: true });
     }
   }
 
@@ -111,8 +110,22 @@ export class GroupOffsets {
     for (const result of response.results) throwFromDetail(result.error);
   }
 
-  async #storeStart(partitions: readonly PartitionRef[], start: Start): Promise<void> {
-    await this.commit(await findStart(this.#client, start, partitions, this.#groupId), { ifAbsent: true });
+  /**
+   * Returns the partitions to which `start` applies. If the group already reads a topic, a partition without
+   * an offset was added later. All its records are new to the group, so it begins at the earliest one, unless
+   * `start` gives an offset for exactly this partition.
+   */
+  async #unstarted(partitions: readonly PartitionRef[], start: Start): Promise<PartitionRef[]> {
+    const offsets = await this.#fetch(partitions);
+    const known = new Set(offsets.filter(({ offset }) => offset >= 0).map(partitionKey));
+    const begun = new Set(
+      offsets.filter((each) => each.offset >= 0 || each.startsAtBeginning).map(({ topic }) => topic),
+    );
+    const isListed = (key: string): boolean => start.kind === 'offsets' && start.offsets.has(key);
+    return partitions.filter((each) => {
+      const key = partitionKey(each);
+      return !known.has(key) && (!begun.has(each.topic) || isListed(key));
+    });
   }
 
   async #fetch(wanted: readonly PartitionRef[]) {
