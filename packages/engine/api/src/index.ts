@@ -1,6 +1,6 @@
 export { allowAuthenticated, checkedByHandler } from './access/access-rule.ts';
 export { type Authorizer, AclAuthorizer, aclAuthorizerOf, allowAllAuthorizer } from './access/authorizer.ts';
-export { ANONYMOUS_CALLER, type Caller } from './access/caller.ts';
+export { ANONYMOUS_CALLER, ownerOf, type Caller } from './access/caller.ts';
 export { NamespaceAuthorizer, namespaceOfCaller } from './access/namespace-authorizer.ts';
 export { QueueAuthorizer } from './access/queue-authorizer.ts';
 export { requirePermission } from './access/required-permission.ts';

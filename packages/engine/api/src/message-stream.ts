@@ -1,10 +1,16 @@
 // A stream of messages between a client and a handler, independent of the protocol.
 
+import type { MemoryAccount } from '@tidemark/async';
 import type { Caller } from './access/caller.ts';
 import type { OnDenied } from './run-request.ts';
 
 export interface MessageStream<Received, Sent> {
   readonly caller: Caller;
+  /**
+   * Pays for all that the node keeps for this stream. It is closed after `StreamHandler.close`, so a handler
+   * must `hold` it for memory that stays in use longer.
+   */
+  readonly memory: MemoryAccount;
   /** The W3C trace context with which the client opened the stream. */
   readonly traceParent: string | undefined;
   /** True if the stream has ended for any reason. Nothing can be sent any more. */

@@ -1,6 +1,7 @@
 // What request handlers know of their node: its running parts, and the ports through which they log and
 // measure. Handlers use no module-level state. The protocol adapters add a listener name for each listener.
 
+import type { NodeMemory } from '@tidemark/async';
 import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { BrokerId, Clock } from '@tidemark/core';
 import type { BrokerServices, DiskStatus } from '@tidemark/node';
@@ -41,6 +42,8 @@ export interface NodeContext {
   readonly authorizer: Authorizer;
   /** Enforces client quotas. */
   readonly quotas: ClientQuotas;
+  /** The root of the memory accounts of all connections, calls and streams of clients. */
+  readonly memory: NodeMemory;
   /** Limits the memory of public gRPC calls and streams. */
   readonly streamMemory: StreamMemory;
   /** Measures produce and fetch traffic by partition and client. */

@@ -32,7 +32,16 @@ export function forwardedRequests(
     if (definition?.forwarded === undefined) {
       throw new TidemarkError('UNSUPPORTED_VERSION', `this node does not forward ${name.slice(0, 64)}`);
     }
-    const response = await definition.handle(context, JSON.parse(decodeUtf8(request)), forwardedCall);
+    const memory = context.memory.open(FORWARDED_OWNER);
+    let response;
+    try {
+      response = await definition.handle(context, JSON.parse(decodeUtf8(request)), {
+        ...forwardedCall,
+        memory,
+      });
+    } finally {
+      memory.close();
+    }
     const { error } = response;
     if (error?.code === errorTable.NOT_CONTROLLER.code)
       throw new TidemarkError('NOT_CONTROLLER', error.message);
@@ -40,7 +49,12 @@ export function forwardedRequests(
   };
 }
 
-const forwardedCall: ApiCall = {
+/**
+ * The node that forwards a request charges it to its caller, and does not tell the controller who that is.
+ */
+const FORWARDED_OWNER = 'other nodes';
+
+const forwardedCall: Omit<ApiCall, 'memory'> = {
   caller: ANONYMOUS_CALLER,
   traceParent: undefined,
   requestId: '',

@@ -1,6 +1,7 @@
 // How a request is declared: one object with its name, the permissions it needs and its handler. `runRequest`
 // applies authorization, quotas and metrics in the same way for every protocol.
 
+import type { MemoryAccount } from '@tidemark/async';
 import type { AccessRule, PerItemAccessRule } from './access/access-rule.ts';
 import type { Caller } from './access/caller.ts';
 import type { ErrorField, FieldOf } from './message-fields.ts';
@@ -8,6 +9,11 @@ import type { ErrorField, FieldOf } from './message-fields.ts';
 /** One request as its protocol adapter received it. */
 export interface ApiCall {
   readonly caller: Caller;
+  /**
+   * Pays for all that the node keeps for this call. It is closed when the call has ended and its handler has
+   * settled.
+   */
+  readonly memory: MemoryAccount;
   /** The W3C trace context that the client sent. */
   readonly traceParent: string | undefined;
   /** Identifies the request in the log. */

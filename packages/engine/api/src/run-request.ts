@@ -30,11 +30,13 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   const { name } = definition;
   const startedMs = clock.monotonicMs();
   let failed = true;
+  call.memory.hold();
   try {
     const response = await respond(context, definition, request, call, onDenied);
     failed = hasError(response);
     return response;
   } finally {
+    call.memory.unhold();
     const durationMs = clock.monotonicMs() - startedMs;
     metrics.rpc(name).observe(durationMs, failed);
     if (log.isLevelEnabled('debug')) {

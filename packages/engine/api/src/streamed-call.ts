@@ -1,10 +1,11 @@
 // A request that has arrived on a stream, and is handled like a call of its own.
 
+import type { MemoryAccount } from '@tidemark/async';
 import type { Caller } from './access/caller.ts';
 import type { MessageStream } from './message-stream.ts';
 import type { ApiCall } from './request.ts';
 
-type Stream = Pick<MessageStream<never, never>, 'caller' | 'isClosed' | 'reset' | 'traceParent'>;
+type Stream = Pick<MessageStream<never, never>, 'caller' | 'isClosed' | 'memory' | 'reset' | 'traceParent'>;
 
 /**
  * One request on a stream. The call ends when the transport has accepted its response, or when the stream
@@ -12,6 +13,7 @@ type Stream = Pick<MessageStream<never, never>, 'caller' | 'isClosed' | 'reset' 
  */
 export class StreamedCall implements ApiCall {
   readonly caller: Caller;
+  readonly memory: MemoryAccount;
   readonly traceParent: string | undefined;
   readonly requestId: string;
   readonly #stream: Stream;
@@ -22,6 +24,7 @@ export class StreamedCall implements ApiCall {
   constructor(stream: Stream, correlationId: number) {
     this.#stream = stream;
     this.caller = stream.caller;
+    this.memory = stream.memory.open();
     this.traceParent = stream.traceParent;
     this.requestId = `${correlationId}`;
   }
@@ -47,6 +50,7 @@ export class StreamedCall implements ApiCall {
 
   end(): void {
     for (const listener of this.#listeners.splice(0)) listener();
+    this.memory.close();
   }
 
   reset(): void {

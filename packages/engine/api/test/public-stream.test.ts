@@ -9,6 +9,7 @@ import {
   type MessageStream,
   type PublicStreamContext,
 } from '@tidemark/api';
+import { NodeMemory } from '@tidemark/async';
 import type { Heartbeat, LivenessOutput } from '@tidemark/messages';
 import { SimClock } from '@tidemark/simulation';
 
@@ -21,6 +22,7 @@ type Stream = MessageStream<Message, Message>;
 
 class FakeTransport implements Stream {
   readonly caller = ANONYMOUS_CALLER;
+  readonly memory = new NodeMemory(new SimClock(), { heapBytes: Infinity, bufferBytes: Infinity }).open('');
   readonly traceParent = undefined;
   readonly messages: Message[] = [];
   hasSingleRequest = false;

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { NodeMemory } from '@tidemark/async';
 import { failure, type TidemarkError } from '@tidemark/core';
 import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import {
@@ -36,7 +37,11 @@ function lost(): ScenarioNode {
   return new ScenarioNode(imageOf(three), status, 2);
 }
 
-const client = { caller: { principal: 'User:ann', host: '', clientId: '' } } as unknown as ApiCall;
+const memory = new NodeMemory({} as never, { heapBytes: Infinity, bufferBytes: Infinity });
+const client = {
+  memory: memory.open(''),
+  caller: { principal: 'User:ann', host: '', clientId: '' },
+} as unknown as ApiCall;
 
 /** The parts of a node that requests about the cluster need. */
 const nodeContext = (node: ScenarioNode, listenerName = 'CLIENT'): NodeContext =>
@@ -46,6 +51,7 @@ const nodeContext = (node: ScenarioNode, listenerName = 'CLIENT'): NodeContext =
     quotas: { isOff: true },
     metrics: { rpc: () => ({ observe: () => undefined }) },
     log: { isLevelEnabled: () => false },
+    memory,
   }) as unknown as NodeContext;
 
 /** Calls a handler with an encoded and decoded request, and encodes and decodes its response. */

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { NodeMemory } from '@tidemark/async';
 import {
   applyRecords,
   MetadataImage,
@@ -223,7 +224,11 @@ describe('request_percentage quota', () => {
     };
     const send = (clientId: string, isKeepAlive = false) => {
       const state = { hasResponse: false };
-      const call = { caller: { principal: 'User:ANONYMOUS', host: '', clientId } } as unknown as ApiCall;
+      const memory = new NodeMemory(clock, { heapBytes: Infinity, bufferBytes: Infinity }).open('');
+      const call = {
+        memory,
+        caller: { principal: 'User:ANONYMOUS', host: '', clientId },
+      } as unknown as ApiCall;
       void runRequest(context, { ...definition, isKeepAlive: () => isKeepAlive } as never, {}, call).then(
         () => (state.hasResponse = true),
       );

@@ -23,6 +23,7 @@ import {
   type OnDenied,
   type RecordsContext,
 } from '@tidemark/api';
+import { NodeMemory } from '@tidemark/async';
 import { invariant, VERSION } from '@tidemark/core';
 import {
   CommitPacer,
@@ -166,6 +167,10 @@ function contextOf(
     disk: node.disk,
     gateway,
     queueGateway: new QueueGateway({ clock, gateway, metadata, streamMemory }),
+    memory: new NodeMemory(clock, {
+      heapBytes: config.get('client.heap.max.bytes'),
+      bufferBytes: config.get('client.buffer.max.bytes'),
+    }),
     streamMemory,
     replicas: undefined,
     authorizer: authorizerOf({ config, metadata }),

@@ -1,6 +1,7 @@
 import { EventEmitter, once } from 'node:events';
 import { Metadata } from '@grpc/grpc-js';
 import { expect } from 'chai';
+import { NodeMemory } from '@tidemark/async';
 import { BufferPool } from '@tidemark/core';
 import { Channel, defaultGrpcLimits, GrpcListener, logService, serverLogService } from '@tidemark/grpc';
 import type { ProduceStreamRequestOutput } from '@tidemark/messages';
@@ -20,10 +21,14 @@ class FakeCall extends EventEmitter {
   };
 }
 
+const context = {
+  memory: new NodeMemory({} as never, { heapBytes: Infinity, bufferBytes: Infinity }),
+} as never;
+
 describe('GrpcStream', () => {
   it('waits until a message is flushed or the call ends', async () => {
     const call = new FakeCall();
-    const stream = new GrpcStream({} as never, call as unknown as StreamCall);
+    const stream = new GrpcStream(context, call as unknown as StreamCall);
     const taken = stream.sent({});
     call.flushes[0]!();
     await taken;
@@ -43,7 +48,7 @@ describe('GrpcStream', () => {
     const batches = Buffer.alloc(100_000, 7);
     let wasIntact = false;
     const serve = (call: StreamCall): void => {
-      const stream = new GrpcStream<ProduceStreamRequestOutput, never>({} as never, call, true);
+      const stream = new GrpcStream<ProduceStreamRequestOutput, never>(context, call, true);
       stream.onMessage(({ request }) => {
         wasIntact = batches.equals(request!.partitions[0]!.batches);
         stream.end();

@@ -55,7 +55,11 @@ describe('defaults that follow the memory', () => {
     withMemoryDefaults(testConfig('/nowhere', settings), limitMib * MIB, (limitMib / 2) * MIB);
 
   it('stay as they are with enough memory', () => {
-    expect(fitted(4096).names()).to.deep.equal(testConfig('/nowhere').names());
+    expect(fitted(8192).names()).to.deep.equal(testConfig('/nowhere').names());
+  });
+
+  it('give clients a third of the old generation', () => {
+    expect(composeFile('docker-compose.yml').config.get('client.heap.max.bytes')).to.equal(128 * MIB);
   });
 
   it('give job IDs a quarter of the heap', () => {

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { Metadata, status } from '@grpc/grpc-js';
 import { expect } from 'chai';
+import { NodeMemory } from '@tidemark/async';
 import { MetadataImage } from '@tidemark/controller';
 import { streams } from '@tidemark/api';
 import { streamCallHandler } from '../src/grpc/grpc-stream.ts';
@@ -44,6 +45,7 @@ describe('WatchMetadata on a broker that loses contact with the controller', () 
     const outcomes: boolean[] = [];
     const context = {
       replicas,
+      memory: new NodeMemory({} as never, { heapBytes: Infinity, bufferBytes: Infinity }),
       closing: new AbortController().signal,
       metrics: {
         rpc: () => ({ streams: 0, observe: (_ms: number, failed: boolean) => outcomes.push(failed) }),

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { NodeMemory } from '@tidemark/async';
 import { ReceiveMemory } from '@tidemark/net';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
@@ -26,6 +27,7 @@ describe('a Kafka connection', () => {
       sasl: undefined,
       context: {
         clock: { monotonicMs: () => 0 },
+        memory: new NodeMemory({} as never, { heapBytes: Infinity, bufferBytes: Infinity }),
         metadata: { image: { partitionCount: 0 } },
       } as unknown as BrokerContext,
       maxRequestBytes: 1_000_000,

@@ -2,6 +2,7 @@
 
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { NodeMemory } from '@tidemark/async';
 import { WireReader } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
@@ -24,6 +25,7 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
     const ignore = (): void => undefined;
     const context = {
       clock: { monotonicMs: () => 0 },
+      memory: new NodeMemory({} as never, { heapBytes: Infinity, bufferBytes: Infinity }),
       metadata: { image: { partitionCount: 0, parts: { features: new Map() } } },
       disk: { isWithdrawn: true },
     };

@@ -12,4 +12,7 @@ export interface Caller {
   readonly connection?: ClientConnection | undefined;
 }
 
+/** Returns the owner of a caller's memory accounts: its principal, or its address if it is anonymous. */
+export const ownerOf = ({ principal, host }: Caller): string => (principal === ANONYMOUS ? host : principal);
+
 export const ANONYMOUS_CALLER: Caller = { principal: ANONYMOUS, host: '', clientId: '' };

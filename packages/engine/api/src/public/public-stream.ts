@@ -60,6 +60,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   implements MessageStream<Received, Sent>, StreamHandler, OpenStream, LivenessListener
 {
   readonly caller;
+  readonly memory;
   readonly traceParent;
   readonly #context: PublicStreamContext;
   readonly #transport: MessageStream<Received, Sent>;
@@ -81,6 +82,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     findLiveness: (first: Received) => LivenessOutput | null | undefined,
   ) {
     this.caller = transport.caller;
+    this.memory = transport.memory;
     this.traceParent = transport.traceParent;
     this.#context = context;
     this.#transport = transport;

@@ -376,6 +376,18 @@ const networkSpecs = {
     unit: 'bytes',
     doc: 'The maximum size of a request. Larger requests are rejected before they are read. The default is lower if the node has little memory.',
   }),
+  'client.heap.max.bytes': long(1024 * MIB, {
+    min: MIB,
+    unit: 'bytes',
+    own: true,
+    doc: "The heap for the connections, calls and streams of all clients. When it is used up, calls wait, and after a second the node ends the largest call of the client that uses the most (docs/operations/memory.md). The default is at most a third of the heap's old generation.",
+  }),
+  'client.buffer.max.bytes': long(512 * MIB, {
+    min: MIB,
+    unit: 'bytes',
+    own: true,
+    doc: 'The memory outside the heap for the requests and responses of all clients. A shortage is resolved as for client.heap.max.bytes. The default is lower if the node has little memory.',
+  }),
   'queued.max.request.bytes': long(128 * MIB, {
     min: 1024,
     unit: 'bytes',

@@ -1,7 +1,13 @@
 // Serves a stream of the API over gRPC.
 
 import type { ServerDuplexStream, ServerWritableStream } from '@grpc/grpc-js';
-import { ANONYMOUS_CALLER, type MessageStream, type OnDenied, type StreamDefinition } from '@tidemark/api';
+import {
+  ANONYMOUS_CALLER,
+  ownerOf,
+  type MessageStream,
+  type OnDenied,
+  type StreamDefinition,
+} from '@tidemark/api';
 import {
   directCallOf,
   resetCall,
@@ -29,6 +35,7 @@ const hasRequestStream = (call: StreamCall): call is Duplex =>
 
 export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent> {
   readonly caller;
+  readonly memory;
   readonly traceParent;
   readonly #context: Pick<ProcessContext, 'log' | 'onFatal'>;
   readonly #call: StreamCall;
@@ -41,10 +48,15 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
   #taken: (() => void) | undefined;
 
   /** With `borrows`, the bytes of a received message are only valid until the listener returns. */
-  constructor(context: Pick<ProcessContext, 'log' | 'onFatal'>, call: StreamCall, borrows = false) {
+  constructor(
+    context: Pick<ProcessContext, 'log' | 'memory' | 'onFatal'>,
+    call: StreamCall,
+    borrows = false,
+  ) {
     this.#context = context;
     this.#call = call;
     this.caller = callerOf(call) ?? ANONYMOUS_CALLER;
+    this.memory = context.memory.open(ownerOf(this.caller), { end: () => this.reset() });
     this.traceParent = traceParentOf(call.metadata);
     this.#direct = directCallOf(call);
     this.#requests = hasRequestStream(call) ? this.#direct.requests : undefined;

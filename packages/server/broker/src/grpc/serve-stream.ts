@@ -27,6 +27,7 @@ export function serveStream<Context extends ProcessContext, Received, Sent>(
     if (!endings.delete(end)) return;
     metrics.streams -= 1;
     handler.close?.();
+    stream.memory.close();
   };
 }
 

@@ -5,12 +5,13 @@ import { randomBytes } from 'node:crypto';
 import type { handleUnaryCall, Metadata, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
 import {
   ANONYMOUS_CALLER,
+  ownerOf,
   runRequest,
   type ApiCall,
   type OnDenied,
   type RequestDefinition,
 } from '@tidemark/api';
-import { TidemarkError, type Clock } from '@tidemark/core';
+import { TidemarkError } from '@tidemark/core';
 import { errorStatus, grpcStatus, resetCall, takeRequest } from '@tidemark/grpc';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
@@ -38,12 +39,15 @@ class UnaryCall implements ApiCall {
   readonly #call: ServerUnaryCall<unknown, unknown>;
   readonly caller;
   readonly deadlineMs;
+  readonly memory;
 
-  constructor(call: ServerUnaryCall<unknown, unknown>, clock: Clock) {
+  constructor(call: ServerUnaryCall<unknown, unknown>, { clock, memory }: ProcessContext) {
     const leftMs = Number(call.getDeadline()) - Date.now();
     this.deadlineMs = leftMs === Infinity ? undefined : clock.monotonicMs() + leftMs;
     this.#call = call;
     this.caller = callerOf(call) ?? ANONYMOUS_CALLER;
+    this.memory = memory.open(ownerOf(this.caller), { end: () => this.reset() });
+    this.onEnd(() => this.memory.close());
   }
 
   get traceParent(): string | undefined {
@@ -77,7 +81,7 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
 ): handleUnaryCall<Request, Response> {
   const { clock, quotas } = context;
   return (call, callback) => {
-    const info = new UnaryCall(call, clock);
+    const info = new UnaryCall(call, context);
     const respond = async (): Promise<void> => {
       try {
         const response = await runRequest(context, definition, takeRequest(call), info, onDenied);

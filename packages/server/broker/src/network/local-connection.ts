@@ -5,8 +5,8 @@
 // timers.
 
 import { Metadata } from '@grpc/grpc-js';
-import { runRequest, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
-import { abortReason } from '@tidemark/async';
+import { ownerOf, runRequest, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
+import { abortReason, type MemoryAccount, type NodeMemory } from '@tidemark/async';
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { invariant, TidemarkError } from '@tidemark/core';
 import { errorFromStatus, UndecodableRequest, type CallDefinition, type CallOptions } from '@tidemark/grpc';
@@ -66,7 +66,7 @@ export class LocalConnection implements Connection {
         call.end();
       };
       const abort = (): void => fail(abortReason(signal!));
-      const call = new LocalCall(this.#caller, context.clock.monotonicMs() + timeoutMs, fail);
+      const call = new LocalCall(this.#caller, context.memory, context.clock.monotonicMs() + timeoutMs, fail);
       const timer = context.clock.setTimer(timeoutMs, () => {
         const text = `${this.address}: no response to ${method.path} within ${timeoutMs} ms`;
         fail(new TidemarkError('REQUEST_TIMED_OUT', text));
@@ -100,7 +100,7 @@ export class LocalConnection implements Connection {
     const { context, methods, onDenied } = this.#node;
     const found = methods.get(method.path);
     invariant(found?.stream !== undefined, 'a local stream has a handler', { path: method.path });
-    const stream = new LocalStream(this.#route(method, found), this.#caller, () => {
+    const stream = new LocalStream(this.#route(method, found), this.#caller, context.memory, () => {
       this.#calls.delete(stream);
       close();
     });
@@ -134,6 +134,7 @@ export class LocalConnection implements Connection {
 
 class LocalCall implements ApiCall {
   readonly caller: Caller;
+  readonly memory: MemoryAccount;
   readonly deadlineMs: number;
   readonly traceParent = undefined;
   readonly requestId = 'local';
@@ -141,8 +142,9 @@ class LocalCall implements ApiCall {
   readonly #fail: (error: Error) => void;
   readonly #endListeners: (() => void)[] = [];
 
-  constructor(caller: Caller, deadlineMs: number, fail: (error: Error) => void) {
+  constructor(caller: Caller, memory: NodeMemory, deadlineMs: number, fail: (error: Error) => void) {
     this.caller = caller;
+    this.memory = memory.open(ownerOf(caller), { end: () => this.reset() });
     this.deadlineMs = deadlineMs;
     this.#fail = fail;
   }
@@ -163,6 +165,7 @@ class LocalCall implements ApiCall {
   end(): void {
     this.isClosed = true;
     for (const listener of this.#endListeners.splice(0)) listener();
+    this.memory.close();
   }
 }
 

@@ -3,7 +3,8 @@
 // Contract: messages arrive in order, and never during the call that sends them. They are serialized as on
 // the network, because that fills in defaults and copies bytes that the sender reuses.
 
-import type { Caller, MessageStream } from '@tidemark/api';
+import { ownerOf, type Caller, type MessageStream } from '@tidemark/api';
+import type { MemoryAccount, NodeMemory } from '@tidemark/async';
 import type { CallStream } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 
@@ -32,8 +33,13 @@ export class LocalStream<Request, Response> implements CallStream<Request, Respo
   readonly #listeners: { readonly event: ClientEvent; readonly listener: (value: never) => void }[] = [];
   #isCancelled = false;
 
-  constructor(route: LocalRoute<Request, Response>, caller: Caller, onClosed: () => void) {
-    this.served = new ServedStream(route, caller, this, onClosed);
+  constructor(
+    route: LocalRoute<Request, Response>,
+    caller: Caller,
+    memory: NodeMemory,
+    onClosed: () => void,
+  ) {
+    this.served = new ServedStream(route, caller, memory, this, onClosed);
   }
 
   on(event: ClientEvent, listener: (value: never) => void): void {
@@ -62,6 +68,7 @@ export class LocalStream<Request, Response> implements CallStream<Request, Respo
 /** The handler's end of a local stream. */
 export class ServedStream<Request, Response> implements MessageStream<unknown, unknown> {
   readonly caller: Caller;
+  readonly memory: MemoryAccount;
   readonly traceParent = undefined;
   isClosed = false;
   readonly #route: LocalRoute<Request, Response>;
@@ -80,10 +87,12 @@ export class ServedStream<Request, Response> implements MessageStream<unknown, u
   constructor(
     route: LocalRoute<Request, Response>,
     caller: Caller,
+    memory: NodeMemory,
     client: LocalStream<Request, Response>,
     onClosed: () => void,
   ) {
     this.caller = caller;
+    this.memory = memory.open(ownerOf(caller), { end: () => this.reset() });
     this.#route = route;
     this.#client = client;
     this.#onClosed = onClosed;

@@ -45,6 +45,11 @@ const buffers = {
     holds: (config) => 16 * config.get('message.max.bytes'),
   },
   'fetch.max.bytes': { smallMib: 8, minMib: 4 },
+  'client.buffer.max.bytes': {
+    smallMib: 128,
+    minMib: 64,
+    holds: (config) => 2 * (config.get('socket.request.max.bytes') + config.get('fetch.max.bytes')),
+  },
   'queued.max.response.bytes': { smallMib: 16, minMib: 8, holds: (config) => config.get('fetch.max.bytes') },
   'replica.fetch.window.bytes': {
     smallMib: 8,
@@ -62,6 +67,7 @@ const buffers = {
 
 /** The largest default of each setting that limits objects in the heap. */
 const heapShares = {
+  'client.heap.max.bytes': (heapBytes) => (heapBytes - YOUNG_BYTES) / 3,
   'job.ids.max.bytes': (heapBytes) => heapBytes / 4,
   'producer.ids.max.bytes': (heapBytes) => heapBytes / 6,
   // Streams may use all of the heap that is otherwise unused. They need no fixed share, because new streams

@@ -4,7 +4,15 @@
 // its flow control. While anything waits, the connection is not read. A response counts as sent when the
 // operating system has taken it, so a client that does not read cannot collect responses in memory.
 
-import { runRequest, type BrokerContext, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
+import {
+  ownerOf,
+  runRequest,
+  type BrokerContext,
+  type ApiCall,
+  type Caller,
+  type OnDenied,
+} from '@tidemark/api';
+import type { MemoryAccount } from '@tidemark/async';
 import { ProtocolError, WireReader, skipTaggedFields, WireWriter } from '@tidemark/codec';
 import { MessageProgress, releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
 import {
@@ -106,6 +114,7 @@ export class Connection implements ReceiveAllocation {
   readonly address: string;
   /** A connection receives one request at a time. */
   readonly connection = this;
+  readonly memory: MemoryAccount;
   readonly #options: ConnectionOptions;
   readonly #stream: ByteStream;
   readonly #frames: FrameDecoder;
@@ -136,6 +145,7 @@ export class Connection implements ReceiveAllocation {
     this.#stream = options.stream;
     this.#caller = options.caller;
     this.address = options.caller.host;
+    this.memory = options.context.memory.open(ownerOf(options.caller), { end: () => this.abandon() });
     this.#frames = new FrameDecoder(options.maxRequestBytes, options.received.buffers);
     this.#activeAtMs = options.context.clock.monotonicMs();
     const progress = new MessageProgress();
@@ -154,6 +164,7 @@ export class Connection implements ReceiveAllocation {
     const principal = this.#options.sasl?.principal ?? this.#options.caller.principal;
     if (principal !== this.#caller.principal || this.#clientId !== this.#caller.clientId) {
       this.#caller = { ...this.#caller, principal, clientId: this.#clientId };
+      this.memory.assignTo(ownerOf(this.#caller));
     }
     return this.#caller;
   }
@@ -508,6 +519,7 @@ export class Connection implements ReceiveAllocation {
     }
     for (const listener of this.#endListeners) listener();
     this.#endListeners.clear();
+    this.memory.close();
   }
 }
 

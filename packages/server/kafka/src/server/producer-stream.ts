@@ -8,10 +8,12 @@ import {
   type MessageStream,
   type StreamHandler,
 } from '@tidemark/api';
+import type { MemoryAccount } from '@tidemark/async';
 import type { ProduceStreamResponseData, ProduceStreamRequestOutput } from '@tidemark/messages';
 
 interface ProducerConnection {
   readonly caller: Caller;
+  readonly memory: MemoryAccount;
   readonly isClosed: boolean;
   pause(): void;
   resume(): void;
@@ -24,6 +26,7 @@ type ItemResponse = (response: ProduceStreamResponseData['response'], taken: () 
 /** The Produce requests of a connection, as the stream that `api` expects. */
 export class ProducerStream implements MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseData> {
   readonly traceParent = undefined;
+  readonly memory: MemoryAccount;
   readonly #connection: ProducerConnection;
   readonly #handler: StreamHandler;
   readonly #responded = new Map<number, ItemResponse>();
@@ -32,6 +35,7 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
 
   constructor(context: BrokerContext, connection: ProducerConnection) {
     this.#connection = connection;
+    this.memory = connection.memory.open();
     this.#handler = streams.produceStream.open(context, this);
   }
 

@@ -1,9 +1,11 @@
 // One request of a Kafka connection, as the call that `api` expects.
 
 import type { ApiCall, Caller } from '@tidemark/api';
+import type { MemoryAccount } from '@tidemark/async';
 
 interface CallConnection {
   readonly caller: Caller;
+  readonly memory: MemoryAccount;
   destroy(): void;
 }
 
@@ -13,6 +15,7 @@ interface CallConnection {
 export class RequestCall implements ApiCall {
   readonly traceParent = undefined;
   readonly caller: Caller;
+  readonly memory: MemoryAccount;
   readonly #correlationId: number;
   readonly #connection: CallConnection;
   readonly #listeners: (() => void)[] = [];
@@ -23,6 +26,7 @@ export class RequestCall implements ApiCall {
   constructor(connection: CallConnection, correlationId: number) {
     this.#connection = connection;
     this.caller = connection.caller;
+    this.memory = connection.memory.open();
     this.#correlationId = correlationId;
   }
 
@@ -33,6 +37,7 @@ export class RequestCall implements ApiCall {
   readonly end = (): void => {
     this.#hasEnded = true;
     for (const listener of this.#listeners.splice(0)) listener();
+    this.memory.close();
   };
 
   onNextRequest(listener: () => void): void {
