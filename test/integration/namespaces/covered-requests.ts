@@ -17,17 +17,17 @@ const names = (text: string): readonly string[] => text.trim().split(/\s+/);
 
 export const grpcCoverage: Coverage = {
   denied: names(`
-    AddOffsetsToTxn AddPartitionsToTxn AddVoter AlterBindings AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
+    AddVoter AlterBindings AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
     AlterShareGroupOffsets CancelJobs CancelRecurringRecords CancelScheduledRecords CloseConnection CloseDeadLetters CommitOffsets ConsumeRecords
     ReadRecords
     ConsumerGroupHeartbeat CountJobs CountRecords CreateAcls CreatePartitions CreateTopics DeleteAcls DeleteGroups DeleteNamespace
     DeleteOffsets DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeActivity DescribeBindings DescribeClientQuotas DescribeClusterHealth
     DescribeConfigs DescribeGroups DescribeLogDirs DescribeNamespaces DescribeProducers DescribeQuorum DescribeReaders
     DescribeScramCredentials DescribeShareGroupOffsets DescribeTraffic DescribeTransactions ElectLeaders EndTxn ExplainAccess
-    Fetch FetchOffsets FetchStream FindCoordinator FindJobs FindTransactionCoordinators GetMetadata Heartbeat InitProducerId
+    FetchOffsets FetchStream FindCoordinator FindJobs FindTransactionCoordinators GetMetadata Heartbeat InitProducerId
     JoinGroup LeaveGroup ListConnections ListDeadLetters ListJobs ListOffsets ListPartitionReassignments ListRecurringRecords ListScheduledRecords
-    OffsetForLeaderEpoch PrepareTxn Produce ProduceRecords ProduceRecordStream ForwardProduce ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
-    RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareAcknowledge ShareDescribeRecords ShareFetch ShareGroupHeartbeat
+    OffsetForLeaderEpoch PrepareTxn ProduceRecords ProduceRecordStream ForwardProduce ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
+    RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareDescribeRecords
     ShareGroupHeartbeatStream ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
     AddPartitions AlterConfig AlterQueue CreateTopic DeclareQueue DeleteConsumerGroup DeleteQueue DeleteTopic DescribeConfig
     DescribeConsumerGroup DescribeQueue DescribeTopic ResetConsumerGroup
@@ -48,7 +48,6 @@ export const grpcCoverage: Coverage = {
     // The ID is only compared with that of the queue's event log.
     JobEventStream: 'topicId',
     // Known bound topics are only compared with visible topics.
-    ShareGroupHeartbeat: 'topicId',
     ShareGroupHeartbeatStream: 'topicId',
   },
   filtered: names(`
@@ -75,7 +74,7 @@ export const kafkaCoverage: Coverage = {
     DescribeLogDirs: 'topic',
     // The topics select from the offsets that the gRPC request of this name returns.
     DescribeShareGroupOffsets: 'topic',
-    // The generated request has no share session. With one, it runs the gRPC request of this name.
+    // The generated request has no share session. With one, it runs the request that ShareStream uses.
     ShareAcknowledge: 'topicId',
   },
   filtered: names(`

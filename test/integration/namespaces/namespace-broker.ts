@@ -28,7 +28,9 @@ export class NamespaceBroker {
 
   static async start(settings: Readonly<Record<string, string>> = {}): Promise<NamespaceBroker> {
     const secured = await SecuredBroker.start({
-      listeners: ['CLIENT', 'CLIENT_SASL', 'KAFKA', 'PEER'].map((name) => `${name}://127.0.0.1:0`).join(),
+      listeners: ['CLIENT', 'CLIENT_SASL', 'HTTP', 'KAFKA', 'PEER']
+        .map((name) => `${name}://127.0.0.1:0`)
+        .join(),
       'listener.security.protocol.map': 'CLIENT_SASL:SASL_PLAINTEXT,KAFKA:SASL_PLAINTEXT',
       'sasl.enabled.mechanisms': 'SCRAM-SHA-256,PLAIN',
       'authorizer.class.name': '',

@@ -8,6 +8,7 @@ import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 import { fetch } from '../../../packages/server/kafka/src/generated/apis.ts';
 import { until } from '../../eventually.ts';
 import { runInProcess } from '../start-server.ts';
+import { streamed } from '../../streamed-calls.ts';
 import { loginOf, NamespaceBroker } from './namespace-broker.ts';
 import { populate } from './victim.ts';
 
@@ -91,16 +92,17 @@ describe('users of namespaces, without ACLs @extended', () => {
       acks: 'ACKS_LEADER' as const,
       partitions: [{ topic: 'slow.a', batches: batchOf(['x'.repeat(920)]) }],
     };
-    expect((await first.call(logService.Produce, request)).throttleMs).to.equal(0);
-    expect((await second.call(logService.Produce, request)).throttleMs).to.be.above(0);
-    const fetched = await first.call(logService.Fetch, {
+    expect((await first.call(streamed.Produce, request)).throttleMs).to.equal(0);
+    expect((await second.call(streamed.Produce, request)).throttleMs).to.be.above(0);
+    await first.call(streamed.Fetch, {
       partitions: [{ topic: 'slow.a' }],
       minBytes: 1_500,
       maxWaitMs: 60_000,
     });
-    expect(fetched.throttleMs).to.be.above(0);
+    const page = await globalThis.fetch(`http://127.0.0.1:${broker.secured.port('HTTP')}/metrics`);
+    expect(await page.text()).to.match(/throttled.*consumer_byte_rate.* [1-9]/);
     await broker.operator.namespaces.alter('slow', { limits: { producerByteRate: null } });
-    expect((await second.call(logService.Produce, request)).throttleMs).to.equal(0);
+    expect((await second.call(streamed.Produce, request)).throttleMs).to.equal(0);
   });
 
   it('are throttled for moving scheduled records, also in a read-only topic @extended', async () => {

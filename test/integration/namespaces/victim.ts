@@ -4,7 +4,9 @@ import type { ClientOptions } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { groupService, logService, scheduleService, transactionService } from '@tidemark/grpc';
 import { expect } from 'chai';
+import { batchOf, packed } from '../../../packages/server/broker/test/harness.ts';
 import { eventually } from '../../eventually.ts';
+import { streamed } from '../../streamed-calls.ts';
 import type { NamespaceBroker } from './namespace-broker.ts';
 
 export const SECRET = 'classified';
@@ -44,7 +46,7 @@ export async function populate(
   expect(altered!.error).to.equal(undefined);
   const job = { value, headers: [{ key: 'tidemark.job.id', value: Buffer.from('x') }] };
   for (const record of [job, { value, delayMs: 3_600_000 }, { value }]) {
-    await call(logService.Produce, { partitions: [{ ...partition, records: [record] }] });
+    await call(streamed.Produce, { partitions: [{ ...partition, batches: packed(record) }] });
   }
   await call(scheduleService.PutRecurringRecords, {
     records: [{ ...partition, name: 'x', cron: '0 0 29 2 *', content: { value } }],
@@ -66,8 +68,8 @@ export async function populate(
     rebalanceTimeoutMs: 60_000,
     ownedPartitions: {},
   });
-  await call(groupService.ShareGroupHeartbeat, { ...member, groupId: topic });
-  await call(logService.ShareFetch, {
+  await call(streamed.ShareGroupHeartbeat, { ...member, groupId: topic });
+  await call(streamed.ShareFetch, {
     groupId: topic,
     memberId: 'x',
     partitions: [partition],
@@ -85,7 +87,8 @@ export async function populate(
   };
   await call(transactionService.PrepareTxn, await begin(full(content)));
   const producer = await begin(transactionalId);
-  await call(transactionService.AddPartitionsToTxn, { ...producer, partitions: [partition] });
+  const batches = batchOf([content], { ...producer, baseSequence: 0, isTransactional: true });
+  await call(streamed.Produce, { transactionalId, partitions: [{ ...partition, batches }] });
 
   const operator = broker.own(new Admin({ brokers: broker.brokers, namespace: options.namespace }));
   const state = async (): Promise<string> => {
@@ -102,7 +105,7 @@ export async function populate(
       operator.security.describeCredentials(),
       operator.security.describeAcls(),
       operator.security.describeQuotas(),
-      call(logService.Fetch, { partitions: [partition] }),
+      call(streamed.Fetch, { partitions: [partition] }),
       call(logService.ListJobs, { ...partition, groupId: topic, maxCount: 10 }),
       call(groupService.DescribeGroups, { groupIds: [groupId, topic] }),
       call(groupService.FetchOffsets, { groupId, allPartitions: true }),

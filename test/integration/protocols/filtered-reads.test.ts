@@ -9,6 +9,7 @@ import { RecordCursor } from '@tidemark/record';
 import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';
 import { eventually, until } from '../../eventually.ts';
 import { runCommand } from '../start-server.ts';
+import { recordsOf, streamed } from '../../streamed-calls.ts';
 import { Member, valuesOf } from './record-client.ts';
 
 const SETTINGS = {
@@ -54,11 +55,11 @@ describe('reading with bindings @extended', () => {
     const member = { groupId: 'shared', memberId: 'm' };
     await broker.admin.call(groupService.FindCoordinator, { groupIds: ['shared'] });
     const batches = await eventually('records', async () => {
-      await broker.admin.call(groupService.ShareGroupHeartbeat, {
+      await broker.admin.call(streamed.ShareGroupHeartbeat, {
         ...member,
         subscribedTopics: { names: [topic] },
       });
-      const { results } = await broker.admin.call(logService.ShareFetch, { ...member, partitions });
+      const { results } = await broker.admin.call(streamed.ShareFetch, { ...member, partitions });
       return results.find(({ acquired }) => acquired.length > 0)?.batches;
     });
     const cursor = new RecordCursor({ codecs: nodeCodecs() });
@@ -91,17 +92,17 @@ describe('reading with bindings @extended', () => {
 
   it('needs a permission for the group, and counts filtered records against the quota', async () => {
     const ann = await broker.as('ann');
-    const read = (rest: FetchRequest) =>
-      ann.call(logService.Fetch, { partitions, decodeRecords: true, ...rest });
+    const read = (rest: FetchRequest) => ann.call(streamed.Fetch, { partitions, ...rest });
     const principal = 'User:ann';
     await broker.allow({ principal, operation: 'read', resourceType: 'topic', resourceName: topic });
     expect((await read({ groupId: 'idle' })).results[0]?.error?.name).to.equal('GROUP_AUTHORIZATION_FAILED');
     const listed = await ann.call(logService.ListOffsets, { partitions, groupId: 'idle' });
     expect(listed.results[0]?.error?.name).to.equal('GROUP_AUTHORIZATION_FAILED');
     await admin.security.alterQuotas({ user: 'ann' }, { consumer_byte_rate: 200 });
-    const { results, throttleMs } = await read({ inlineBindings: { bindings: [] } });
-    expect(results[0]).to.deep.include({ records: [], nextOffset: 6, filtered: true });
-    expect(throttleMs).to.be.above(0);
+    const { results } = await read({ inlineBindings: { bindings: [] } });
+    expect([recordsOf(results[0]!), results[0]!.filtered]).to.deep.equal([[], true]);
+    const page = await (await fetch(`http://127.0.0.1:${broker.port('HTTP')}/metrics`)).text();
+    expect(page).to.match(/throttled.*consumer_byte_rate.* [1-9]/);
   });
 
   it('counts the records that a share group skips against the quota', async () => {
@@ -112,8 +113,8 @@ describe('reading with bindings @extended', () => {
     await admin.security.alterQuotas({ user: 'bob' }, { consumer_byte_rate: 200 });
     const member = { groupId: 'unmatched', memberId: 'm' };
     await until(async () => {
-      await bob.call(groupService.ShareGroupHeartbeat, { ...member, subscribedTopics: { names: [topic] } });
-      const { throttleMs } = await bob.call(logService.ShareFetch, {
+      await bob.call(streamed.ShareGroupHeartbeat, { ...member, subscribedTopics: { names: [topic] } });
+      const { throttleMs } = await bob.call(streamed.ShareFetch, {
         ...member,
         partitions,
         maxWaitMs: 30_000,

@@ -39,7 +39,7 @@ describe('a client that uses server reflection', () => {
     );
   });
 
-  it('creates a topic, produces records and fetches them decoded', async () => {
+  it('creates a topic, produces records and finds their end', async () => {
     const created = await call('tidemark.internal.v1.AdminService/CreateTopics', {
       topics: [{ name: 'plain', partitionCount: 2 }],
     });
@@ -48,21 +48,15 @@ describe('a client that uses server reflection', () => {
       { key: base64('k'), value: base64('one') },
       { value: base64('two'), headers: [{ key: 'h', value: base64('x') }] },
     ];
-    const produced = await call('tidemark.internal.v1.LogService/Produce', {
-      partitions: [{ topic: 'plain', partition: 1, records }],
+    await call('tidemark.v1.RecordService/ProduceRecords', { topic: 'plain', partition: 1, records });
+    const listed = await call('tidemark.internal.v1.LogService/ListOffsets', {
+      partitions: [{ topic: 'plain', partition: 1, timestampMs: -1 }],
     });
-    expect(produced).to.have.nested.property('results[0].onDisk', true);
-    const fetched = await call('tidemark.internal.v1.LogService/Fetch', {
-      decodeRecords: true,
-      partitions: [{ topic: 'plain', partition: 1 }],
-    });
-    expect(fetched).to.have.nested.property('results[0].highWatermark', '2');
-    expect(fetched).to.have.nested.property('results[0].records[0]').that.includes(records[0]);
-    expect(fetched).to.have.nested.property('results[0].records[1]').that.deep.includes(records[1]);
+    expect(listed).to.have.nested.property('results[0].offset', '2');
   });
 
   it('receives errors by name', async () => {
-    const response = await call('tidemark.internal.v1.LogService/Fetch', {
+    const response = await call('tidemark.internal.v1.LogService/ListOffsets', {
       partitions: [{ topic: 'absent' }],
     });
     expect(response).to.have.nested.property('results[0].error.name', 'UNKNOWN_TOPIC_OR_PARTITION');

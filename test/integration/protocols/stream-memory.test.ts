@@ -11,6 +11,7 @@ import {
 } from '@tidemark/grpc';
 import { batchOf, TestBroker } from '../../../packages/server/broker/test/harness.ts';
 import { until } from '../../eventually.ts';
+import { streamed } from '../../streamed-calls.ts';
 
 const value = Buffer.from('x');
 const write = { topic: 'orders', records: [{ value }] };
@@ -93,7 +94,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
   it('refuses new producers rather than forget those that may still retry @extended', async () => {
     const produce = async (producerId: number) => {
       const batches = batchOf(['a'], { producerId, producerEpoch: 0, baseSequence: 0 });
-      const { results } = await channel.unary(logService.Produce, {
+      const { results } = await channel.unary(streamed.Produce, {
         partitions: [{ topic: 'orders', partition: 0, batches }],
       });
       return results[0]!.error?.name ?? results[0]!.baseOffset;

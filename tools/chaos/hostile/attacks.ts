@@ -12,6 +12,7 @@ import type { NodeId } from '@tidemark/core';
 import { adminService, authService, clusterService, logService } from '@tidemark/grpc';
 import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/transport/net/src/peer/handshake.ts';
+import { streamed } from '../../../test/streamed-calls.ts';
 import { kafkaAttacks } from './kafka-attacks.ts';
 import { publicAttacks } from './public-attacks.ts';
 import { call, closed, frame, http2, isOpen, repeat, serialized, Sessions } from './raw-grpc.ts';
@@ -25,7 +26,7 @@ const framedBomb = frame(gzipSync(zeros), 1);
 const batchOfZeros = gzipSync(zeros.subarray(0, 80 * MIB));
 
 const gzipBomb: Timed = (target, untilMs) => {
-  return repeat(target, untilMs, logService.Produce.path, () => framedBomb, {
+  return repeat(target, untilMs, streamed.Produce.path, () => framedBomb, {
     headers: { 'grpc-encoding': 'gzip' },
     parallel: 4,
   });
@@ -34,15 +35,15 @@ const gzipBomb: Timed = (target, untilMs) => {
 const batchBomb: Timed = (target, untilMs) => {
   const codecs = { gzip: { compress: () => new Uint8Array(batchOfZeros) } } as never;
   const batches = batchOf(['bomb'], { compression: 'gzip', codecs });
-  const message = serialized(logService.Produce, {
+  const message = serialized(streamed.Produce, {
     partitions: [{ topic: 'healthy', partition: 0, batches }],
   });
-  return repeat(target, untilMs, logService.Produce.path, () => message, { parallel: 4 });
+  return repeat(target, untilMs, streamed.Produce.path, () => message, { parallel: 4 });
 };
 
 const oversize: Timed = (target, untilMs) => {
   const chunk = frame(Buffer.alloc(4 * MIB), 0, 0xffff_ffff);
-  return repeat(target, untilMs, logService.Produce.path, () => chunk);
+  return repeat(target, untilMs, streamed.Produce.path, () => chunk);
 };
 
 const malformedFrames: Timed = (target, untilMs) => {
@@ -51,7 +52,7 @@ const malformedFrames: Timed = (target, untilMs) => {
   return repeat(
     target,
     untilMs,
-    logService.Produce.path,
+    streamed.Produce.path,
     () => {
       turn += 1;
       return [frame(noise, 1), frame(noise, 255), noise, frame(noise, 0, 9), noise.subarray(0, 3)][turn % 5]!;
@@ -75,13 +76,13 @@ const deepNesting: Timed = (target, untilMs) => {
 
 const badBatches: Timed = (target, untilMs) => {
   let turn = 0;
-  return repeat(target, untilMs, logService.Produce.path, () => {
+  return repeat(target, untilMs, streamed.Produce.path, () => {
     const batches = batchOf(['some', 'records', 'x'.repeat(10_000)]);
     turn += 1;
     if (turn % 3 === 0) batches[70]! ^= 1;
     else if (turn % 3 === 1) batches.writeInt32BE(2 ** 30, 8);
     else batches.writeInt32BE(2 ** 31 - 1, 57);
-    return serialized(logService.Produce, { partitions: [{ topic: 'healthy', partition: 0, batches }] });
+    return serialized(streamed.Produce, { partitions: [{ topic: 'healthy', partition: 0, batches }] });
   });
 };
 
@@ -105,7 +106,7 @@ const topicExplosion: Timed = (target, untilMs) => {
 const rapidReset: Timed = async (target, untilMs) => {
   const sessions = new Sessions(target);
   while (running(untilMs)) {
-    for (let at = 0; at < 100; at++) call(sessions.current, logService.Fetch.path).close(8);
+    for (let at = 0; at < 100; at++) call(sessions.current, streamed.Fetch.path).close(8);
     await pause(1);
   }
   sessions.close();
@@ -177,7 +178,7 @@ const silentSockets: Timed = async (target, untilMs) => {
 const slowLoris: Timed = async (target, untilMs) => {
   const session = http2(target, target.port);
   const open = (): ClientHttp2Stream => {
-    const stream = call(session, logService.Produce.path);
+    const stream = call(session, streamed.Produce.path);
     stream.write(frame(Buffer.alloc(1), 0, 1_000_000));
     return stream;
   };
@@ -208,8 +209,8 @@ const slowReader: Timed = async (target, untilMs) => {
 
 const hugeFetch: Timed = (target, untilMs) => {
   const partitions = [{ topic: 'backlog', partition: 0, fetchOffset: 0, partitionMaxBytes: 2 ** 31 - 1 }];
-  const message = serialized(logService.Fetch, { maxBytes: 2 ** 31 - 1, partitions });
-  return repeat(target, untilMs, logService.Fetch.path, () => message, { parallel: 16 });
+  const message = serialized(streamed.Fetch, { maxBytes: 2 ** 31 - 1, partitions });
+  return repeat(target, untilMs, streamed.Fetch.path, () => message, { parallel: 16 });
 };
 
 /** Sends most of each message but never its end. The broker must hold the partial messages or give up. */
@@ -269,10 +270,10 @@ const crumbs: Timed = async (target, untilMs) => {
  */
 const crowd: Timed = (target, untilMs) => {
   const batches = Buffer.alloc(12 * MIB, 1);
-  const message = serialized(logService.Produce, {
+  const message = serialized(streamed.Produce, {
     partitions: [{ topic: 'healthy', partition: 0, batches }],
   });
-  return repeat(target, untilMs, logService.Produce.path, () => message, { parallel: 64 });
+  return repeat(target, untilMs, streamed.Produce.path, () => message, { parallel: 64 });
 };
 
 /**
@@ -285,11 +286,11 @@ const fatFetches: Timed = async (target, untilMs) => {
     partition: 0,
     partitionMaxBytes: 1,
   }));
-  const message = serialized(logService.Fetch, { maxWaitMs: 300_000, minBytes: 1, partitions });
+  const message = serialized(streamed.Fetch, { maxWaitMs: 300_000, minBytes: 1, partitions });
   const sessions = new Sessions(target);
   const worker = async (): Promise<void> => {
     while (running(untilMs)) {
-      const stream = call(sessions.current, logService.Fetch.path);
+      const stream = call(sessions.current, streamed.Fetch.path);
       stream.end(message);
       await Promise.race([closed(stream), pause(Math.max(0, untilMs - performance.now()))]);
       await pause(1);
@@ -297,24 +298,6 @@ const fatFetches: Timed = async (target, untilMs) => {
   };
   await Promise.all(Array.from({ length: 60 }, worker));
   sessions.close();
-};
-
-/** Fetches small records in decoded form, which creates an object for each one. */
-const decodedFetch: Timed = async (target, untilMs) => {
-  const small = batchOf(Array.from({ length: 50_000 }, () => 'x'));
-  const written = serialized(logService.Produce, {
-    partitions: [{ topic: 'small', partition: 0, batches: small }],
-  });
-  const filling = http2(target, target.port);
-  for (let at = 0; at < 24 && running(untilMs); at++) {
-    const stream = call(filling, logService.Produce.path);
-    stream.end(written);
-    await Promise.race([closed(stream), pause(2_000)]);
-  }
-  filling.destroy();
-  const partitions = [{ topic: 'small', partition: 0, partitionMaxBytes: 2 ** 31 - 1 }];
-  const message = serialized(logService.Fetch, { maxBytes: 2 ** 31 - 1, decodeRecords: true, partitions });
-  await repeat(target, untilMs, logService.Fetch.path, () => message);
 };
 
 const connectionChurn: Timed = async (target, untilMs) => {
@@ -447,7 +430,6 @@ const timed: Readonly<Record<string, Timed>> = {
   'slow-loris': slowLoris,
   'slow-reader': slowReader,
   'huge-fetch': hugeFetch,
-  'decoded-fetch': decodedFetch,
   'fat-fetches': fatFetches,
   'connection-churn': connectionChurn,
   'password-guessing': passwordGuessing,

@@ -9,7 +9,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Producer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
-import { Channel, logService } from '@tidemark/grpc';
+import { Channel } from '@tidemark/grpc';
 import { WORKER_ENVIRONMENT } from '../worker-process.ts';
 import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 import { Authority } from '../../../test/integration/certificates.ts';
@@ -18,6 +18,7 @@ import {
   type ServerOptions,
   type ServerProcess,
 } from '../../../test/integration/start-server.ts';
+import { streamed } from '../../../test/streamed-calls.ts';
 import type { AttackOrder } from './attacker.ts';
 import type { Target } from './target.ts';
 
@@ -155,7 +156,7 @@ export class HostileRun {
         const startedMs = performance.now();
         try {
           const partitions = [{ topic: 'healthy', partition: 0, batches }];
-          const { results } = await this.#channel.unary(logService.Produce, { partitions });
+          const { results } = await this.#channel.unary(streamed.Produce, { partitions });
           const error = results[0]?.error;
           if (error != null) throw new Error(`the partition failed with ${JSON.stringify(error)}`);
         } catch (error) {

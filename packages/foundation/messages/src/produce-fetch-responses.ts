@@ -47,14 +47,6 @@ export interface FetchedHeaderData {
   readonly value: Uint8Array | null;
 }
 
-export interface FetchedRecordData {
-  readonly offset: number;
-  readonly timestampMs: number;
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
-  readonly headers: readonly FetchedHeaderData[];
-}
-
 export interface AbortedTransactionData {
   readonly producerId: number;
   readonly firstOffset: number;
@@ -75,9 +67,6 @@ export interface FetchPartitionResponse {
   readonly leaderEpoch: number;
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;
-  readonly records?: readonly FetchedRecordData[];
-  /** Only with `records`: the offset for the next fetch. */
-  readonly nextOffset?: number;
   /** Records that do not match the reader's bindings or filter were removed. */
   readonly filtered?: boolean;
   /** The broker from which the client must fetch instead. */

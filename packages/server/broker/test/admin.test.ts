@@ -52,7 +52,7 @@ describe('AdminService', () => {
     expect(gone.error?.name).to.equal('UNKNOWN_TOPIC_ID');
     const second = await broker.createTopic('again', 1);
     expect(second.topicId).to.not.equal(topicId);
-    expect((await broker.fetch({ topic: 'again' })).highWatermark).to.equal(0);
+    expect((await broker.endOffset({ topic: 'again' })).offset).to.equal(0);
   });
 
   it('adds partitions, and rejects a lower count', async () => {

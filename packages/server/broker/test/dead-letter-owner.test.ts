@@ -4,6 +4,7 @@
 import { expect } from 'chai';
 import { adminService, groupService, logService, securityService } from '@tidemark/grpc';
 import { until } from '../../../../test/eventually.ts';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf } from './harness.ts';
 import { SecuredBroker, type Binding } from './security-harness.ts';
 
@@ -40,19 +41,19 @@ describe('the owner of a dead-letter topic', () => {
     const { admin } = secured;
     await until(async () => {
       const subscribedTopics = memberEpoch === 0 ? { names: ['jobs'] } : null;
-      const joined = await admin.call(groupService.ShareGroupHeartbeat, {
+      const joined = await admin.call(streamed.ShareGroupHeartbeat, {
         ...member,
         memberEpoch,
         subscribedTopics,
       });
       if (joined.error === null) ({ memberEpoch } = joined);
-      const { results } = await admin.call(logService.ShareFetch, { ...member, partitions: [jobs] });
+      const { results } = await admin.call(streamed.ShareFetch, { ...member, partitions: [jobs] });
       return results[0]?.acquired.length === 1;
     });
     const acknowledgements = [
       { firstOffset: 0, lastOffset: 0, types: ['SHARE_ACKNOWLEDGE_TYPE_REJECT' as const] },
     ];
-    await admin.call(logService.ShareAcknowledge, { ...member, partitions: [{ ...jobs, acknowledgements }] });
+    await admin.call(streamed.ShareAcknowledge, { ...member, partitions: [{ ...jobs, acknowledgements }] });
   }
 
   /** Waits until the dead letter is written or paused. */
@@ -77,7 +78,7 @@ describe('the owner of a dead-letter topic', () => {
     const resource = { type: 'CONFIG_RESOURCE_TYPE_GROUP', name: groupId } as const;
     await ann.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });
     const batches = batchOf(['x'.repeat(10_000)]);
-    await secured.admin.call(logService.Produce, { partitions: [{ ...jobs, batches }] });
+    await secured.admin.call(streamed.Produce, { partitions: [{ ...jobs, batches }] });
     await reject();
     expect(await outcome()).to.equal('User:ann may not read topic jobs');
     await secured.allow(acl('read', 'topic', 'jobs'));
@@ -180,7 +181,7 @@ describe('the owner of a dead-letter topic', () => {
     await secured.admin.call(adminService.EnsureQueue, { queue: 'idle', partitionCount: 1 });
     const partitions = [{ topic: 'idle', partition: 0, batches: batchOf(['a', 'b']) }];
     await until(
-      async () => (await secured.admin.call(logService.Produce, { partitions })).results[0]!.error === null,
+      async () => (await secured.admin.call(streamed.Produce, { partitions })).results[0]!.error === null,
     );
     await until(async () =>
       (await metrics()).includes('tidemark_queue_jobs{group="idle",state="waiting"} 2\n'),

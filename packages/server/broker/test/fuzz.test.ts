@@ -28,10 +28,10 @@ const MAX_CPU_MS = 2_000;
 const MAX_GROWTH = 250 * 1024 * 1024;
 
 /**
- * RPCs that may wait until their deadline: for records, for group members, for an internal topic, or for a
+ * RPCs that may wait until their deadline: for group members, for an internal topic, or for a
  * voter to catch up.
  */
-const PATIENT = ['Fetch', 'ShareFetch', 'JoinGroup', 'SyncGroup', 'AlterShareGroupOffsets', 'AddVoter'];
+const PATIENT = ['JoinGroup', 'SyncGroup', 'AlterShareGroupOffsets', 'AddVoter'];
 /** Statuses that a client may receive. An internal error or a lack of memory is a failure of the test. */
 const RESPONSES: readonly (status | undefined)[] = [
   status.OK,

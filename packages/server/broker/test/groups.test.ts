@@ -221,11 +221,11 @@ describe('GroupService', () => {
     const { topics } = await call(clusterService.GetMetadata, { topics: [{ name: OFFSETS }] });
     const topicId = topics[0]!.topicId;
     // The broker opens the topic's partitions one at a time.
-    while ((await broker.fetch({ topicId, partition: 0 })).error !== null);
+    while ((await broker.endOffset({ topicId, partition: 0 })).error !== null);
     for (const place of [{ topic: OFFSETS }, { topicId }]) {
       const produced = await broker.produce({ ...place, partition: 0, batches: batchOf(['x']) });
       expect(produced.error?.name).to.equal('INVALID_TOPIC_EXCEPTION');
-      expect((await broker.fetch({ ...place, partition: 0 })).error).to.equal(null);
+      expect((await broker.fetch({ ...place, fetchOffset: 99 })).error?.name).to.equal('OFFSET_OUT_OF_RANGE');
       const removed = await call(logService.DeleteRecords, { partitions: [{ ...place, beforeOffset: -1 }] });
       expect(removed.results[0]!.error?.name).to.equal('INVALID_TOPIC_EXCEPTION');
     }

@@ -8,16 +8,19 @@ import { mock } from 'node:test';
 import { Client, credentials, type ClientReadableStream, type MethodDefinition } from '@grpc/grpc-js';
 import type { Tracer } from '@opentelemetry/api';
 import { pino } from 'pino';
+import { packRecords } from '@tidemark/api';
 import { NodeClock, startBroker, type RunningBroker } from '@tidemark/broker';
 import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
 import type { Disk } from '@tidemark/core';
-import { adminService, logService } from '@tidemark/grpc';
+import { adminService, logService, recordService } from '@tidemark/grpc';
 import type {
   CreateTopicResultOutput,
   FetchPartitionResultOutput,
   FetchRequest,
   FetchStreamRequest,
   FetchStreamResponseOutput,
+  NewRecord,
+  PartitionRef,
   ProducePartition,
   ProducePartitionResultOutput,
   ProduceRequest,
@@ -27,6 +30,7 @@ import type {
   ShareStreamResponseOutput,
 } from '@tidemark/messages';
 import { BatchBuilder, type BuildOptions } from '@tidemark/record';
+import { firstResponse, streamed } from '../../../../test/streamed-calls.ts';
 
 export const silent = pino({ level: 'silent' });
 
@@ -107,19 +111,7 @@ export class TestBroker {
   }
 
   call<I, O>(method: Method<I, O>, request: I): Promise<O> {
-    return new Promise((resolve, reject) => {
-      const { path, requestSerialize, responseDeserialize } = method;
-      this.client.makeUnaryRequest(
-        path,
-        requestSerialize,
-        responseDeserialize,
-        request,
-        (error, response) => {
-          if (error) reject(error);
-          else resolve(response!);
-        },
-      );
-    });
+    return firstResponse(this.client, method, request);
   }
 
   async createTopic(
@@ -137,7 +129,7 @@ export class TestBroker {
     partition: ProducePartition,
     rest: Omit<ProduceRequest, 'partitions'> = {},
   ): Promise<ProducePartitionResultOutput> {
-    const { results } = await this.call(logService.Produce, { ...rest, partitions: [partition] });
+    const { results } = await this.call(streamed.Produce, { ...rest, partitions: [partition] });
     return results[0]!;
   }
 
@@ -145,7 +137,14 @@ export class TestBroker {
     partition: NonNullable<FetchRequest['partitions']>[number],
     rest: Omit<FetchRequest, 'partitions'> = {},
   ): Promise<FetchPartitionResultOutput> {
-    const { results } = await this.call(logService.Fetch, { ...rest, partitions: [partition] });
+    const { results } = await this.call(streamed.Fetch, { ...rest, partitions: [partition] });
+    return results[0]!;
+  }
+
+  async endOffset(partition: PartitionRef) {
+    const { results } = await this.call(logService.ListOffsets, {
+      partitions: [{ ...partition, timestampMs: -1 }],
+    });
     return results[0]!;
   }
 
@@ -203,6 +202,17 @@ export class TestStream<Request, Response> {
     this.call.cancel();
   }
 }
+
+/** Encodes one batch with these records, whose delays become headers. */
+export const packed = (...records: readonly NewRecord[]): Buffer =>
+  Buffer.from(
+    packRecords(
+      recordService.ProduceRecords.requestDeserialize(
+        recordService.ProduceRecords.requestSerialize({ records: [...records] }),
+      ).records,
+      Date.now(),
+    ),
+  );
 
 /** Encodes one batch with these values and null keys, like a producer. */
 export function batchOf(

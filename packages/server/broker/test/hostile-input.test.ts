@@ -6,6 +6,7 @@ import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
 import { adminService, clusterService, logService, queueService, recordService } from '@tidemark/grpc';
 import { eventually } from '../../../../test/eventually.ts';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf, TestBroker } from './harness.ts';
 
 const MIB = 1024 * 1024;
@@ -24,10 +25,10 @@ describe('a broker that receives hostile input', () => {
   });
 
   const errorOf = async (batches: Buffer, topic = 't'): Promise<string | undefined> => {
-    const before = (await broker.fetch({ topic: 't' })).highWatermark;
+    const before = (await broker.endOffset({ topic: 't' })).offset;
     const { error, baseOffset } = await broker.produce({ topic, batches });
     expect(baseOffset).to.equal(-1);
-    expect((await broker.fetch({ topic: 't' })).highWatermark).to.equal(before);
+    expect((await broker.endOffset({ topic: 't' })).offset).to.equal(before);
     return error?.name;
   };
   const changed = (change: (batch: Buffer) => void): Buffer => {
@@ -82,24 +83,14 @@ describe('a broker that receives hostile input', () => {
     expect(await errorOf(batchOf(['x']), '.')).to.equal('INVALID_TOPIC_EXCEPTION');
   });
 
-  it('rejects plain records in a transaction, because an abort would not take them back', async () => {
-    const partitions = [{ topic: 't', records: [{ value: Buffer.from('x') }] }];
-    const { results } = await broker.call(logService.Produce, {
-      transactionalId: 'pay',
-      partitions,
-    });
-    expect(results[0]!.error?.message).to.contain('plain records cannot be part of a transaction');
-  });
-
   it('validates leader epochs, offsets and contradictory fields', async () => {
-    const { leaderEpoch } = await broker.fetch({ topic: 't' });
+    const { leaderEpoch } = await broker.endOffset({ topic: 't' });
     const batches = batchOf(['x']);
     const produced = async (partition: object): Promise<string | undefined> =>
       (await broker.produce({ topic: 't', batches, ...partition })).error?.name;
     expect(await produced({ currentLeaderEpoch: leaderEpoch + 1 })).to.equal('UNKNOWN_LEADER_EPOCH');
     if (leaderEpoch > 0)
       expect(await produced({ currentLeaderEpoch: leaderEpoch - 1 })).to.equal('FENCED_LEADER_EPOCH');
-    expect(await produced({ records: [{ value: Buffer.from('x') }] })).to.equal('INVALID_REQUEST');
     expect(await produced({ topicId: 'AAAAAAAAAAAAAAAAAAAAAA' })).to.equal('UNKNOWN_TOPIC_ID');
     expect(await produced({ partition: -1 })).to.equal('INVALID_REQUEST');
     const fetched = async (partition: object): Promise<string | undefined> =>
@@ -107,7 +98,7 @@ describe('a broker that receives hostile input', () => {
     expect(await fetched({ fetchOffset: '9007199254740993' })).to.equal('INVALID_REQUEST');
     expect(await fetched({ fetchOffset: -1 })).to.equal('INVALID_REQUEST');
     expect(await fetched({ fetchOffset: 1_000_000 })).to.equal('OFFSET_OUT_OF_RANGE');
-    const { results } = await broker.call(logService.Produce, {
+    const { results } = await broker.call(streamed.Produce, {
       partitions: [
         { topic: 't', batches },
         { topic: 't', batches },
@@ -135,8 +126,7 @@ describe('a broker that receives hostile input', () => {
 
   it('returns a gRPC status for invalid requests and malformed protobuf', async () => {
     expect(await codeOf(broker.fetch({ topic: 't' }, { maxWaitMs: -1 }))).to.equal(status.INVALID_ARGUMENT);
-    expect(await codeOf(broker.call(logService.Fetch, {}))).to.equal(status.INVALID_ARGUMENT);
-    expect(await codeOf(raw(logService.Produce.path, Buffer.from('ffffffff', 'hex')))).to.equal(
+    expect(await codeOf(raw(streamed.Produce.path, Buffer.from('ffffffff', 'hex')))).to.equal(
       status.INVALID_ARGUMENT,
     );
     expect(await codeOf(raw(clusterService.GetMetadata.path, Buffer.from('0aff', 'hex')))).to.equal(
@@ -149,15 +139,8 @@ describe('a broker that receives hostile input', () => {
 
   it('rejects small messages that would decode into large objects @extended', async () => {
     // 400,000 empty records of 2 bytes each, and 600,000 empty topics.
-    const records = Buffer.concat(Array.from({ length: 400_000 }, () => Buffer.from('3200', 'hex')));
-    const header = Buffer.from([0x1a, 0x80, 0x80, 0x80, 0x00]);
-    header[1] = (records.length & 0x7f) | 0x80;
-    header[2] = ((records.length >> 7) & 0x7f) | 0x80;
-    header[3] = ((records.length >> 14) & 0x7f) | 0x80;
-    header[4] = records.length >> 21;
-    expect(await codeOf(raw(logService.Produce.path, Buffer.concat([header, records])))).to.equal(
-      status.INVALID_ARGUMENT,
-    );
+    const records = recordService.ProduceRecords.requestSerialize({ records: new Array(400_000).fill({}) });
+    expect(await codeOf(raw(recordService.ProduceRecords.path, records))).to.equal(status.INVALID_ARGUMENT);
     const topics = Buffer.concat(Array.from({ length: 600_000 }, () => Buffer.from('0a00', 'hex')));
     expect(await codeOf(raw(adminService.CreateTopics.path, topics))).to.equal(status.INVALID_ARGUMENT);
   });

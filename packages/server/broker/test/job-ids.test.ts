@@ -2,6 +2,8 @@
 
 import { expect } from 'chai';
 import { logService } from '@tidemark/grpc';
+import { streamed } from '../../../../test/streamed-calls.ts';
+import { packed } from './harness.ts';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
 const SETTINGS = { 'share.coordinator.state.topic.num.partitions': '1', 'job.ids.max.bytes': '100000' };
@@ -18,8 +20,8 @@ async function add(caller: TestCaller, topic: string, ids: readonly string[], ow
   const records = ids.map((id) => ({
     headers: [header('tidemark.job.id', id), header('tidemark.job.owner', owner)],
   }));
-  const { results } = await caller.call(logService.Produce, {
-    partitions: [{ topic, partition: 0, records }],
+  const { results } = await caller.call(streamed.Produce, {
+    partitions: [{ topic, partition: 0, batches: packed(...records) }],
   });
   return results[0]!;
 }

@@ -37,7 +37,7 @@ describe('broker lifecycle', () => {
       expect(fetched.leaderEpoch).to.be.above(leaderEpoch);
       const receipt = await second.produce({ topic: 'kept', partition: 1, batches: batchOf(['c']) });
       expect(receipt.baseOffset).to.equal(2);
-      expect((await second.fetch({ topic: 'kept' }, {})).error).to.equal(null);
+      expect(await second.endOffset({ topic: 'kept' })).to.include({ error: null, offset: 0 });
       const stale = await second.fetch({ topic: 'kept', partition: 1, currentLeaderEpoch: leaderEpoch });
       expect(stale.error?.name).to.equal('FENCED_LEADER_EPOCH');
       expect(stale.currentLeader?.leaderId).to.equal(1);
@@ -210,7 +210,7 @@ describe('broker lifecycle', () => {
       const metrics = await (await globalThis.fetch(`${http}/metrics`)).text();
       expect(metrics).to.contain('kafka_topic_partitions{topic="seen"} 2');
       expect(metrics).to.contain('kafka_topic_partition_current_offset{topic="seen",partition="0"} 1');
-      expect(metrics).to.match(/tidemark_request_latency_seconds_count\{rpc="Produce"\} 1/);
+      expect(metrics).to.match(/tidemark_request_latency_seconds_count\{rpc="ProduceStream"\} 1/);
       for (const service of ['', 'tidemark.internal.v1.LogService']) {
         expect(await running.call(healthService.Check, { service })).to.deep.equal({ status: 'SERVING' });
       }

@@ -1,11 +1,9 @@
 import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
 import { logService } from '@tidemark/grpc';
-import { BatchBuilder, batchBaseOffset, batchLeaderEpoch, RecordCursor } from '@tidemark/record';
+import { batchBaseOffset, batchLeaderEpoch, RecordCursor } from '@tidemark/record';
+import { recordsOf, streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf, TestBroker } from './harness.ts';
-
-/** Maximum size of the decoded records in one response, in bytes. */
-const MAX_DECODED_BYTES = 1024 * 1024;
 
 describe('Produce and Fetch', () => {
   let broker: TestBroker;
@@ -47,73 +45,7 @@ describe('Produce and Fetch', () => {
     expect(batchBaseOffset(later.batches, 0)).to.equal(3);
   });
 
-  it('accept records without a batch and return decoded records', async () => {
-    await broker.createTopic('plain');
-    const { error } = await broker.produce({
-      topic: 'plain',
-      records: [
-        { key: Buffer.from('k'), value: Buffer.from('v'), headers: [{ key: 'h', value: Buffer.from('x') }] },
-        { key: Buffer.from('gone'), timestampMs: Date.now() - 5 },
-      ],
-    });
-    expect(error).to.equal(null);
-    const { records, batches } = await broker.fetch({ topic: 'plain' }, { decodeRecords: true });
-    expect(batches.length).to.equal(0);
-    expect(records.map((each) => each.offset)).to.deep.equal([0, 1]);
-    expect(records[0]?.value?.toString()).to.equal('v');
-    expect(records[0]?.headers[0]).to.deep.include({ key: 'h', value: Buffer.from('x') });
-    expect(records[1]).to.not.have.property('value');
-  });
-
-  it('return at most 1 MiB of decoded records per response', async () => {
-    await broker.createTopic('small');
-    const count = 40_000;
-    const batches = batchOf(Array.from({ length: count }, () => 'x'));
-    expect((await broker.produce({ topic: 'small', batches })).error).to.equal(null);
-    let next = 0;
-    let responses = 0;
-    while (next < count) {
-      const { records } = await broker.fetch(
-        { topic: 'small', fetchOffset: next, partitionMaxBytes: 2 ** 31 - 1 },
-        { decodeRecords: true, maxBytes: 2 ** 31 - 1 },
-      );
-      expect(records.length).to.be.within(1, MAX_DECODED_BYTES / 64);
-      expect(records[0]?.offset).to.equal(next);
-      next += records.length;
-      responses += 1;
-    }
-    expect([next, responses]).to.deep.equal([count, 3]);
-  });
-
-  it('count headers towards the limit for decoded records @extended', async () => {
-    await broker.createTopic('headed', 8);
-    const size = 3_000_000;
-    const builder = new BatchBuilder({ capacityBytes: size + 100 });
-    builder.append(Date.now(), null, null, [{ key: 'h', value: Buffer.alloc(size) }]);
-    const batches = builder.build({ compression: 'gzip', codecs: nodeCodecs() });
-    const partitions = Array.from({ length: 8 }, (_, partition) => ({ topic: 'headed', partition }));
-    for (const each of partitions) expect((await broker.produce({ ...each, batches })).error).to.equal(null);
-    const { results } = await broker.call(logService.Fetch, {
-      partitions: partitions.map((each) => ({ ...each, partitionMaxBytes: 2 ** 31 - 1 })),
-      decodeRecords: true,
-      maxBytes: 2 ** 31 - 1,
-    });
-    const bytes = results
-      .flatMap(({ records }) => records)
-      .reduce((sum, { headers }) => sum + headers[0]!.value!.length, 0);
-    // The first record is returned regardless of its size, and no other one after it.
-    expect(bytes).to.equal(size);
-  });
-
-  it('reject a fetch of more partitions than a cluster can have @extended', async () => {
-    const partitions = Array.from({ length: 100_001 }, () => ({ topic: 'p' }));
-    const thrown: unknown = await broker
-      .call(logService.Fetch, { partitions })
-      .catch((error: unknown) => error);
-    expect(String(thrown)).to.contain('has 100001 partitions, above the limit of 100000');
-  });
-
-  for (const acks of ['ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL'] as const) {
+  for (const acks of ['ACKS_LEADER', 'ACKS_ALL'] as const) {
     it(`store records sent with ${acks}`, async () => {
       await broker.createTopic(acks);
       const { error } = await broker.produce({ topic: acks, batches: batchOf(['x']) }, { acks });
@@ -130,7 +62,7 @@ describe('Produce and Fetch', () => {
     const receipt = await broker.produce({ topic: 'stamped', batches: batchOf(['x'], { timestampMs: 5 }) });
     expect(receipt.error).to.equal(null);
     expect(receipt.logAppendTimeMs).to.be.at.least(before);
-    const { records } = await broker.fetch({ topic: 'stamped' }, { decodeRecords: true });
+    const records = recordsOf(await broker.fetch({ topic: 'stamped' }));
     expect(records[0]?.timestampMs).to.equal(receipt.logAppendTimeMs);
   });
 
@@ -200,7 +132,7 @@ describe('Produce and Fetch', () => {
   it('return one result per partition, in request order', async () => {
     await broker.createTopic('many', 3);
     const batches = batchOf(['x']);
-    const { results } = await broker.call(logService.Produce, {
+    const { results } = await broker.call(streamed.Produce, {
       partitions: [
         { topic: 'many', partition: 2, batches },
         { topic: 'many', partition: 9, batches },
@@ -217,7 +149,7 @@ describe('Produce and Fetch', () => {
   });
 });
 
-describe('a long poll', () => {
+describe('a fetch that waits', () => {
   let broker: TestBroker;
   beforeEach(async () => {
     broker = await TestBroker.start();
@@ -235,7 +167,7 @@ describe('a long poll', () => {
 
   it('applies min_bytes to the sum of all partitions', async () => {
     const batch = batchOf(['x'.repeat(100)]);
-    const waiting = broker.call(logService.Fetch, {
+    const waiting = broker.call(streamed.Fetch, {
       maxWaitMs: 60_000,
       minBytes: batch.length * 2,
       partitions: [
@@ -255,18 +187,6 @@ describe('a long poll', () => {
     expect(results.map((each) => each.batches.length)).to.deep.equal([batch.length, batch.length]);
   });
 
-  it('returns immediately if one of the partitions has an error', async () => {
-    const { results } = await broker.call(logService.Fetch, {
-      maxWaitMs: 60_000,
-      minBytes: 1,
-      partitions: [
-        { topic: 't', partition: 0 },
-        { topic: 't', partition: 1, fetchOffset: 99 },
-      ],
-    });
-    expect(results[1]?.error?.name).to.equal('OFFSET_OUT_OF_RANGE');
-  });
-
   it('respects the size limits of request and partition, but always returns one batch', async () => {
     const batch = batchOf(['x'.repeat(1_000)]);
     for (let at = 0; at < 4; at++) {
@@ -277,19 +197,6 @@ describe('a long poll', () => {
     expect(tiny.batches.length).to.equal(batch.length);
     const two = await broker.fetch({ topic: 't', partition: 0, partitionMaxBytes: batch.length * 2 + 5 });
     expect(two.batches.length).to.equal(batch.length * 2);
-    // Only one batch fits into a response. The partitions must take turns.
-    const served = new Set<number>();
-    for (let turn = 0; turn < 2; turn++) {
-      const { results } = await broker.call(logService.Fetch, {
-        maxBytes: batch.length,
-        partitions: [
-          { topic: 't', partition: 0, fetchOffset: turn },
-          { topic: 't', partition: 1 },
-        ],
-      });
-      for (const { partition, batches } of results) if (batches.length > 0) served.add(partition);
-    }
-    expect([...served].sort()).to.deep.equal([0, 1]);
   });
 
   it('returns an error when the topic is deleted', async () => {

@@ -6,6 +6,7 @@ import { Admin } from '@tidemark/client/admin';
 import { adminService, logService, securityService } from '@tidemark/grpc';
 import type { EnsureQueueRequest, JobEventStreamResponseOutput } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf } from './harness.ts';
 import { group, GROUP, topic, TOPIC } from './rpc-cases.ts';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
@@ -69,12 +70,12 @@ describe('the permissions of a queue', () => {
     await secured.admin.call(adminService.EnsureQueue, { queue: 'mails' });
     const dead = { topic: 'mails-dead', partition: 0 };
     const read = async () =>
-      (await ann.call(logService.Fetch, { partitions: [dead] })).results[0]!.error?.name;
+      (await ann.call(streamed.Fetch, { partitions: [{ ...dead, fetchOffset: 1 }] })).results[0]!.error?.name;
     expect(await read()).to.equal(TOPIC);
     await secured.allow(topic('read', 'mails'), topic('write', 'mails'));
-    await until(async () => (await read()) === undefined);
+    await until(async () => (await read()) === 'OFFSET_OUT_OF_RANGE');
     const partitions = [{ ...dead, batches: batchOf(['forged']) }];
-    expect((await ann.call(logService.Produce, { partitions })).results[0]!.error?.name).to.equal(TOPIC);
+    expect((await ann.call(streamed.Produce, { partitions })).results[0]!.error?.name).to.equal(TOPIC);
     await secured.allow({ ...topic('read', 'mails-dead'), permission: 'deny' });
     expect(await read()).to.equal(TOPIC);
   });

@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { adminService, clusterService, logService, securityService, CLIENT_ID_HEADER } from '@tidemark/grpc';
 import { THROTTLE_CORRELATION_ID, type ProduceStreamResponseOutput } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { TestBroker, batchOf, withStoppedClock } from './harness.ts';
 import { TestCaller } from './security-harness.ts';
 
@@ -72,31 +73,18 @@ describe('client quotas', () => {
     expect(first.bytes + second.bytes).to.be.at.most((seconds + 1) * rate + 4 * batch.length);
   });
 
-  it('delay unary calls over the limit', async () => {
+  it('delay a new stream of a client that is over the limit', async () => {
     await limit('greedy-caller', 'producer_byte_rate', 64 * 1024);
     const greedy = caller('greedy-caller');
     const produce = async (bytes: number): Promise<number> => {
       const partitions = [{ topic: 'single', partition: 0, batches: batchOf(['x'.repeat(bytes)]) }];
-      return (await greedy.call(logService.Produce, { partitions })).throttleMs;
+      return (await greedy.call(streamed.Produce, { partitions })).throttleMs;
     };
     const startedMs = performance.now();
     // The burst covers one second. The request exceeds it by half a second, so the next call waits.
     expect(await withStoppedClock(() => produce(96 * 1024))).to.be.within(500, 600);
     await produce(1);
     expect(performance.now() - startedMs).to.be.at.least(500);
-  });
-
-  it('count headers towards producer_byte_rate', async () => {
-    await limit('heads', 'producer_byte_rate', 64 * 1024);
-    const header = { key: 'h', value: Buffer.alloc(16 * 1024) };
-    const records = [{ headers: [header, header, header, header, header] }];
-    const partitions = [{ topic: 'single', partition: 0, records }];
-    const { throttleMs, results } = await withStoppedClock(() =>
-      caller('heads').call(logService.Produce, { partitions }),
-    );
-    expect(results[0]?.error).to.equal(null);
-    // The burst covers one second. The request exceeds it by a quarter of a second.
-    expect(throttleMs).to.be.within(100, 1_000);
   });
 
   it('throttle a consumer @extended', async () => {
@@ -124,11 +112,6 @@ describe('client quotas', () => {
     stream.cancel();
     // The burst covers half of the 4 MiB, and the last response may overdraw the quota.
     expect(performance.now() - startedMs).to.be.at.least(900);
-
-    await limit('slow-reader', 'consumer_byte_rate', 1_000);
-    const fetch = { maxBytes: MIB, partitions: [{ topic: 'read', partition: 0, fetchOffset: 0 }] };
-    expect((await caller('slow-reader').call(logService.Fetch, fetch)).throttleMs).to.be.greaterThan(0);
-    expect((await caller('other').call(logService.Fetch, fetch)).throttleMs).to.equal(0);
   });
 
   it('notify a throttled producer when the quota is increased', async () => {

@@ -49,7 +49,9 @@ for (const [name, definition] of Object.entries(loadFileDescriptorSetFromBuffer(
   } else if ('field' in type) remember(name, type as Message);
 }
 
-/** Returns the full name of the request type of a method such as `/tidemark.internal.v1.LogService/Fetch`. */
+/**
+ * Returns the full name of the request type of a method such as `/tidemark.internal.v1.LogService/FindJobs`.
+ */
 export function requestTypeOf(path: string): string {
   const type = requestTypes.get(path);
   if (type === undefined) throw new RangeError(`there is no method ${path}`);

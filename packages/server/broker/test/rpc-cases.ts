@@ -11,6 +11,7 @@ import {
   transactionService,
   type CallDefinition,
 } from '@tidemark/grpc';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf } from './harness.ts';
 import type { Binding } from './security-harness.ts';
 
@@ -69,14 +70,14 @@ const key = Buffer.alloc(32);
 
 /** RPCs that need a single permission. Streams and committed offsets have their own tests below. */
 export const cases: Readonly<Record<string, Case>> = {
-  'LogService/Produce': on(
-    logService.Produce,
+  'LogService/ProduceStream': on(
+    streamed.Produce,
     { partitions: [{ ...partition, batches: batchOf(['x']) }] },
     topic('write'),
     TOPIC,
   ),
-  'LogService/Fetch': on(
-    logService.Fetch,
+  'LogService/FetchStream': on(
+    streamed.Fetch,
     { partitions: [{ ...partition, fetchOffset: 0 }] },
     topic('read'),
     TOPIC,
@@ -123,14 +124,14 @@ export const cases: Readonly<Record<string, Case>> = {
     topic('write', 'any'),
     'CLUSTER_AUTHORIZATION_FAILED',
   ),
-  'LogService/ShareFetch': on(
-    logService.ShareFetch,
+  'LogService/ShareStream': on(
+    streamed.ShareFetch,
     { groupId: 'payers', memberId: 'm', partitions: [partition] },
     group('read'),
     GROUP,
   ),
-  'LogService/ShareAcknowledge': on(
-    logService.ShareAcknowledge,
+  'LogService/ShareStream to acknowledge': on(
+    streamed.ShareAcknowledge,
     { groupId: 'payers', memberId: 'm' },
     group('read'),
     GROUP,
@@ -292,8 +293,8 @@ export const cases: Readonly<Record<string, Case>> = {
     group('read'),
     GROUP,
   ),
-  'GroupService/ShareGroupHeartbeat': on(
-    groupService.ShareGroupHeartbeat,
+  'GroupService/ShareGroupHeartbeatStream': on(
+    streamed.ShareGroupHeartbeat,
     { groupId: 'payers', memberId: 'm', subscribedTopics: { names: [] } },
     group('read'),
     GROUP,

@@ -21,6 +21,7 @@ import {
 } from '@tidemark/grpc';
 import type { ShareGroupHeartbeatStreamResponseOutput, ShareStreamResponseOutput } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf } from './harness.ts';
 import {
   GROUP,
@@ -55,11 +56,7 @@ const definitions = {
 /** RPCs that are tested below or fully covered by their rule. */
 const elsewhere: Readonly<Record<string, string>> = {
   'AdminService/EnsureQueue': 'several permissions, in queue-permissions.test.ts',
-  'LogService/ProduceStream': 'a stream, below',
-  'LogService/FetchStream': 'a stream, below',
-  'LogService/ShareStream': 'a stream, below',
   'LogService/JobEventStream': 'a stream, in queue-permissions.test.ts',
-  'GroupService/ShareGroupHeartbeatStream': 'a stream, below',
   'ClusterService/WatchMetadata': 'a stream, below',
   'LogService/AddParents': 'three questions: queue-permissions.test.ts',
   'GroupService/CommitOffsets': 'two questions, below',
@@ -72,8 +69,6 @@ const elsewhere: Readonly<Record<string, string>> = {
   'GroupService/RefreshOffsets': 'two questions, below',
   'GroupService/AlterShareGroupOffsets': 'two questions, below',
   'GroupService/DeleteShareGroupOffsets': 'two questions, below',
-  'TransactionService/AddPartitionsToTxn': 'two questions, below',
-  'TransactionService/AddOffsetsToTxn': 'two questions, below',
   'TransactionService/TxnOffsetCommit': 'three questions, below',
   'TransactionService/NotifyConsumer': 'two questions: commit-transaction-permissions.test.ts',
   'RecordService/CommitTransaction': 'four questions: commit-transaction-permissions.test.ts',
@@ -123,7 +118,10 @@ async function outcome(caller: TestCaller, { method, request }: Case): Promise<s
 /** Polls until the condition holds, for at most 10 s. */
 describe('RPC authorization', () => {
   it('is tested for every RPC', () => {
-    const reported = [...Object.keys(cases), ...Object.keys(elsewhere)];
+    const reported = [
+      ...new Set(Object.values(cases).map(({ method }) => shortName(method.path))),
+      ...Object.keys(elsewhere),
+    ];
     expect([...new Set(paths.map(shortName))].sort()).to.deep.equal(reported.sort());
   });
 
@@ -208,7 +206,7 @@ describe('RPC authorization', () => {
         topics: [{ name: 'secrets' }],
       });
       const { topicId } = topics[0]!;
-      const { results } = await ann.call(logService.Fetch, {
+      const { results } = await ann.call(streamed.Fetch, {
         partitions: [{ topicId, partition: 0, fetchOffset: 0 }],
       });
       expect(results[0]!.error?.name).to.equal(TOPIC);
@@ -221,7 +219,7 @@ describe('RPC authorization', () => {
       expect(results[0]!.error?.message).to.equal(`User:ann may not read ${rejected}`);
       expect((await offsetsOf()).error?.message).to.equal(`User:ann may not describe ${rejected}`);
       await secured.allow(topic('describe', 'secrets'));
-      const { results: named } = await ann.call(logService.Fetch, {
+      const { results: named } = await ann.call(streamed.Fetch, {
         partitions: [{ topicId, partition: 0, fetchOffset: 0 }],
       });
       expect(named[0]!.error?.message).to.equal('User:ann may not read topic secrets');
@@ -359,8 +357,6 @@ describe('RPC authorization', () => {
       const offset = { ...partition, offset: 1 };
       const requested = [
         () => ann.call(logService.InitProducerId, { transactionalId: 'copy', transactionTimeoutMs: 60_000 }),
-        () => ann.call(transactionService.AddPartitionsToTxn, { ...ids, partitions: [partition] }),
-        () => ann.call(transactionService.AddOffsetsToTxn, { ...ids, groupId: 'payers' }),
         () => ann.call(transactionService.TxnOffsetCommit, { ...ids, groupId: 'payers', offsets: [offset] }),
       ];
       const notify = async (): Promise<readonly (string | undefined)[]> => {
@@ -378,9 +374,9 @@ describe('RPC authorization', () => {
       expect(await notify()).to.deep.equal(requested.map(() => TRANSACTIONAL_ID));
       await secured.admin.call(securityService.DeleteAcls, { filters: [{}] });
       await secured.allow(transactionalId('write'));
-      expect(await notify()).to.deep.equal([undefined, TOPIC, GROUP, GROUP]);
+      expect(await notify()).to.deep.equal([undefined, GROUP]);
       await secured.allow(group('read'));
-      expect((await notify()).slice(2)).to.deep.equal(['INVALID_PRODUCER_ID_MAPPING', TOPIC]);
+      expect(await notify()).to.deep.equal([undefined, TOPIC]);
     });
 
     it('asks only clients that may write to a transactional ID about its prepared transaction', async () => {
@@ -462,7 +458,7 @@ describe('RPC authorization', () => {
       await secured.broker.createTopic('app-1');
       const produce = { partitions: [{ topic: 'app-1', partition: 0, batches: batchOf(['x']) }] };
       const notify = async (): Promise<string | undefined> =>
-        (await ann.call(logService.Produce, produce)).results[0]!.error?.name;
+        (await ann.call(streamed.Produce, produce)).results[0]!.error?.name;
       await secured.allow({ ...topic('write', 'app-'), patternType: 'prefixed', host: '10.0.0.1' });
       expect(await notify()).to.equal(TOPIC);
       await secured.allow({ ...topic('write', 'app-'), patternType: 'prefixed', host: '127.0.0.1' });
@@ -476,7 +472,7 @@ describe('RPC authorization', () => {
       await secured.allow(topic('write'));
       const partitions = [{ topic: 'orders', partition: 0, batches: batchOf(['x']) }];
       const notify = async (transactionalId: string): Promise<string | undefined> =>
-        (await ann.call(logService.Produce, { partitions, transactionalId })).results[0]!.error?.name;
+        (await ann.call(streamed.Produce, { partitions, transactionalId })).results[0]!.error?.name;
       expect(await notify('payments')).to.equal('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
       await secured.allow({ ...topic('write'), resourceType: 'transactional-id', resourceName: 'payments' });
       expect(await notify('payments')).to.equal(undefined);

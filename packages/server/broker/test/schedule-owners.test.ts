@@ -2,6 +2,8 @@ import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
 import { logService, scheduleService, securityService } from '@tidemark/grpc';
 import { BatchBuilder, DELAY_HEADER } from '@tidemark/record';
+import { streamed } from '../../../../test/streamed-calls.ts';
+import { packed } from './harness.ts';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
 const DENIED = 'TOPIC_AUTHORIZATION_FAILED';
@@ -21,7 +23,9 @@ const outcomeOf = ({
 
 async function schedule(caller: TestCaller): Promise<number> {
   const records = [1, 2].map(() => ({ value: Buffer.from('later'), delayMs: 3_600_000 }));
-  const { results } = await caller.call(logService.Produce, { partitions: [{ ...jobs, records }] });
+  const { results } = await caller.call(streamed.Produce, {
+    partitions: [{ ...jobs, batches: packed(...records) }],
+  });
   expect(results[0]!.error).to.equal(null);
   return results[0]!.baseOffset;
 }
@@ -93,7 +97,7 @@ describe('scheduled records on a broker with users', () => {
     await cancel(ann, await schedule(ann));
     const partition = { topic: '__schedules', partition: 0 };
     const errors = async (): Promise<readonly (string | undefined)[]> => [
-      (await bob.call(logService.Fetch, { partitions: [partition] })).results[0]!.error?.name,
+      (await bob.call(streamed.Fetch, { partitions: [partition] })).results[0]!.error?.name,
       (await bob.call(logService.SearchRecords, partition)).error?.name,
     ];
     expect(await errors()).to.deep.equal([DENIED, DENIED]);
@@ -129,7 +133,7 @@ describe('scheduled records on a broker with users', () => {
       { key: DELAY_HEADER, value: Buffer.from('3600000') },
     ]);
     const batches = Buffer.from(builder.build({ compression: 'gzip', codecs: nodeCodecs() }));
-    const { results, throttleMs } = await zoe.call(logService.Produce, {
+    const { results, throttleMs } = await zoe.call(streamed.Produce, {
       partitions: [{ ...jobs, batches }],
     });
     expect(results[0]!.error).to.equal(null);

@@ -14,6 +14,7 @@ import type { AclBinding } from '@tidemark/controller';
 import type { ScramMechanism } from '@tidemark/core';
 import { authService, securityService, type CallDefinition } from '@tidemark/grpc';
 import { ScramClient, scramKeysOf } from '@tidemark/net';
+import { firstResponse } from '../../../../test/streamed-calls.ts';
 import { TestBroker } from './harness.ts';
 
 const LISTENERS = 'CLIENT://127.0.0.1:0,CLIENT_SASL://127.0.0.1:0,HTTP://127.0.0.1:0';
@@ -46,19 +47,7 @@ export class TestCaller {
   }
 
   call<I, O>(method: CallDefinition<I, O>, request: I): Promise<O> {
-    const { path, requestSerialize, responseDeserialize } = method;
-    return new Promise((resolve, reject) => {
-      this.client.makeUnaryRequest(
-        path,
-        requestSerialize,
-        responseDeserialize,
-        request,
-        (error, response) => {
-          if (error) reject(error);
-          else resolve(response!);
-        },
-      );
-    });
+    return firstResponse(this.client, method, request);
   }
 }
 

@@ -3,7 +3,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { groupService, logService } from '@tidemark/grpc';
+import { groupService } from '@tidemark/grpc';
 import type {
   ShareAcknowledgement,
   ShareAcknowledgeRequest,
@@ -11,6 +11,7 @@ import type {
   ShareStreamRequest,
   ShareStreamResponseOutput,
 } from '@tidemark/messages';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf, TestBroker, type TestStream } from './harness.ts';
 
 const SETTINGS = {
@@ -37,7 +38,7 @@ describe('share groups over gRPC', () => {
     for (;;) {
       const subscribedTopics = memberEpoch === 0 ? { names: ['orders'] } : null;
       const request = { ...member, memberEpoch, subscribedTopics };
-      const response = await broker.call(groupService.ShareGroupHeartbeat, request);
+      const response = await broker.call(streamed.ShareGroupHeartbeat, request);
       if (response.error?.retriable === true) continue;
       expect(response.error).to.equal(null);
       ({ memberEpoch } = response);
@@ -47,7 +48,7 @@ describe('share groups over gRPC', () => {
 
   const fetch = async (memberId: string, rest: Partial<ShareFetchRequest> = {}): Promise<string> => {
     const request = { groupId: 'workers', memberId, partitions: [orders], ...rest };
-    const { error, results } = await broker.call(logService.ShareFetch, request);
+    const { error, results } = await broker.call(streamed.ShareFetch, request);
     if (error !== null) return error.name;
     const { acquired, error: failed } = results[0]!;
     const shown = acquired.map((each) => `${each.firstOffset}-${each.lastOffset} #${each.deliveryCount}`);
@@ -61,7 +62,7 @@ describe('share groups over gRPC', () => {
   ): Promise<string> => {
     const partitions = acknowledgements.length === 0 ? [] : [{ ...orders, acknowledgements }];
     const request = { groupId: 'workers', memberId, partitions, ...rest };
-    const { error, results } = await broker.call(logService.ShareAcknowledge, request);
+    const { error, results } = await broker.call(streamed.ShareAcknowledge, request);
     return error?.name ?? results[0]?.error?.name ?? 'ok';
   };
 

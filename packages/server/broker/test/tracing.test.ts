@@ -5,6 +5,7 @@ import { logService } from '@tidemark/grpc';
 import type { ProduceRequest, ProduceResponseOutput } from '@tidemark/messages';
 import { NodeClock } from '../src/process/node-clock.ts';
 import { registeredTracer, Tracing } from '../src/tracing.ts';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf, TestBroker } from './harness.ts';
 import { SpanCollector, type CollectedSpan } from './span-collector.ts';
 
@@ -29,7 +30,7 @@ describe('broker tracing', () => {
   ): Promise<ProduceResponseOutput> {
     const metadata = new Metadata();
     if (traceParent !== undefined) metadata.set('traceparent', traceParent);
-    const { path, requestSerialize, responseDeserialize } = logService.Produce;
+    const { path, requestSerialize, responseDeserialize } = streamed.Produce;
     return new Promise((resolve, reject) => {
       broker.client.makeUnaryRequest(
         path,
@@ -95,11 +96,8 @@ describe('broker tracing', () => {
     expect(collector.named('append')).to.deep.equal([]);
   });
 
-  it('records a span per fetch, and per push of a stream', async () => {
+  it('records a span per push of a stream', async () => {
     await broker.produce({ topic: 'orders', batches: batchOf(['a', 'b']) });
-    await broker.fetch({ topic: 'orders', partitionMaxBytes: 1_000 });
-    const [fetched] = collector.named('fetch');
-    expect(fetched!.attributes['tidemark.bytes']).to.be.greaterThan(50);
     const stream = broker.fetchStream();
     stream.send({ add: [{ topic: 'orders', positionId: 1 }], creditBytes: 1_000 });
     expect((await stream.next())?.results).to.have.length(1);

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
-import { adminService, CLIENT_ID_HEADER, logService } from '@tidemark/grpc';
+import { adminService, CLIENT_ID_HEADER } from '@tidemark/grpc';
 import type { DescribeTrafficRequest } from '@tidemark/messages';
+import { streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf, TestBroker } from './harness.ts';
 import { TestCaller } from './security-harness.ts';
 
@@ -47,7 +48,7 @@ describe('DescribeTraffic and DescribeLogDirs', () => {
     ]);
 
     const named = { partitions: [{ topic: 'small', partition: 0 }], maxWaitMs: 1000 };
-    await loader.call(logService.Fetch, named);
+    await loader.call(streamed.Fetch, named);
     const reader = broker.fetchStream();
     reader.send({ add: [{ topic: 'large', partition: 0 }], creditBytes: 1_000_000 });
     await reader.next();

@@ -2,7 +2,6 @@
 
 import { expect } from 'chai';
 import { errorName } from '@tidemark/core';
-import { logService } from '@tidemark/grpc';
 import {
   BatchBuilder,
   crc32c,
@@ -13,6 +12,7 @@ import {
 } from '@tidemark/record';
 import { TestBroker } from '../../broker/test/harness.ts';
 import { createTopics, fetch, produce } from '../src/generated/apis.ts';
+import { recordsOf, streamed } from '../../../../test/streamed-calls.ts';
 import { RawClient } from './raw-client.ts';
 
 const MOON_LANDING = Date.UTC(1969, 6, 20);
@@ -49,11 +49,10 @@ describe('records with timestamps before 1970', () => {
     expect((await produceOldRecord()).errorCode).to.equal(0);
     await broker.stop(true);
     broker = await TestBroker.start({}, broker.folder);
-    const { results } = await broker.call(logService.Fetch, {
-      decodeRecords: true,
+    const { results } = await broker.call(streamed.Fetch, {
       partitions: [{ topic: 'history' }],
     });
-    expect(results[0]!.records.map(({ timestampMs }) => timestampMs)).to.eql([
+    expect(recordsOf(results[0]!).map(({ timestampMs }) => timestampMs)).to.eql([
       MOON_LANDING,
       MOON_LANDING + 1_000,
     ]);

@@ -7,6 +7,7 @@ import { errorTable } from '@tidemark/core';
 import { adminService, logService } from '@tidemark/grpc';
 import { BatchBuilder, type BuildOptions } from '@tidemark/record';
 import { until } from '../../../../test/eventually.ts';
+import { recordsOf } from '../../../../test/streamed-calls.ts';
 import { SecuredBroker, type Binding } from '../../broker/test/security-harness.ts';
 import { produce } from '../src/generated/apis.ts';
 import { RawClient } from './raw-client.ts';
@@ -52,9 +53,9 @@ describe('settings of a topic that reject records', () => {
   }
 
   async function values(topic: string, count: number): Promise<readonly string[]> {
-    const read = async () => (await secured.broker.fetch({ topic }, { decodeRecords: true })).records;
+    const read = async () => recordsOf(await secured.broker.fetch({ topic }));
     await until(async () => (await read()).length >= count);
-    return (await read()).map(({ value }) => String(value));
+    return (await read()).map(({ value }) => Buffer.from(value!).toString());
   }
 
   it('name the unroutable records, and acknowledge the retry of a stored batch', async () => {
@@ -92,7 +93,7 @@ describe('settings of a topic that reject records', () => {
     await secured.broker.createTopic('idle');
     const fetching = secured.broker.fetch({ topic: 'idle' }, { maxWaitMs: 120_000 });
     // This one follows on the same connection.
-    await secured.broker.fetch({ topic: 'idle' });
+    await secured.broker.endOffset({ topic: 'idle' });
     await set('idle', 'access.mode', 'write-only');
     expect((await fetching).error?.name).to.equal('TOPIC_AUTHORIZATION_FAILED');
   });

@@ -20,7 +20,6 @@ const acknowledge = (bytes: number) => ({
 
 describe('a request with parts of jobs', () => {
   const requests: Record<string, (bytes: number) => object> = {
-    ShareAcknowledge: acknowledge,
     ShareStream: (bytes) => ({ calls: [{ acknowledge: acknowledge(bytes) }] }),
     AddParents: (bytes) => ({
       parents: [{ children: Array.from({ length: bytes / 256 }, () => ({ id: 'x'.repeat(256) })) }],
@@ -36,9 +35,9 @@ describe('a request with parts of jobs', () => {
 
   it('has the usual limit for what grows when it is decoded @extended', () => {
     const acknowledgements = [{ types: new Array<number>(MIB).fill(1) }];
-    expect(reasonFor('ShareAcknowledge', { partitions: [{ acknowledgements }] })).to.contain(
-      `above the limit of ${MIB}`,
-    );
+    expect(
+      reasonFor('ShareStream', { calls: [{ acknowledge: { partitions: [{ acknowledgements }] } }] }),
+    ).to.contain(`above the limit of ${MIB}`);
   });
 });
 
@@ -59,13 +58,17 @@ describe('the entries of a request', () => {
   });
 
   it('have a higher limit at all levels together @extended', () => {
-    const nested = (count: number) => ({ partitions: [{ acknowledgements: empty(count - 1) }] });
-    expect(reasonFor('ShareAcknowledge', nested(total))).to.equal(undefined);
-    expect(reasonFor('ShareAcknowledge', nested(total + 1))).to.contain(`limit of ${total};`);
+    const nested = (count: number) => ({
+      calls: [{ acknowledge: { partitions: [{ acknowledgements: empty(count - 2) }] } }],
+    });
+    expect(reasonFor('ShareStream', nested(total))).to.equal(undefined);
+    expect(reasonFor('ShareStream', nested(total + 1))).to.contain(`limit of ${total};`);
   });
 
   it('include the partitions of a produce request', () => {
-    expect(reasonFor('Produce', { partitions: empty(30_000) })).to.equal(undefined);
-    expect(reasonFor('Produce', { partitions: empty(30_001) })).to.contain('at most 30000 partitions');
+    expect(reasonFor('ProduceStream', { request: { partitions: empty(30_000) } })).to.equal(undefined);
+    expect(reasonFor('ProduceStream', { request: { partitions: empty(30_001) } })).to.contain(
+      'at most 30000 partitions',
+    );
   });
 });

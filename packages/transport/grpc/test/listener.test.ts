@@ -137,7 +137,9 @@ describe('GrpcListener', () => {
       // log.proto imports error.proto and types.proto.
       expect(await files({ fileContainingSymbol: 'tidemark.internal.v1.LogService' })).to.equal(3);
       // The same file again, without its imports, which have already been sent.
-      expect(await files({ fileContainingSymbol: 'tidemark.internal.v1.LogService.Produce' })).to.equal(1);
+      expect(await files({ fileContainingSymbol: 'tidemark.internal.v1.LogService.ProduceStream' })).to.equal(
+        1,
+      );
       expect(
         await files({ fileContainingSymbol: 'grpc.health.v1.HealthCheckResponse.ServingStatus' }),
       ).to.equal(1);

@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import {
   decodeProduceRecordsRequest,
-  decodeProduceRequest,
   decodeProduceStreamRequest,
   encodeProduceStreamResponse,
   logService,
@@ -30,7 +29,6 @@ const record = merged(
 const partition = merged(
   fc.record({ topic: fc.string(), topicId: fc.string(), partition: int32, batches: bytes }),
   optional('currentLeaderEpoch', int32),
-  fc.record({ records: fc.array(record, { maxLength: 3 }) }),
 );
 const request = fc.record({
   acks: fc.constantFrom('ACKS_UNSPECIFIED', 'ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL'),
@@ -46,8 +44,6 @@ describe('produce codec', () => {
         expect(decodeProduceStreamRequest(wire)).to.deep.equal(
           logService.ProduceStream.requestDeserialize(wire),
         );
-        const unary = logService.Produce.requestSerialize(each);
-        expect(decodeProduceRequest(unary)).to.deep.equal(logService.Produce.requestDeserialize(unary));
       }),
     );
   });
@@ -73,19 +69,19 @@ describe('produce codec', () => {
   });
 
   it('returns batches as views, not as copies', () => {
-    const wire = logService.Produce.requestSerialize({
-      partitions: [{ topic: 't', batches: Buffer.alloc(5_000, 7) }],
+    const wire = logService.ProduceStream.requestSerialize({
+      request: { partitions: [{ topic: 't', batches: Buffer.alloc(5_000, 7) }] },
     });
-    const decoded = decodeProduceRequest(wire);
+    const decoded = decodeProduceStreamRequest(wire).request!;
     expect(decoded.partitions[0]?.batches.buffer).to.equal(wire.buffer);
   });
 
   it('rejects truncated and random bytes', () => {
-    const wire = logService.Produce.requestSerialize({
-      partitions: [{ topic: 'orders', batches: Buffer.alloc(64) }],
+    const wire = logService.ProduceStream.requestSerialize({
+      request: { partitions: [{ topic: 'orders', batches: Buffer.alloc(64) }] },
     });
     for (let length = 1; length < wire.length; length++) {
-      expect(() => decodeProduceRequest(wire.subarray(0, length)), `cut to ${length}`).to.throw(
+      expect(() => decodeProduceStreamRequest(wire.subarray(0, length)), `cut to ${length}`).to.throw(
         'INVALID_REQUEST',
       );
     }

@@ -55,13 +55,13 @@ describe('service definitions', () => {
   });
 
   it('encode and decode 64-bit integers, optional and repeated fields like proto-loader', () => {
-    const reference = (expected['tidemark.internal.v1.LogService'] as ServiceDefinition)['Fetch']!;
+    const reference = (expected['tidemark.internal.v1.LogService'] as ServiceDefinition)['FetchStream']!;
     const request = {
       maxWaitMs: 5,
-      decodeRecords: true,
-      partitions: [{ topic: 'orders', fetchOffset: 2 ** 53 - 1, currentLeaderEpoch: 4 }, { topicId: 'id' }],
+      probe: true,
+      add: [{ topic: 'orders', fetchOffset: 2 ** 53 - 1, currentLeaderEpoch: 4 }, { topicId: 'id' }],
     };
-    const own = rpc.logService.Fetch as unknown as typeof reference;
+    const own = rpc.logService.FetchStream as unknown as typeof reference;
     const wire = own.requestSerialize(request);
     expect(wire).to.deep.equal(reference.requestSerialize(request));
     expect(wire).to.have.length.above(20);

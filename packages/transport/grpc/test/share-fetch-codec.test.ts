@@ -1,8 +1,11 @@
 import { expect } from 'chai';
-import { encodeShareFetchResponse, encodeShareStreamResponse, logService } from '@tidemark/grpc';
-import { errorDetail, type ShareCallResultData } from '@tidemark/messages';
+import { encodeShareStreamResponse, logService } from '@tidemark/grpc';
+import { errorDetail, type ShareCallResultData, type ShareFetchResponseData } from '@tidemark/messages';
 
-const { responseDeserialize } = logService.ShareFetch;
+const read = (result: ShareCallResultData) =>
+  logService.ShareStream.responseDeserialize(encodeShareStreamResponse({ results: [result] }).toBuffer())
+    .results[0]!;
+const readFetch = (fetch: ShareFetchResponseData) => read({ correlationId: 1, fetch }).fetch!;
 
 describe('share fetch codec', () => {
   it('writes what proto-loader reads, with the parts of the log joined', () => {
@@ -11,7 +14,7 @@ describe('share fetch codec', () => {
     const acquired = [
       { firstOffset: 2 ** 40, lastOffset: 2 ** 40 + 1, deliveryCount: 2, start: 'alone' as const },
     ];
-    const encoded = encodeShareFetchResponse({
+    const decoded = readFetch({
       results: [
         { ...response, acquired, parts: [Buffer.from('ab'), Buffer.from('c')], sizeBytes: 3 },
         {
@@ -29,7 +32,6 @@ describe('share fetch codec', () => {
       rateLimited: true,
       deliveryLimit: 5,
     });
-    const decoded = responseDeserialize(encoded.toBuffer());
     expect(decoded).to.deep.include({ error: null, throttleMs: 7, lockDurationMs: 30_000, waitedMs: 40 });
     expect(decoded.deliveryLimit).to.equal(5);
     expect(decoded.rateLimited).to.equal(true);
@@ -45,14 +47,11 @@ describe('share fetch codec', () => {
   });
 
   it('returns the error of a request that was rejected as a whole', () => {
-    const encoded = encodeShareFetchResponse({ error: errorDetail('UNKNOWN_MEMBER_ID', 'who') });
-    expect(responseDeserialize(encoded.toBuffer()).error).to.include({ name: 'UNKNOWN_MEMBER_ID' });
+    const decoded = readFetch({ error: errorDetail('UNKNOWN_MEMBER_ID', 'who') });
+    expect(decoded.error).to.include({ name: 'UNKNOWN_MEMBER_ID' });
   });
 
   it('writes both kinds of response to a stream', () => {
-    const read = (result: ShareCallResultData) =>
-      logService.ShareStream.responseDeserialize(encodeShareStreamResponse({ results: [result] }).toBuffer())
-        .results[0]!;
     const response = { topic: 'orders', topicId: 'id', partition: 3 };
     const acquired = [{ firstOffset: 5, lastOffset: 5, deliveryCount: 1 }];
     const result = { ...response, acquired, parts: [Buffer.from('ab')], sizeBytes: 2 };

@@ -59,7 +59,6 @@ export { fetch } from '../requests/log/fetch.ts';
 export { initProducerId } from '../requests/log/init-producer-id.ts';
 export { listOffsets } from '../requests/log/list-offsets.ts';
 export { offsetForLeaderEpoch } from '../requests/log/offset-for-leader-epoch.ts';
-export { produce } from '../requests/log/produce.ts';
 export { searchRecords } from '../requests/log/search-records.ts';
 export { alterNamespace } from '../requests/namespaces/alter-namespace.ts';
 export { deleteNamespace } from '../requests/namespaces/delete-namespace.ts';

@@ -2299,12 +2299,10 @@ export interface FetchPartitionResult {
   'logStartOffset'?: (number);
   'leaderEpoch'?: (number);
   'batches'?: (Uint8Array);
-  'records'?: (FetchedRecord)[];
   'currentLeader'?: (LeaderHint | null);
   'positionId'?: (number);
   'abortedTransactions'?: (AbortedTransaction)[];
   'filtered'?: (boolean);
-  'nextOffset'?: (number);
   'preferredReadReplica'?: (number);
   '_preferredReadReplica'?: "preferredReadReplica";
 }
@@ -2319,12 +2317,10 @@ export interface FetchPartitionResultOutput {
   'logStartOffset': (number);
   'leaderEpoch': (number);
   'batches': (Uint8Array);
-  'records': (FetchedRecordOutput)[];
   'currentLeader': (LeaderHintOutput | null);
   'positionId': (number);
   'abortedTransactions': (AbortedTransactionOutput)[];
   'filtered': (boolean);
-  'nextOffset': (number);
   'preferredReadReplica'?: (number);
   '_preferredReadReplica'?: "preferredReadReplica";
 }
@@ -2334,7 +2330,6 @@ export interface FetchRequest {
   'minBytes'?: (number);
   'maxBytes'?: (number);
   'partitions'?: (FetchPartition)[];
-  'decodeRecords'?: (boolean);
   'isolationLevel'?: (IsolationLevel);
   'groupId'?: (string);
   'inlineBindings'?: (InlineBindings | null);
@@ -2348,7 +2343,6 @@ export interface FetchRequestOutput {
   'minBytes': (number);
   'maxBytes': (number);
   'partitions': (FetchPartitionOutput)[];
-  'decodeRecords': (boolean);
   'isolationLevel': (IsolationLevelOutput);
   'groupId'?: (string);
   'inlineBindings': (InlineBindingsOutput | null);
@@ -4084,34 +4078,6 @@ export interface PartitionRefOutput {
   'partition': (number);
 }
 
-export interface PlainRecord {
-  'key'?: (Uint8Array);
-  'value'?: (Uint8Array);
-  'headers'?: (Header)[];
-  'timestampMs'?: (number);
-  'deliverAtMs'?: (number);
-  'delayMs'?: (number);
-  '_key'?: "key";
-  '_value'?: "value";
-  '_timestampMs'?: "timestampMs";
-  '_deliverAtMs'?: "deliverAtMs";
-  '_delayMs'?: "delayMs";
-}
-
-export interface PlainRecordOutput {
-  'key'?: (Uint8Array);
-  'value'?: (Uint8Array);
-  'headers': (HeaderOutput)[];
-  'timestampMs'?: (number);
-  'deliverAtMs'?: (number);
-  'delayMs'?: (number);
-  '_key'?: "key";
-  '_value'?: "value";
-  '_timestampMs'?: "timestampMs";
-  '_deliverAtMs'?: "deliverAtMs";
-  '_delayMs'?: "delayMs";
-}
-
 export interface PollPreparedTransactionsRequest {
   'transactionalIdPrefix'?: (string);
 }
@@ -4172,7 +4138,6 @@ export interface ProducePartition {
   'partition'?: (number);
   'currentLeaderEpoch'?: (number);
   'batches'?: (Uint8Array);
-  'records'?: (PlainRecord)[];
   'canSplit'?: (boolean);
   '_currentLeaderEpoch'?: "currentLeaderEpoch";
   '_canSplit'?: "canSplit";
@@ -4184,7 +4149,6 @@ export interface ProducePartitionOutput {
   'partition': (number);
   'currentLeaderEpoch'?: (number);
   'batches': (Uint8Array);
-  'records': (PlainRecordOutput)[];
   'canSplit'?: (boolean);
   '_currentLeaderEpoch'?: "currentLeaderEpoch";
   '_canSplit'?: "canSplit";

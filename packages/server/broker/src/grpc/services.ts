@@ -115,19 +115,17 @@ type BrokerRpcs = typeof groupService &
   typeof scheduleService &
   typeof recordService &
   typeof transactionService;
-/** The RPCs that have their own codecs and response types. */
-type OnHotPath = 'Produce' | 'Fetch' | 'ShareFetch';
 type Streams = Capitalize<keyof typeof allStreams>;
 
 /**
- * Maps each unary RPC of `Rpcs`, except those in `OnHotPath`, to the type of a handler with that RPC's
+ * Maps each unary RPC of `Rpcs` to the type of a handler with that RPC's
  * request and response messages.
  */
 type RequestsFor<Rpcs, Context> = {
   readonly [
     Name in keyof Rpcs as string extends Name
       ? never
-      : Name extends OnHotPath | Streams
+      : Name extends Streams
         ? never
         : Uncapitalize<Name & string>
   ]: Rpcs[Name] extends {

@@ -12,14 +12,13 @@ export function recordActivity(
   const recorder = new ActivityRecorder({
     clock,
     counters() {
-      const [unary, streamed, forwarded] = [
-        metrics.rpc('Produce').latency.buckets,
+      const [streamed, forwarded] = [
         metrics.rpc('ProduceStream').latency.buckets,
         metrics.rpc('ForwardProduce').latency.buckets,
       ];
       return {
         ...traffic.totals,
-        produceLatencyCounts: unary.map((count, at) => count + streamed[at]! + forwarded[at]!),
+        produceLatencyCounts: streamed.map((count, at) => count + forwarded[at]!),
       };
     },
     async backlog() {

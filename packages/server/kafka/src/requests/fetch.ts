@@ -188,7 +188,6 @@ export const fetchHandler = defineHandler(fetch, {
       maxWaitMs: minBytes <= 0 ? 0 : Math.max(0, maxWaitMs),
       minBytes: Math.max(0, minBytes),
       maxBytes: Math.max(1, maxBytes),
-      decodeRecords: false,
       inlineBindings: null,
       rackId,
       isolationLevel: isolationLevel(request.isolationLevel),

@@ -89,7 +89,6 @@ function partitionsOf({ topicData }: RequestOf<typeof produce>): ProducePartitio
         topicId,
         partition: index,
         batches: records ?? new Uint8Array(0),
-        records: [],
       });
     }
   }

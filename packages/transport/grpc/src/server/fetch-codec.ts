@@ -1,24 +1,9 @@
 // Hand-written encoder for fetch responses, which are performance-critical. The message refers to the data
 // from the log, which is copied only once, into the frame that grpc-js sends.
 
-import type { FetchPartitionResponse, FetchedRecordData, FetchResponseData } from '@tidemark/messages';
+import type { FetchPartitionResponse } from '@tidemark/messages';
 import { writeError, writeLeaderHint } from './produce-codec.ts';
 import { MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
-
-function writeRecord(writer: MessageWriter, field: number, record: FetchedRecordData): void {
-  writer.begin(field);
-  writer.int(1, record.offset);
-  writer.int(2, record.timestampMs);
-  if (record.key !== null) writer.presentBytes(3, record.key);
-  if (record.value !== null) writer.presentBytes(4, record.value);
-  for (const header of record.headers) {
-    writer.begin(5);
-    writer.string(1, header.key);
-    if (header.value !== null) writer.presentBytes(2, header.value);
-    writer.end();
-  }
-  writer.end();
-}
 
 function writeResult(writer: MessageWriter, result: FetchPartitionResponse): void {
   writer.begin(1);
@@ -31,7 +16,6 @@ function writeResult(writer: MessageWriter, result: FetchPartitionResponse): voi
   writer.int(7, result.logStartOffset);
   writer.int(8, result.leaderEpoch);
   if (result.sizeBytes > 0) writer.bytesOf(9, result.parts, result.sizeBytes);
-  for (const record of result.records ?? []) writeRecord(writer, 10, record);
   if (result.currentLeader !== undefined) writeLeaderHint(writer, 11, result.currentLeader);
   writer.int(12, result.positionId);
   for (const { producerId, firstOffset } of result.abortedTransactions) {
@@ -41,19 +25,10 @@ function writeResult(writer: MessageWriter, result: FetchPartitionResponse): voi
     writer.end();
   }
   if (result.filtered === true) writer.int(14, 1);
-  writer.int(15, result.nextOffset ?? 0);
   if (result.preferredReadReplica !== undefined) writer.presentInt(16, result.preferredReadReplica);
   writer.end();
 }
 
-export function encodeFetchResponse(response: FetchResponseData): GatheredMessage {
-  const writer = new MessageWriter();
-  for (const result of response.results) writeResult(writer, result);
-  writer.int(2, response.throttleMs);
-  return writer.finish();
-}
-
-/** A pushed message. Has the same fields as a fetch response except for the throttle time. */
 export function encodeFetchStreamResponse(response: {
   readonly results: readonly FetchPartitionResponse[];
 }): GatheredMessage {

@@ -6,9 +6,7 @@ export * from './grpc-listener.ts';
 export * from './health.ts';
 export * from './log-service.ts';
 export {
-  decodeProduceRequest,
   decodeProduceStreamRequest,
-  encodeProduceResponse,
   encodeProduceStreamResponse,
   MAX_PRODUCE_ITEMS,
 } from './produce-codec.ts';

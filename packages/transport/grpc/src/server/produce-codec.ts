@@ -7,7 +7,6 @@ import type {
   AcksOutput,
   HeaderOutput,
   LeaderHintData,
-  PlainRecordOutput,
   ProducePartitionOutput,
   ProduceRequestOutput,
   ProduceResponseData,
@@ -40,7 +39,7 @@ export function chargeItemBudget(allowance: ItemBudget): void {
   if (allowance.left < 0) {
     throw new TidemarkError(
       'INVALID_REQUEST',
-      `a request can have at most ${MAX_PRODUCE_ITEMS} partitions, plain records and headers; divide it, or send batches`,
+      `a request can have at most ${MAX_PRODUCE_ITEMS} partitions, plain records and headers; divide it`,
     );
   }
 }
@@ -66,48 +65,12 @@ export function readHeader(reader: MessageReader): HeaderOutput {
   return header;
 }
 
-export function readRecord(reader: MessageReader, allowance: ItemBudget): PlainRecordOutput {
-  const record: PlainRecordOutput = { headers: [] };
-  while (reader.next()) {
-    switch (reader.field) {
-      case 1:
-        record.key = reader.bytes();
-        record._key = 'key';
-        break;
-      case 2:
-        record.value = reader.bytes();
-        record._value = 'value';
-        break;
-      case 3:
-        chargeItemBudget(allowance);
-        record.headers.push(readHeader(reader.nested()));
-        break;
-      case 4:
-        record.timestampMs = reader.int();
-        record._timestampMs = 'timestampMs';
-        break;
-      case 5:
-        record.deliverAtMs = reader.int();
-        record._deliverAtMs = 'deliverAtMs';
-        break;
-      case 6:
-        record.delayMs = reader.int();
-        record._delayMs = 'delayMs';
-        break;
-      default:
-        reader.skip();
-    }
-  }
-  return record;
-}
-
-function readPartition(reader: MessageReader, allowance: ItemBudget): ProducePartitionOutput {
+function readPartition(reader: MessageReader): ProducePartitionOutput {
   const partition: ProducePartitionOutput = {
     topic: '',
     topicId: '',
     partition: 0,
     batches: EMPTY,
-    records: [],
   };
   while (reader.next()) {
     switch (reader.field) {
@@ -127,10 +90,6 @@ function readPartition(reader: MessageReader, allowance: ItemBudget): ProducePar
       case 5:
         partition.batches = reader.bytes();
         break;
-      case 6:
-        chargeItemBudget(allowance);
-        partition.records.push(readRecord(reader.nested(), allowance));
-        break;
       case 7:
         partition.canSplit = reader.int32() !== 0;
         partition._canSplit = 'canSplit';
@@ -143,7 +102,6 @@ function readPartition(reader: MessageReader, allowance: ItemBudget): ProducePar
 }
 
 function readRequest(reader: MessageReader): ProduceRequestOutput {
-  const allowance = newItemBudget();
   const request: ProduceRequestOutput = {
     acks: 'ACKS_UNSPECIFIED',
     timeoutMs: 0,
@@ -155,8 +113,7 @@ function readRequest(reader: MessageReader): ProduceRequestOutput {
     if (reader.field === 1) request.acks = readAcks(reader);
     else if (reader.field === 2) request.timeoutMs = reader.int32();
     else if (reader.field === 3) {
-      chargeItemBudget(allowance);
-      if (request.partitions.push(readPartition(reader.nested(), allowance)) > MAX_PRODUCE_PARTITIONS) {
+      if (request.partitions.push(readPartition(reader.nested())) > MAX_PRODUCE_PARTITIONS) {
         const text = `a request can have at most ${MAX_PRODUCE_PARTITIONS} partitions; divide it`;
         throw new TidemarkError('INVALID_REQUEST', text);
       }
@@ -168,10 +125,6 @@ function readRequest(reader: MessageReader): ProduceRequestOutput {
     } else reader.skip();
   }
   return request;
-}
-
-export function decodeProduceRequest(bytes: Buffer): ProduceRequestOutput {
-  return readRequest(new MessageReader(bytes));
 }
 
 export function decodeProduceStreamRequest(bytes: Buffer): ProduceStreamRequestOutput {
@@ -224,12 +177,6 @@ function writeProduceResponse(writer: MessageWriter, response: ProduceResponseDa
     writer.end();
   }
   writer.int(2, response.throttleMs);
-}
-
-export function encodeProduceResponse(response: ProduceResponseData): GatheredMessage {
-  const writer = new MessageWriter();
-  writeProduceResponse(writer, response);
-  return writer.finish();
 }
 
 export function encodeProduceStreamResponse(response: ProduceStreamResponseData): GatheredMessage {

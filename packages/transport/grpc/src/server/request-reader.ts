@@ -15,7 +15,7 @@ import {
 } from '@tidemark/core';
 import type { ReceiveAllocation, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
-import { logService, queueService, recordService } from '../definitions.ts';
+import { queueService, recordService } from '../definitions.ts';
 import type { BaseCall, CallStatus, RequestSource } from '../grpc-internals/server-call.ts';
 import { abortSession } from './abort-session.ts';
 import { errorStatus } from './grpc-status.ts';
@@ -39,7 +39,6 @@ const USUAL_REQUEST_BYTES = 64 * 1024;
  * once.
  */
 const LOWER_FACTORS = new Map([
-  [logService.Produce.path, 0],
   [recordService.ProduceRecords.path, 0],
   [recordService.CommitTransaction.path, 0],
   [queueService.AddJobs.path, 1],

@@ -14,12 +14,6 @@ import { writeError, writeLeaderHint } from './produce-codec.ts';
 /** The numbers of `ShareStartRule`. */
 const START_RULES = { report: 1, confirm: 2, alone: 3 } as const;
 
-export function encodeShareFetchResponse(response: ShareFetchResponseData): GatheredMessage {
-  const writer = new MessageWriter();
-  writeFetchResponse(writer, response);
-  return writer.finish();
-}
-
 export function encodeShareStreamResponse({
   results,
   cancelled,

@@ -1,4 +1,4 @@
-// GroupService.ShareGroupHeartbeat: the only request of members of share groups to the coordinator (KIP-932).
+// ShareGroupHeartbeat: the only request of members of share groups to the coordinator (KIP-932).
 
 import { haveBindingsChanged, havePermissionsChanged } from '@tidemark/controller';
 import { NO_PARTITIONS } from '@tidemark/group';

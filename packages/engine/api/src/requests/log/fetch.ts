@@ -1,5 +1,5 @@
-// LogService.Fetch: the long poll. The response's memory is released when it has been sent or the client has
-// disconnected.
+// Fetch: the long poll of Kafka's protocol. The response's memory is released when it has been sent or the
+// client has disconnected.
 
 import { BufferLease, type Failure, failure, isFailure, TidemarkError } from '@tidemark/core';
 import {
@@ -21,7 +21,7 @@ import type { RequestSpan } from '../../ports.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkEpoch, checkOffset, checkPartitionCount } from '../partition-validation.ts';
-import { decodeFetchedRecords, toFetchPartitionResponse, MAX_DECODED_BYTES } from './fetch-responses.ts';
+import { toFetchPartitionResponse } from './fetch-responses.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { readerFilterOf } from './reader-filter.ts';
 import { readerLocationOf } from './reader-location.ts';
@@ -105,15 +105,12 @@ async function fetched(
   let throttleMs = 0;
   const isolationLevel = isolationLevelOf(request.isolationLevel);
   const serverMax = context.config.get('fetch.max.bytes');
-  const wanted = request.maxBytes === 0 ? serverMax : Math.min(request.maxBytes, serverMax);
-  const maxBytes = request.decodeRecords ? Math.min(wanted, MAX_DECODED_BYTES) : wanted;
+  const maxBytes = request.maxBytes === 0 ? serverMax : Math.min(request.maxBytes, serverMax);
   const results = await handlePartitions(
     request.partitions,
     (wire, address) => permission(wire) ?? checkFetchPartition(wire, address),
     async (partitions): Promise<readonly (FetchOutcome | Failure)[]> => {
-      // Use no pooled buffers if the records will be decoded. The lease is released when the call ends, and
-      // decoding can still run after that.
-      const lease = request.decodeRecords ? undefined : new BufferLease();
+      const lease = new BufferLease();
       const fetching = context.replicas.fetch({
         // If a partition was rejected during validation, respond immediately so that the client learns of the
         // error.
@@ -129,7 +126,7 @@ async function fetched(
       });
       call.onEnd(() => fetching.cancel());
       const response = await fetching.response;
-      call.onEnd(() => lease?.release());
+      call.onEnd(() => lease.release());
       if (isFailure(response)) throw TidemarkError.from(response);
       throttleMs = Math.max(response.throttleMs, quota.sent(fetchSizeBytes(response.outcomes)));
       context.traffic.of(caller).fetched(response.outcomes);
@@ -138,8 +135,7 @@ async function fetched(
     },
     (wire, result) => toFetchPartitionResponse(wire, wire.positionId, result),
   );
-  if (!request.decodeRecords) return { results, throttleMs };
-  return { results: decodeFetchedRecords(context, request.partitions, results, maxBytes), throttleMs };
+  return { results, throttleMs };
 }
 
 const cancelled = failure('REQUEST_TIMED_OUT', 'the request was cancelled');

@@ -1,4 +1,4 @@
-// Validates and appends produce requests for both the unary call and the stream. Requests reach the replica
+// Validates and appends produce requests. Requests reach the replica
 // manager synchronously, so that a stream's requests are appended in the order in which they arrive.
 
 import { BufferLease, failure, type Failure, isFailure, isSparseView, occupiedBytesOf } from '@tidemark/core';
@@ -23,7 +23,6 @@ import type { RequestSpan } from '../../ports.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { handlePartitions, checkEpoch } from '../partition-validation.ts';
-import { checkTimestamp, packRecords } from '../records/new-records.ts';
 import type { ProducePermission } from './produce-permission.ts';
 
 /** Used when `timeout_ms` is 0. Same as the default of request.timeout.ms in Kafka's producer. */
@@ -54,29 +53,10 @@ export function acksLevel(acks: ProduceRequestOutput['acks']): AcksLevel | Failu
   }
 }
 
-function checkPartition(
-  wire: ProducePartitionOutput,
-  address: PartitionAddress,
-  nowMs: number,
-  transactionalId: string,
-): ProducePartition | Failure {
+function checkPartition(wire: ProducePartitionOutput, address: PartitionAddress): ProducePartition | Failure {
   const currentLeaderEpoch = checkEpoch(wire.currentLeaderEpoch, 'current_leader_epoch');
   if (isFailure(currentLeaderEpoch)) return currentLeaderEpoch;
-  const { canSplit } = wire;
-  if (wire.records.length === 0) return { address, currentLeaderEpoch, bytes: wire.batches, canSplit };
-  if (wire.batches.length > 0) {
-    return failure('INVALID_REQUEST', 'a partition has both batches and records; send only one of them');
-  }
-  // Plain records have no producer ID, so consumers would get them even if the transaction is aborted.
-  if (transactionalId !== '') {
-    const text = 'plain records cannot be part of a transaction here; use RecordService.CommitTransaction';
-    return failure('INVALID_REQUEST', text);
-  }
-  for (const record of wire.records) {
-    const invalid = checkTimestamp(record);
-    if (invalid !== undefined) return invalid;
-  }
-  return { address, currentLeaderEpoch, bytes: packRecords(wire.records, nowMs), canSplit };
+  return { address, currentLeaderEpoch, bytes: wire.batches, canSplit: wire.canSplit };
 }
 
 const errorFields = ({
@@ -154,15 +134,13 @@ export function startProduce(
 ): InFlightProduce {
   if (request.timeoutMs < 0) throw new MalformedRequest(`timeout_ms ${request.timeoutMs} is negative`);
   const acks = acksLevel(request.acks);
-  const nowMs = context.clock.wallMs();
   const trace = context.tracing.produce(arrival.traceParent, arrival.receivedMs);
   let released: Promise<void> = Promise.resolve();
   const { transactionalId, partitionsAdded } = request;
   const error = isFailure(acks) ? acks : permission.transactionalId(transactionalId);
   const results = handlePartitions(
     request.partitions,
-    (wire, address) =>
-      error ?? permission.topic(wire) ?? checkPartition(wire, address, nowMs, transactionalId),
+    (wire, address) => error ?? permission.topic(wire) ?? checkPartition(wire, address),
     (partitions) => {
       const production = context.producePath.produce({
         acks: isFailure(acks) ? 'all' : acks,
@@ -213,30 +191,14 @@ export function retainRecords({ partitions }: ProduceRequestOutput, sizeBytes: n
     lease.retain(bytes);
     return bytes;
   };
-  for (const partition of partitions) {
-    partition.batches = keep(partition.batches);
-    for (const record of partition.records) {
-      if (record.key) record.key = keep(record.key);
-      if (record.value) record.value = keep(record.value);
-      for (const header of record.headers) if (header.value) header.value = keep(header.value);
-    }
-  }
+  for (const partition of partitions) partition.batches = keep(partition.batches);
   return lease;
 }
 
-/** Estimated overhead of one plain record and of each of its headers, in bytes. */
-const OBJECT_BYTES = 64;
-
-/** Size of the request's records including headers, in bytes. */
+/** Size of the request's batches, in bytes. */
 export function recordBytes(request: ProduceRequestOutput): number {
   let bytes = 0;
-  for (const partition of request.partitions) {
-    bytes += partition.batches.length;
-    for (const { key, value, headers } of partition.records) {
-      bytes += OBJECT_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-      for (const header of headers) bytes += OBJECT_BYTES + header.key.length + (header.value?.length ?? 0);
-    }
-  }
+  for (const { batches } of request.partitions) bytes += batches.length;
   return bytes;
 }
 
@@ -244,18 +206,8 @@ export function recordBytes(request: ProduceRequestOutput): number {
  * Returns the bytes to charge to the memory limits for a request: the size of its records, or of the whole
  * receive buffer that they pin if that is larger.
  */
-export function requestMemoryBytes(request: ProduceRequestOutput, sizeBytes = recordBytes(request)): number {
+export function requestMemoryBytes(request: ProduceRequestOutput, sizeBytes: number): number {
   let bytes = sizeBytes;
-  const count = (view: Uint8Array | null | undefined): void => {
-    if (view) bytes = Math.max(bytes, occupiedBytesOf(view));
-  };
-  for (const { batches, records } of request.partitions) {
-    count(batches);
-    for (const { key, value, headers } of records) {
-      count(key);
-      count(value);
-      for (const header of headers) count(header.value);
-    }
-  }
+  for (const { batches } of request.partitions) bytes = Math.max(bytes, occupiedBytesOf(batches));
   return bytes;
 }

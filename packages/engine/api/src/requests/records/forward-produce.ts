@@ -84,7 +84,6 @@ export async function appendForwarded(
       partition,
       currentLeaderEpoch: leaderEpoch,
       batches: batch,
-      records: [],
       canSplit: true,
     },
   ];

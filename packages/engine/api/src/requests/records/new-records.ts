@@ -16,9 +16,6 @@ import {
   type RecordHeader,
 } from '@tidemark/record';
 
-/** A `NewRecord`, or a `PlainRecord` of the internal API, which has no ID. */
-type UnpackedRecord = Omit<NewRecordOutput, 'id'> & { readonly id?: string };
-
 /** The records of a request that go to one partition, in their order. */
 export interface PartitionRecords {
   readonly partition: number;
@@ -65,7 +62,7 @@ export function partitionRecords(
   return [...groups.values()];
 }
 
-export function checkTimestamp({ timestampMs = 0 }: UnpackedRecord): Failure | undefined {
+function checkTimestamp({ timestampMs = 0 }: NewRecordOutput): Failure | undefined {
   if (Number.isSafeInteger(timestampMs) && timestampMs >= 0) return undefined;
   return failure('INVALID_TIMESTAMP', `timestamp_ms is ${timestampMs}; it must be from 0 to 2^53 - 1`);
 }
@@ -80,7 +77,7 @@ function checkId({ id, headers }: NewRecordOutput, allowsIds: boolean): Failure 
 }
 
 /** Returns an upper bound for the size of the record in a batch. */
-export function maxPackedBytes({ key, value, headers, id, deliverAtMs, delayMs }: UnpackedRecord): number {
+export function maxPackedBytes({ key, value, headers, id, deliverAtMs, delayMs }: NewRecordOutput): number {
   let bytes = RECORD_FRAME_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers)
     bytes += HEADER_FRAME_BYTES + utf8Bytes(header.key) + (header.value?.length ?? 0);
@@ -93,7 +90,7 @@ export function maxPackedBytes({ key, value, headers, id, deliverAtMs, delayMs }
  * `buffers`, the caller must release the batch.
  */
 export function packRecords(
-  records: readonly UnpackedRecord[],
+  records: readonly NewRecordOutput[],
   nowMs: number,
   options?: BuildOptions,
   buffers?: BufferPool,
@@ -111,7 +108,7 @@ export function packRecords(
   return builder.build(options);
 }
 
-function storedHeaders({ headers, id, deliverAtMs, delayMs }: UnpackedRecord): RecordHeader[] {
+function storedHeaders({ headers, id, deliverAtMs, delayMs }: NewRecordOutput): RecordHeader[] {
   const stored: RecordHeader[] = headers.map(({ key, value }) => ({ key, value: value ?? null }));
   if (deliverAtMs !== undefined) stored.push({ key: DELIVER_AT_HEADER, value: encodeUtf8(`${deliverAtMs}`) });
   if (delayMs !== undefined) stored.push({ key: DELAY_HEADER, value: encodeUtf8(`${delayMs}`) });

@@ -1,4 +1,4 @@
-// LogService.ShareAcknowledge: a member of a share group reports the outcome of records that it has received
+// ShareAcknowledge: a member of a share group reports the outcome of records that it has received
 // (KIP-932).
 
 import { failure, isFailure, MAX_WORKER_DELIVERIES, type Failure } from '@tidemark/core';

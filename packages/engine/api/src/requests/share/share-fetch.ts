@@ -1,4 +1,4 @@
-// LogService.ShareFetch: locks records for a member of a share group and returns them (KIP-932). The
+// ShareFetch: locks records for a member of a share group and returns them (KIP-932). The
 // response's memory is released when it has been sent or the client has disconnected.
 
 import { isFailure, type Failure } from '@tidemark/core';

@@ -1,4 +1,4 @@
-// TransactionService.AddOffsetsToTxn: adds the partition that stores a consumer group's offsets to a
+// AddOffsetsToTxn: adds the partition that stores a consumer group's offsets to a
 // transaction. Producers older than Kafka 4.0 send this request.
 
 import { isFailure } from '@tidemark/core';

@@ -1,4 +1,4 @@
-// TransactionService.AddPartitionsToTxn, which producers older than Kafka 4.0 send. The handler adds either
+// AddPartitionsToTxn, which producers older than Kafka 4.0 send. The handler adds either
 // all partitions that have passed authorization or none.
 
 import { failure, isFailure, type PartitionIndex, type TopicName } from '@tidemark/core';

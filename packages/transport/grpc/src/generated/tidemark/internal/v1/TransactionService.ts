@@ -2,10 +2,6 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
-import type { AddOffsetsToTxnRequest as _tidemark_internal_v1_AddOffsetsToTxnRequest, AddOffsetsToTxnRequestOutput as _tidemark_internal_v1_AddOffsetsToTxnRequestOutput } from '@tidemark/messages';
-import type { AddOffsetsToTxnResponse as _tidemark_internal_v1_AddOffsetsToTxnResponse, AddOffsetsToTxnResponseOutput as _tidemark_internal_v1_AddOffsetsToTxnResponseOutput } from '@tidemark/messages';
-import type { AddPartitionsToTxnRequest as _tidemark_internal_v1_AddPartitionsToTxnRequest, AddPartitionsToTxnRequestOutput as _tidemark_internal_v1_AddPartitionsToTxnRequestOutput } from '@tidemark/messages';
-import type { AddPartitionsToTxnResponse as _tidemark_internal_v1_AddPartitionsToTxnResponse, AddPartitionsToTxnResponseOutput as _tidemark_internal_v1_AddPartitionsToTxnResponseOutput } from '@tidemark/messages';
 import type { DescribeTransactionsRequest as _tidemark_internal_v1_DescribeTransactionsRequest, DescribeTransactionsRequestOutput as _tidemark_internal_v1_DescribeTransactionsRequestOutput } from '@tidemark/messages';
 import type { DescribeTransactionsResponse as _tidemark_internal_v1_DescribeTransactionsResponse, DescribeTransactionsResponseOutput as _tidemark_internal_v1_DescribeTransactionsResponseOutput } from '@tidemark/messages';
 import type { EndTxnRequest as _tidemark_internal_v1_EndTxnRequest, EndTxnRequestOutput as _tidemark_internal_v1_EndTxnRequestOutput } from '@tidemark/messages';
@@ -26,10 +22,6 @@ import type { TxnOffsetCommitRequest as _tidemark_internal_v1_TxnOffsetCommitReq
 import type { TxnOffsetCommitResponse as _tidemark_internal_v1_TxnOffsetCommitResponse, TxnOffsetCommitResponseOutput as _tidemark_internal_v1_TxnOffsetCommitResponseOutput } from '@tidemark/messages';
 
 export interface TransactionServiceHandlers extends grpc.UntypedServiceImplementation {
-  AddOffsetsToTxn: grpc.handleUnaryCall<_tidemark_internal_v1_AddOffsetsToTxnRequestOutput, _tidemark_internal_v1_AddOffsetsToTxnResponse>;
-  
-  AddPartitionsToTxn: grpc.handleUnaryCall<_tidemark_internal_v1_AddPartitionsToTxnRequestOutput, _tidemark_internal_v1_AddPartitionsToTxnResponse>;
-  
   DescribeTransactions: grpc.handleUnaryCall<_tidemark_internal_v1_DescribeTransactionsRequestOutput, _tidemark_internal_v1_DescribeTransactionsResponse>;
   
   EndTxn: grpc.handleUnaryCall<_tidemark_internal_v1_EndTxnRequestOutput, _tidemark_internal_v1_EndTxnResponse>;
@@ -51,8 +43,6 @@ export interface TransactionServiceHandlers extends grpc.UntypedServiceImplement
 }
 
 export interface TransactionServiceDefinition extends grpc.ServiceDefinition {
-  AddOffsetsToTxn: MethodDefinition<_tidemark_internal_v1_AddOffsetsToTxnRequest, _tidemark_internal_v1_AddOffsetsToTxnResponse, _tidemark_internal_v1_AddOffsetsToTxnRequestOutput, _tidemark_internal_v1_AddOffsetsToTxnResponseOutput>
-  AddPartitionsToTxn: MethodDefinition<_tidemark_internal_v1_AddPartitionsToTxnRequest, _tidemark_internal_v1_AddPartitionsToTxnResponse, _tidemark_internal_v1_AddPartitionsToTxnRequestOutput, _tidemark_internal_v1_AddPartitionsToTxnResponseOutput>
   DescribeTransactions: MethodDefinition<_tidemark_internal_v1_DescribeTransactionsRequest, _tidemark_internal_v1_DescribeTransactionsResponse, _tidemark_internal_v1_DescribeTransactionsRequestOutput, _tidemark_internal_v1_DescribeTransactionsResponseOutput>
   EndTxn: MethodDefinition<_tidemark_internal_v1_EndTxnRequest, _tidemark_internal_v1_EndTxnResponse, _tidemark_internal_v1_EndTxnRequestOutput, _tidemark_internal_v1_EndTxnResponseOutput>
   FindTransactionCoordinators: MethodDefinition<_tidemark_internal_v1_FindTransactionCoordinatorsRequest, _tidemark_internal_v1_FindTransactionCoordinatorsResponse, _tidemark_internal_v1_FindTransactionCoordinatorsRequestOutput, _tidemark_internal_v1_FindTransactionCoordinatorsResponseOutput>
