@@ -9,6 +9,7 @@ export { jobDeliveryId, watcherToken, workerToken } from './public/queue-tokens.
 export { ownerPolicy } from './access/owner-policy.ts';
 export type { ClientConnection } from './connections/client-connection.ts';
 export { ClientConnections } from './connections/client-connections.ts';
+export * from './cost.ts';
 export { CERTIFICATE_WARNING_MS } from './health/certificate-reasons.ts';
 export { serveSurveys, surveyCluster } from './health/cluster-survey.ts';
 export type { CertificateValidity, ListenerInspector, ProbeResult } from './health/node-report.ts';

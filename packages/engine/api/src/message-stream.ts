@@ -21,9 +21,10 @@ export interface MessageStream<Received, Sent> {
   readonly hasSingleRequest?: boolean;
   /**
    * Calls `listener` for each message, in order. Must be set when the stream is opened. A thrown error fails
-   * the stream.
+   * the stream. A message is charged until the listener returns, or until the promise that it returns has
+   * settled.
    */
-  onMessage(listener: (message: Received) => void): void;
+  onMessage(listener: (message: Received) => unknown): void;
   /** Calls `listener` when the client sends no more messages. Everything it sent has been received. */
   onHalfClose(listener: () => void): void;
   /**
@@ -63,6 +64,11 @@ export interface StreamHandler {
 
 export interface StreamDefinition<Context, Received, Sent> {
   readonly name: string;
+  /**
+   * The heap of an idle handler, in bytes. It is charged before `open`. The handler charges what it keeps
+   * beyond that.
+   */
+  readonly cost: number;
   /**
    * If true, received messages point into pooled buffers, so the handler must retain the bytes to use them
    * later.

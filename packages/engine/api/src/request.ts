@@ -4,6 +4,7 @@
 import type { MemoryAccount } from '@tidemark/async';
 import type { AccessRule, PerItemAccessRule } from './access/access-rule.ts';
 import type { Caller } from './access/caller.ts';
+import type { Cost } from './cost.ts';
 import type { ErrorField, FieldOf } from './message-fields.ts';
 
 /** One request as its protocol adapter received it. */
@@ -52,6 +53,8 @@ export interface RequestDefinition<Context, Request, Response> {
   /** The name of the RPC. Also used in metrics and in the log. */
   readonly name: string;
   readonly allow: AccessRule<Request, Response>;
+  /** The heap that the handler and its response can take. `cost.ts` has the usual prices. */
+  readonly cost: Cost<Request>;
   /**
    * Number of partitions that the request creates or deletes. Counts against the quota
    * `controller_mutation_rate` (KIP-599).

@@ -1,6 +1,7 @@
-// Runs a request for a protocol adapter: authorization, quotas, the handler, forwarding to the active
+// Runs a request for a protocol adapter: memory, authorization, quotas, the handler, forwarding to the active
 // controller, and metrics. The order and the rules are the same for every protocol.
 
+import type { MemoryAccount } from '@tidemark/async';
 import { decodeUtf8, encodeUtf8, errorTable, isFailure, TidemarkError } from '@tidemark/core';
 import { Authorization } from './access/authorization.ts';
 import type { Caller } from './access/caller.ts';
@@ -11,6 +12,12 @@ import { FREE_KEEP_ALIVE_MS, throttleRequest } from './quotas/throttle.ts';
 import type { ApiCall, ForwardingFields, RequestDefinition } from './request.ts';
 import { quorumError } from './requests/quorum/controller-hint.ts';
 import { requestTimeoutOf } from './requests/request-timeout.ts';
+
+/**
+ * Prices up to this one do not count towards `NodeMemory.handlers`, so that they pass while large requests
+ * wait.
+ */
+const MAX_SMALL_PRICE_BYTES = 64 * 1024;
 
 /** Called once for each request that an ACL has denied, completely or in part. */
 export type OnDenied = (name: string, caller: Caller) => void;
@@ -30,12 +37,18 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   const { name } = definition;
   const startedMs = clock.monotonicMs();
   let failed = true;
+  const bytes = definition.cost(request, context);
+  const price = call.memory.open(
+    bytes > MAX_SMALL_PRICE_BYTES ? { shares: [context.memory.handlers] } : undefined,
+  );
   call.memory.hold();
   try {
+    if (!price.tryCharge(bytes)) await waitForPrice(context, price, name, bytes);
     const response = await respond(context, definition, request, call, onDenied);
     failed = hasError(response);
     return response;
   } finally {
+    price.close();
     call.memory.unhold();
     const durationMs = clock.monotonicMs() - startedMs;
     metrics.rpc(name).observe(durationMs, failed);
@@ -44,6 +57,24 @@ export async function runRequest<Context extends NodeContext, Request, Response 
       log.debug({ rpc: name, requestId, peer: caller.host, durationMs, failed }, 'answered');
     }
   }
+}
+
+async function waitForPrice(
+  { memory }: NodeContext,
+  price: MemoryAccount,
+  name: string,
+  bytes: number,
+): Promise<void> {
+  const { maxBytes } = memory.handlers.heap;
+  if (bytes > Math.max(maxBytes, MAX_SMALL_PRICE_BYTES)) {
+    const text = `this ${name} request can take ${bytes} bytes of heap, above the ${maxBytes} that client.heap.max.bytes allows for one request; divide it, or raise the setting`;
+    throw new TidemarkError('INVALID_REQUEST', text);
+  }
+  if (await price.wait(bytes)) return;
+  throw new TidemarkError(
+    'THROTTLING_QUOTA_EXCEEDED',
+    `${name} has ended while it waited for memory; try again later`,
+  );
 }
 
 async function respond<Context extends NodeContext, Request, Response extends object>(

@@ -26,7 +26,7 @@ interface Response {
   results?: { topic?: string; partition?: number; error?: ErrorDetail | null }[];
 }
 
-const name = 'Example';
+const example = { name: 'Example', cost: () => 0 };
 const handle = (_context: unknown, { partitions }: Request): Response => ({ results: partitions });
 const withoutErrors = (_context: unknown, _request: Request): { results?: { topic?: string }[] } => ({});
 const withNumber = (_context: unknown, _request: { groupId: number }): Response => ({});
@@ -34,44 +34,46 @@ const filter = { kind: 'filter', type: 'topic', response: 'results', name: 'topi
 
 describe('an access rule', () => {
   it('compiles only if it fits the request and the response', () => {
-    defineRequest({ name, handle, allow: onGroup('read') });
-    defineRequest({ name, handle, allow: onTopics('partitions', 'read'), mutations: () => 1 });
-    defineRequest({ name, handle, allow: filter });
+    defineRequest({ ...example, handle, allow: onGroup('read') });
+    defineRequest({ ...example, handle, allow: onTopics('partitions', 'read'), mutations: () => 1 });
+    defineRequest({ ...example, handle, allow: filter });
+    // @ts-expect-error: the cost is missing
+    defineRequest({ name: 'Example', handle, allow: filter });
     // @ts-expect-error: the rule is missing
-    defineRequest({ name, handle });
+    defineRequest({ ...example, handle });
     // @ts-expect-error: the field is misspelt
-    defineRequest({ name, handle, allow: onTopics('partition', 'read') });
+    defineRequest({ ...example, handle, allow: onTopics('partition', 'read') });
     // @ts-expect-error: the field is not a list
-    defineRequest({ name, handle, allow: onTopics('groupId', 'read') });
+    defineRequest({ ...example, handle, allow: onTopics('groupId', 'read') });
     // @ts-expect-error: the items name no topics
-    defineRequest({ name, handle, allow: onTopics('groupIds', 'read') });
+    defineRequest({ ...example, handle, allow: onTopics('groupIds', 'read') });
     // @ts-expect-error: the request has no transactional ID
-    defineRequest({ name, handle, allow: allOf(onGroup('read'), onTransactionalId('write')) });
+    defineRequest({ ...example, handle, allow: allOf(onGroup('read'), onTransactionalId('write')) });
     // @ts-expect-error: the group ID is not a string
-    defineRequest({ name, handle: withNumber, allow: onGroup('read') });
+    defineRequest({ ...example, handle: withNumber, allow: onGroup('read') });
     // @ts-expect-error: the response has no such list
-    defineRequest({ name, handle, allow: onGroups('groups', 'read') });
+    defineRequest({ ...example, handle, allow: onGroups('groups', 'read') });
     // @ts-expect-error: a result cannot name the denied group
-    defineRequest({ name, handle, allow: onGroups('results', 'read') });
+    defineRequest({ ...example, handle, allow: onGroups('results', 'read') });
     // @ts-expect-error: the response has no field for the error
-    defineRequest({ name, handle: withoutErrors, allow: onGroup('read') });
+    defineRequest({ ...example, handle: withoutErrors, allow: onGroup('read') });
     // @ts-expect-error: the results have no field for the error
-    defineRequest({ name, handle: withoutErrors, allow: onTopics('partitions', 'read') });
+    defineRequest({ ...example, handle: withoutErrors, allow: onTopics('partitions', 'read') });
     // @ts-expect-error: the list is misspelt, so nothing would be hidden
-    defineRequest({ name, handle, allow: { ...filter, response: 'result' } });
+    defineRequest({ ...example, handle, allow: { ...filter, response: 'result' } });
     // @ts-expect-error: the name is not a string
-    defineRequest({ name, handle, allow: { ...filter, name: 'partition' } });
+    defineRequest({ ...example, handle, allow: { ...filter, name: 'partition' } });
     // @ts-expect-error: the quota of mutations rejects items, but the rule names none
-    defineRequest({ name, handle, allow: onCluster('alter'), mutations: () => 1 });
+    defineRequest({ ...example, handle, allow: onCluster('alter'), mutations: () => 1 });
     // @ts-expect-error: the limit reads a field that the request lacks
-    defineRequest({ name, handle, allow: filter, recordBytes: ({ size }: { size: number }) => size });
+    defineRequest({ ...example, handle, allow: filter, recordBytes: ({ size }: { size: number }) => size });
     // @ts-expect-error: the request has no timeout
-    defineRequest({ name, handle, allow: filter, forwarded: forwardToController });
+    defineRequest({ ...example, handle, allow: filter, forwarded: forwardToController });
   });
 
   describe('of several parts', () => {
     const { allow } = defineRequest({
-      name,
+      ...example,
       handle,
       allow: allOf(onGroup('read'), onTopics('partitions', 'read')),
     });

@@ -77,6 +77,7 @@ describe('a public stream', () => {
     let isStarted = false;
     definePublicStream({
       name: 'Test',
+      cost: 0,
       liveness: (first) => first.liveness,
       open: (_context: PublicStreamContext, opened: Stream) => {
         stream = opened;

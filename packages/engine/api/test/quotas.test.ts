@@ -217,6 +217,7 @@ describe('request_percentage quota', () => {
     let workMs = 0;
     const definition = {
       ...requests.describeCluster,
+      cost: () => 0,
       handle: () => {
         workedMs += workMs;
         return {};

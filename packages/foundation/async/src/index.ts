@@ -3,6 +3,7 @@ export * from './byte-budget.ts';
 export * from './cancellation.ts';
 export * from './deferred.ts';
 export * from './memory-account.ts';
+export * from './memory-meter.ts';
 export * from './mutex.ts';
 export * from './node-memory.ts';
 export * from './periodic-task.ts';

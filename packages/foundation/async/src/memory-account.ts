@@ -81,6 +81,9 @@ export class MemoryShare {
 /** What accounts need from the root of their tree, which is a `NodeMemory`. */
 export interface AccountRoot {
   readonly total: MemoryShare;
+  readonly requests: MemoryShare;
+  readonly handlers: MemoryShare;
+  admits(path: readonly MemoryAccount[], limit: MemoryLimit, bytes: number): boolean;
   ownerAccount(owner: string): MemoryAccount;
   forgetOwner(account: MemoryAccount): void;
   refuse(limit: MemoryLimit, bytes: number): TidemarkError;
@@ -91,7 +94,8 @@ export interface AccountRoot {
 export interface AccountOptions {
   /**
    * Ends the connection or call, because memory is short and it is the largest. It is called at most once,
-   * from a timer, and must lead to `close`. An account without it is ended together with its parent.
+   * from a timer or during the `demand` of another account, and must lead to `close`. An account without it
+   * is ended together with its parent.
    */
   readonly end?: ((error: TidemarkError) => void) | undefined;
   /** The charges of the account and its descendants also count towards these shares. */
@@ -105,14 +109,15 @@ const NO_ACCOUNTS: ReadonlySet<MemoryAccount> = new Set();
  *
  * - `tryCharge` is for memory that can be refused or done without, such as a new stream or a cache.
  * - `wait` is for memory that the call needs to continue. A wait that lasts a second ends the largest call.
+ * - `demand` is for memory that cannot wait, such as bytes that have arrived. It ends a larger call at once.
  * - `release` returns memory early. Whatever remains is released when the call ends.
  * - `open` creates a part that has its own shares, or that is released as a whole. Closing it cancels its
  *   waits.
  * - `hold` keeps the charges after the end of the call, while the memory is still in use, as in a write
  *   queue.
  *
- * All amounts are whole numbers of bytes. A charge takes time proportional to the number of shares, and
- * allocates nothing.
+ * All amounts are whole numbers of bytes. A charge takes time proportional to the depth and the number of
+ * shares, and allocates nothing.
  */
 export class MemoryAccount implements MemoryBytes {
   readonly node: AccountRoot;
@@ -124,6 +129,8 @@ export class MemoryAccount implements MemoryBytes {
   #waiters: Set<MemoryWaiter> | undefined;
   #heapBytes = 0;
   #bufferBytes = 0;
+  #treeHeapBytes = 0;
+  #treeBufferBytes = 0;
   #holdCount = 0;
   /** A `closing` account is closed, but keeps its charges because it is held. */
   #state: 'open' | 'closing' | 'closed' = 'open';
@@ -169,8 +176,10 @@ export class MemoryAccount implements MemoryBytes {
     if (this.#state === 'closed') return;
     const account = this.node.ownerAccount(owner);
     for (let above = this.#parent; above !== undefined; above = above.#parent) if (above === account) return;
+    this.#addAbove(-1);
     this.#leaveParent();
     account.#adopt(this);
+    this.#addAbove(1);
   }
 
   /**
@@ -179,6 +188,27 @@ export class MemoryAccount implements MemoryBytes {
    */
   tryCharge(heapBytes: number, bufferBytes = 0): boolean {
     if (this.#state === 'closed' || this.shortage(heapBytes, bufferBytes) !== undefined) return false;
+    this.#add(heapBytes, bufferBytes);
+    return true;
+  }
+
+  /**
+   * Charges memory that cannot wait, ahead of all waiters. If the node lacks it, and another owner,
+   * connection or call is at least twice as large, the largest call of that one is ended first. The last
+   * `reservedPart` (0 to 1) of the node's total is also available only in that case, so that a heavy client
+   * leaves room for light ones. Returns false if nothing was charged.
+   */
+  demand(heapBytes: number, bufferBytes: number, reservedPart = 0): boolean {
+    const { heap, buffers } = this.node.total;
+    if (this.#state === 'closed') return false;
+    if (!this.#takes(heap, heapBytes, reservedPart) || !this.#takes(buffers, bufferBytes, reservedPart))
+      return false;
+    return this.#chargeAhead(heapBytes, bufferBytes);
+  }
+
+  #chargeAhead(heapBytes: number, bufferBytes: number): boolean {
+    // Ending another call can have closed this account.
+    if (this.#state === 'closed' || this.shortage(heapBytes, bufferBytes, true) !== undefined) return false;
     this.#add(heapBytes, bufferBytes);
     return true;
   }
@@ -266,18 +296,38 @@ export class MemoryAccount implements MemoryBytes {
     for (const limit of limits) MemoryAccount.#grant(limit);
   }
 
-  /** Returns what the account and its descendants are charged. Takes time proportional to their number. */
+  /** Returns what the account and its descendants are charged. */
   sum(): MemoryBytes {
-    let { heapBytes, bufferBytes } = this;
-    for (const child of this.children) {
-      const below = child.sum();
-      heapBytes += below.heapBytes;
-      bufferBytes += below.bufferBytes;
-    }
-    return { heapBytes, bufferBytes };
+    return { heapBytes: this.#treeHeapBytes, bufferBytes: this.#treeBufferBytes };
+  }
+
+  sumOf(kind: MemoryKind): number {
+    return kind === 'heap' ? this.#treeHeapBytes : this.#treeBufferBytes;
+  }
+
+  #addAbove(sign: number): void {
+    if (this.#parent !== undefined)
+      this.#parent.#addToTree(sign * this.#treeHeapBytes, sign * this.#treeBufferBytes);
+  }
+
+  #addToTree(heapBytes: number, bufferBytes: number): void {
+    this.#treeHeapBytes += heapBytes;
+    this.#treeBufferBytes += bufferBytes;
+    if (this.#parent !== undefined) this.#parent.#addToTree(heapBytes, bufferBytes);
+  }
+
+  #takes(limit: MemoryLimit, bytes: number, reservedPart: number): boolean {
+    if (bytes === 0 || limit.usedBytes + bytes <= limit.maxBytes * (1 - reservedPart)) return true;
+    return this.node.admits(this.#path(), limit, bytes);
+  }
+
+  /** Returns the accounts from the owner down to this one. */
+  #path(): readonly MemoryAccount[] {
+    return this.#parent === undefined ? [this] : [...this.#parent.#path(), this];
   }
 
   #add(heapBytes: number, bufferBytes: number): void {
+    this.#addToTree(heapBytes, bufferBytes);
     this.#heapBytes += heapBytes;
     this.#bufferBytes += bufferBytes;
     for (const { heap, buffers } of this.shares) {

@@ -1,6 +1,6 @@
 // The root of a node's memory accounts, and the one rule for a shortage: a charge that does not fit waits.
 // When it has waited for a second, the node ends the largest call of the largest owner, which may be the
-// waiting call.
+// waiting call. Memory that cannot wait, such as bytes that have arrived, gets the same choice at once.
 
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import {
@@ -21,11 +21,26 @@ const MIN_ROUND_MS = 100;
 /** Ending a call takes time, too. The remaining waiters are served in the next round. */
 const MAX_ENDED_PER_ROUND = 256;
 
+/**
+ * Decoded requests and the prices of handlers may each take this part of the heap, so that neither blocks the
+ * other.
+ */
+const REQUEST_PART = 3 / 8;
+/**
+ * No call is ended for a `demand` unless its client has this part of the total, so that newcomers do not
+ * displace ordinary clients.
+ */
+const HEAVY_PART = 1 / 256;
+
 const SETTINGS = { heap: 'client.heap.max.bytes', buffers: 'client.buffer.max.bytes' } as const;
 
 export class NodeMemory implements AccountRoot {
   /** The limits and the usage of all accounts together. */
   readonly total: MemoryShare;
+  /** The objects of decoded requests. */
+  readonly requests: MemoryShare;
+  /** The prices of the handlers of large requests and responses. */
+  readonly handlers: MemoryShare;
   /** The number of charges that were refused since the start. */
   readonly refusedCounts: Record<MemoryKind, number> = { heap: 0, buffers: 0 };
   /** The number of calls and connections that were ended to make room. */
@@ -44,6 +59,9 @@ export class NodeMemory implements AccountRoot {
   constructor(clock: Clock, limits: MemoryBytes) {
     this.#clock = clock;
     this.total = new MemoryShare('clients', limits);
+    const part = { heapBytes: Math.floor(limits.heapBytes * REQUEST_PART), bufferBytes: Infinity };
+    this.requests = new MemoryShare('decoded requests', part);
+    this.handlers = new MemoryShare('the handling of large requests', part);
     this.#shares = [this.total];
   }
 
@@ -79,6 +97,69 @@ export class NodeMemory implements AccountRoot {
   forgetOwner(account: MemoryAccount): void {
     this.#owners.delete(this.#names.get(account)!);
     this.#names.delete(account);
+  }
+
+  /** For `MemoryAccount.demand`. `path` leads from an owner to the account that needs `bytes`. */
+  admits(path: readonly MemoryAccount[], limit: MemoryLimit, bytes: number): boolean {
+    for (;;) {
+      const heavy = this.#findHeavier(path, limit, bytes);
+      if (heavy === undefined) return false;
+      const { usedBytes } = limit;
+      if (usedBytes + bytes <= limit.maxBytes) return true;
+      const largest = this.#largestCall(heavy, limit.kind);
+      if (largest === undefined) return false;
+      this.#end(largest, limit);
+      if (limit.usedBytes + bytes <= limit.maxBytes) return true;
+      // The ended call releases its memory later, or waiters have taken it. Ending more would not help.
+      if (limit.usedBytes >= usedBytes) return false;
+    }
+  }
+
+  /**
+   * Returns the owner, or else the connection or call of the same owner, that is much larger than the one in
+   * `path`.
+   */
+  #findHeavier(
+    path: readonly MemoryAccount[],
+    { kind, maxBytes }: MemoryLimit,
+    bytes: number,
+  ): MemoryAccount | undefined {
+    let level: Iterable<MemoryAccount> = this.#owners.values();
+    for (const own of path) {
+      const largest = this.#largest(level, kind, own === path[0]);
+      if (
+        largest !== undefined &&
+        largest.sumOf(kind) >= Math.max(2 * (own.sumOf(kind) + bytes), maxBytes * HEAVY_PART)
+      )
+        return largest;
+      level = own.children;
+    }
+    return undefined;
+  }
+
+  /** A connection is chosen itself if it uses more than all its calls. */
+  #largestCall(account: MemoryAccount, kind: MemoryKind): MemoryAccount | undefined {
+    const call = this.#largest(account.children, kind, false);
+    let callBytes = 0;
+    for (const child of account.children) if (child.end !== undefined) callBytes += child.sumOf(kind);
+    if (account.end !== undefined && 2 * callBytes < account.sumOf(kind)) return account;
+    return call && this.#largestCall(call, kind);
+  }
+
+  #largest(
+    accounts: Iterable<MemoryAccount>,
+    kind: MemoryKind,
+    areOwners: boolean,
+  ): MemoryAccount | undefined {
+    let largest: MemoryAccount | undefined;
+    let mostBytes = 0;
+    for (const account of accounts) {
+      const bytes = account.sumOf(kind);
+      if (bytes <= mostBytes) continue;
+      if (!areOwners && (account.end === undefined || account.isClosed || this.#ended.has(account))) continue;
+      [largest, mostBytes] = [account, bytes];
+    }
+    return largest;
   }
 
   /** For `MemoryAccount`. */

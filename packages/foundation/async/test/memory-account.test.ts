@@ -144,9 +144,37 @@ describe('a shortage of memory', () => {
     expect(events).to.deep.equal(['writer granted', 'stalled ended', 'reader granted']);
   });
 
+  it('ends a much larger call at once for memory that cannot wait, but no equal', () => {
+    const { events, open } = scene();
+    const connection = open('ann', 'connection').account;
+    for (const mb of [2, 5, 3]) open(connection, `ann ${mb}`, mb);
+    expect(open('bob', 'b').account.demand(4 * MB, 0)).to.equal(true);
+    expect(open('eve', 'e').account.demand(3 * MB, 0)).to.equal(false);
+    expect(events).to.deep.equal(['ann 5 ended']);
+  });
+
+  it('leaves the reserved part to light clients', () => {
+    const { events, open } = scene();
+    const heavy = open('ann', 'heavy', 8).account;
+    expect(heavy.open().demand(MB, 0, 0.2)).to.equal(false);
+    expect(open('ann', 'light').account.demand(MB, 0, 0.2)).to.equal(true);
+    expect(events).to.deep.equal([]);
+  });
+
   it('never exceeds a limit, leaves no charge waiting, and leaves nothing behind', async () => {
     const step = fc.tuple(
-      fc.constantFrom('open', 'nest', 'charge', 'wait', 'wait', 'release', 'close', 'assign', 'tick'),
+      fc.constantFrom(
+        'open',
+        'nest',
+        'charge',
+        'demand',
+        'wait',
+        'wait',
+        'release',
+        'close',
+        'assign',
+        'tick',
+      ),
       fc.nat(20),
       fc.nat(6 * MB),
       fc.nat(6 * MB),
@@ -160,6 +188,7 @@ describe('a shortage of memory', () => {
         if (action === 'open') accounts.push(open(`${index % 3}`, '').account);
         else if (action === 'nest') accounts.push(account.open({ shares: heap % 2 === 0 ? [share] : [] }));
         else if (action === 'charge') account.tryCharge(heap, buffers);
+        else if (action === 'demand') account.demand(heap, buffers);
         else if (action === 'wait') void account.wait(heap, buffers);
         else if (action === 'release') account.release(account.heapBytes);
         else if (action === 'close') account.close();

@@ -5,6 +5,7 @@ import { withTimeout } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName, type Failure } from '@tidemark/core';
 import type { ErrorDetail } from '@tidemark/messages';
 import { checkedByHandler } from '../access/access-rule.ts';
+import { perEntry, type Cost } from '../cost.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
 import { timeLeftMs } from './call-deadline.ts';
 
@@ -13,15 +14,18 @@ const MAX_CALL_MS = 30_000;
 
 /**
  * Declares a call of the public AdminService. `handle` receives the timeout for its internal requests. If it
- * does not finish before the call's deadline, the call fails with REQUEST_TIMED_OUT.
+ * does not finish before the call's deadline, the call fails with REQUEST_TIMED_OUT. The internal requests
+ * pay for their own responses while they run.
  */
 export function defineAdminCall<Context extends { readonly clock: Clock }, Request, Response extends object>(
   name: string,
   handle: (context: Context, request: Request, call: ApiCall, timeoutMs: number) => Promise<Response>,
+  cost: Cost<Request> = perEntry,
 ): RequestDefinition<Context, Request, Response> {
   return {
     name,
     allow: checkedByHandler,
+    cost,
     async handle(context, request, call) {
       const timeoutMs = timeLeftMs(context.clock, call, MAX_CALL_MS);
       // The internal requests get a shorter timeout than the call, so that the client receives their specific

@@ -42,6 +42,7 @@ export function definePublicStream<
 >(definition: PublicStreamDefinition<Context, Received, Sent>): StreamDefinition<Context, Received, Sent> {
   return {
     name: definition.name,
+    cost: definition.cost,
     borrowsBytes: definition.borrowsBytes,
     open(context, transport, onDenied) {
       const error = context.publicCalls.check();

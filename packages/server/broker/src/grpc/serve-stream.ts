@@ -11,6 +11,13 @@ export function serveStream<Context extends ProcessContext, Received, Sent>(
   stream: MessageStream<Received, Sent>,
   onDenied: OnDenied | undefined,
 ): () => void {
+  const { memory } = stream;
+  if (!memory.demand(definition.cost, 0)) {
+    stream.fail(memory.refusal(definition.cost));
+    return () => memory.close();
+  }
+  // The transport may close the account first, but the charges of the handler last until it is closed, too.
+  memory.hold();
   const handler = definition.open(context, stream, onDenied);
   const metrics = context.metrics.rpc(definition.name);
   const endings = findEndings(context.closing);
@@ -27,7 +34,8 @@ export function serveStream<Context extends ProcessContext, Received, Sent>(
     if (!endings.delete(end)) return;
     metrics.streams -= 1;
     handler.close?.();
-    stream.memory.close();
+    memory.close();
+    memory.unhold();
   };
 }
 

@@ -1,7 +1,7 @@
 // AuthService: SCRAM authentication in two requests, which results in a token.
 
 import type { UntypedServiceImplementation } from '@grpc/grpc-js';
-import type { ApiCall, RequestDefinition } from '@tidemark/api';
+import { perEntry, type ApiCall, type RequestDefinition } from '@tidemark/api';
 import { userPrincipal } from '@tidemark/config';
 import { isScramMechanism } from '@tidemark/core';
 import { authService, withDecodeLimits, type ServiceRegistration } from '@tidemark/grpc';
@@ -32,6 +32,7 @@ export function authServiceRegistration(
     const definition: RequestDefinition<ProcessContext, Request, Response> = {
       name,
       allow: { kind: 'open' },
+      cost: perEntry,
       handle: (own, request, call) => handle(own, logins, request, call),
     };
     return unaryCallHandler(context, definition);

@@ -1,6 +1,12 @@
 // Implements QueueService.AddJobs.
 
-import { allowAuthenticated, defineRequest, shuttingDownError, type ApiCall } from '@tidemark/api';
+import {
+  allowAuthenticated,
+  defineRequest,
+  recordsCost,
+  shuttingDownError,
+  type ApiCall,
+} from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import {
@@ -18,6 +24,7 @@ import type { QueueServiceContext } from './queue-gateway.ts';
 
 export const addJobs = defineRequest({
   name: 'AddJobs',
+  cost: recordsCost,
   allow: allowAuthenticated,
   recordBytes: ({ jobs }: AddJobsRequestOutput) => jobsBytes(jobs),
   async handle(

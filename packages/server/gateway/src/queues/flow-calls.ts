@@ -1,6 +1,6 @@
 // QueueService.AddFlow and GetChildren.
 
-import { allowAuthenticated, defineRequest, type ApiCall } from '@tidemark/api';
+import { allowAuthenticated, defineRequest, perItem, type ApiCall } from '@tidemark/api';
 import type { Flow } from '@tidemark/client';
 import { addFlowWith, childrenOf } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
@@ -36,6 +36,7 @@ const requestBytes = ({ jobs }: AddFlowRequestOutput): number =>
 
 export const addFlow = defineRequest({
   name: 'AddFlow',
+  cost: perItem,
   allow: allowAuthenticated,
   recordBytes: requestBytes,
   async handle(

@@ -1,6 +1,12 @@
 // QueueService.WaitForJob and WatchJobs.
 
-import { definePublicStream, watcherToken, type MessageStream, type StreamHandler } from '@tidemark/api';
+import {
+  definePublicStream,
+  HANDLER_BYTES,
+  watcherToken,
+  type MessageStream,
+  type StreamHandler,
+} from '@tidemark/api';
 import type { Queue } from '@tidemark/client';
 import { waitForEnd } from '@tidemark/client/internal';
 import type {
@@ -27,6 +33,7 @@ interface Following<Response> {
 
 export const waitForJob = definePublicStream({
   name: 'WaitForJob',
+  cost: HANDLER_BYTES,
   open: (context: QueueServiceContext, stream: MessageStream<WaitForJobRequestOutput, WaitForJobResponse>) =>
     follow(context, stream, async ({ id }, { queue, signal, send }) => {
       const event = await waitForEnd(queue, id, signal);
@@ -37,6 +44,7 @@ export const waitForJob = definePublicStream({
 
 export const watchJobs = definePublicStream({
   name: 'WatchJobs',
+  cost: HANDLER_BYTES,
   open: (context: QueueServiceContext, stream: MessageStream<WatchJobsRequestOutput, WatchJobsResponse>) =>
     follow(context, stream, async ({ id, resumeToken: token }, { queue, signal, send }) => {
       const scope = `${context.clusterId} ${queue.name} ${id}`;

@@ -1,6 +1,6 @@
 // QueueService.ProcessJobs: passes the requests of a stream to its worker, which the first request creates.
 
-import { definePublicStream, type StreamHandler } from '@tidemark/api';
+import { definePublicStream, HANDLER_BYTES, type StreamHandler } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 import type { ProcessJobsRequestOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
@@ -13,6 +13,7 @@ const ORDER =
 
 export const processJobs = definePublicStream({
   name: 'ProcessJobs',
+  cost: HANDLER_BYTES,
   open(context: QueueServiceContext, stream: JobStream): StreamHandler {
     let worker: ConnectedWorker | undefined;
     const receive = ({ start, update }: ProcessJobsRequestOutput): void => {

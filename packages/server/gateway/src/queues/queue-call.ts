@@ -4,6 +4,7 @@
 import {
   allowAuthenticated,
   defineRequest,
+  perEntry,
   timeLeftMs,
   topicPermission,
   type ApiCall,
@@ -70,6 +71,7 @@ export function defineQueueCall<Request extends { readonly queue: string }, Resp
 ): RequestDefinition<QueueServiceContext, Request, Response> {
   return defineRequest({
     name,
+    cost: perEntry,
     allow: allowAuthenticated,
     async handle(context: QueueServiceContext, request: Request, call: ApiCall) {
       const release = context.streamMemory.admit(call.caller, CALL_BYTES, 'write');

@@ -6,6 +6,7 @@
 
 import {
   definePublicStream,
+  HANDLER_BYTES,
   requirePermission,
   shuttingDownError,
   type MessageStream,
@@ -32,6 +33,7 @@ const CANCEL_DELAY_MS = 20;
 
 export const consumeRecords = definePublicStream({
   name: 'ConsumeRecords',
+  cost: HANDLER_BYTES,
   liveness: (request) => request.join?.liveness,
   open: (context: ReadingContext, stream: Stream): StreamHandler => new ConsumerStream(context, stream),
 });

@@ -1,7 +1,7 @@
 // Implements RecordService.ReadRecords, which reads a topic without a consumer group. The broker persists
 // nothing about a reader: responses carry a resume token with the offsets at which reading continues.
 
-import { definePublicStream, type MessageStream, type StreamHandler } from '@tidemark/api';
+import { definePublicStream, HANDLER_BYTES, type MessageStream, type StreamHandler } from '@tidemark/api';
 import type { TidemarkError } from '@tidemark/core';
 import type { ReadRecordsRequestOutput, RecordGap } from '@tidemark/messages';
 import { deletedTopicError, maxTokenBytes, planRead, readerToken, type ReadPlan } from './read-plan.ts';
@@ -15,6 +15,7 @@ const NO_DELIVERY_ID = new Uint8Array(0);
 
 export const readRecords = definePublicStream({
   name: 'ReadRecords',
+  cost: HANDLER_BYTES,
   liveness: (request) => request.liveness,
   open(context: ReadingContext, stream: Stream): StreamHandler {
     const client = new ReadingClient(context, stream.caller, 'reader', (thrown) => end(thrown));

@@ -3,6 +3,7 @@
 import {
   checkedByHandler,
   defineRequest,
+  recordsCost,
   requirePermission,
   timeLeftMs,
   TransactionWrites,
@@ -37,6 +38,7 @@ const bytesBesidesRecords = ({ writes, consumed }: CommitTransactionRequestOutpu
 
 export const commitTransaction = defineRequest({
   name: 'CommitTransaction',
+  cost: recordsCost,
   allow: checkedByHandler,
   recordBytes: (request) => bytesBesidesRecords(request) + writeMemoryBytes(allRecords(request)),
   async handle(

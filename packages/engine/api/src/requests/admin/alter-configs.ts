@@ -23,6 +23,7 @@ import {
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { onConfigs } from '../../access/access-rule.ts';
 import { callerAsOwner } from '../../access/owner-policy.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
@@ -104,6 +105,7 @@ function checkChanges(
 
 export const alterConfigs = defineRequest({
   name: 'AlterConfigs',
+  cost: perEntry,
   allow: onConfigs('alter-configs', (item: AlterConfigsResourceOutput) => item.resource),
   async handle(
     context: NodeContext,

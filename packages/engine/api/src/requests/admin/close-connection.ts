@@ -6,11 +6,13 @@ import {
   type CloseConnectionResponse,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 
 export const closeConnection = defineRequest({
   name: 'CloseConnection',
+  cost: perEntry,
   allow: onCluster('alter'),
   handle(
     { connections, log, self }: NodeContext,

@@ -9,6 +9,7 @@ import {
   type CreatePartitionsResponse,
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
@@ -17,6 +18,7 @@ import { withRequestTimeout } from '../request-timeout.ts';
 
 export const createPartitions = defineRequest({
   name: 'CreatePartitions',
+  cost: perEntry,
   allow: onTopics('topics', 'alter'),
   mutations: (
     { topics, validateOnly }: CreatePartitionsRequestOutput,

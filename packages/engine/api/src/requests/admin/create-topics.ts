@@ -21,6 +21,7 @@ import {
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
 import { callerAsOwner } from '../../access/owner-policy.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
@@ -42,6 +43,7 @@ function newTopic(wire: NewTopicOutput): NewTopic {
 
 export const createTopics = defineRequest({
   name: 'CreateTopics',
+  cost: perEntry,
   allow: onTopics('topics', 'create', { orCluster: 'create' }),
   mutations: ({ topics, validateOnly }: CreateTopicsRequestOutput, { config }: NodeContext) =>
     validateOnly

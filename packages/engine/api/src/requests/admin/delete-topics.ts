@@ -10,6 +10,7 @@ import {
   type DeleteTopicsResponse,
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
@@ -25,6 +26,7 @@ function checked(wire: DeleteTopicOutput): DeleteTopic | Failure {
 
 export const deleteTopics = defineRequest({
   name: 'DeleteTopics',
+  cost: perEntry,
   allow: onTopics('topics', 'delete'),
   mutations: ({ topics }: DeleteTopicsRequestOutput, { metadata: { image } }: NodeContext) =>
     countPartitionMutations(

@@ -3,11 +3,13 @@
 
 import type { DescribeActivityRequestOutput, DescribeActivityResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { withResponseOf } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
 export const describeActivity = defineRequest({
   name: 'DescribeActivity',
+  cost: withResponseOf(512 * 1024),
   allow: onCluster('describe'),
   handle(
     { activity, metadata, replicas, self }: NodeContext,

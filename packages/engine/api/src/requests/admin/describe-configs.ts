@@ -21,6 +21,7 @@ import {
   type DescribeConfigsResponse,
 } from '@tidemark/messages';
 import { onConfigs } from '../../access/access-rule.ts';
+import { perEntry, type CostContext } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
@@ -152,8 +153,23 @@ function synonymsIn({ config, metadata: { image }, self }: NodeContext) {
     type === 'CONFIG_RESOURCE_TYPE_BROKER' && name === '' ? [entry] : synonymsOf(entry);
 }
 
+/** The heap for the configs of one topic or group, without synonyms. A broker has ten times as many. */
+const RESOURCE_BYTES = 8 * 1024;
+
+function configsCost(request: DescribeConfigsRequestOutput, context: CostContext): number {
+  const { resources, includeSynonyms } = request;
+  const count = (type: ConfigResourceOutput['type'], maxCount: number): number =>
+    Math.min(maxCount, resources.filter((resource) => resource.type === type).length);
+  const describedCount =
+    count('CONFIG_RESOURCE_TYPE_TOPIC', context.metadata.image.topicCount) +
+    count('CONFIG_RESOURCE_TYPE_GROUP', MAX_GROUPS) +
+    10 * count('CONFIG_RESOURCE_TYPE_BROKER', 2);
+  return perEntry(request, context) + describedCount * RESOURCE_BYTES * (includeSynonyms ? 1.5 : 1);
+}
+
 export const describeConfigs = defineRequest({
   name: 'DescribeConfigs',
+  cost: configsCost,
   allow: onConfigs('describe-configs', (resource: ConfigResourceOutput | null) => resource),
   async handle(
     context: NodeContext,

@@ -6,11 +6,13 @@ import {
   type DescribeLogDirsResponse,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
 export const describeLogDirs = defineRequest({
   name: 'DescribeLogDirs',
+  cost: perEntry,
   allow: onCluster('describe'),
   async handle(
     { config, logDirSpace }: NodeContext,
@@ -36,6 +38,7 @@ export const describeLogDirs = defineRequest({
  */
 export const alterReplicaLogDirs = defineRequest({
   name: 'AlterReplicaLogDirs',
+  cost: perEntry,
   allow: onCluster('alter'),
   handle: describeLogDirs.handle,
 });

@@ -8,6 +8,7 @@ import {
   type DescribeProducersResponse,
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { handlePartitions } from '../partition-validation.ts';
@@ -16,6 +17,7 @@ const NO_BROKER = failure('NOT_LEADER_OR_FOLLOWER', 'this node is only a control
 
 export const describeProducers = defineRequest({
   name: 'DescribeProducers',
+  cost: perEntry,
   allow: onTopics('partitions', 'read'),
   async handle(
     { replicas }: NodeContext,

@@ -12,6 +12,7 @@ import {
   type RetentionGroup,
 } from '@tidemark/messages';
 import type { FollowingDescription, ReplicaDescription as HostedReplica } from '@tidemark/replica';
+import { perClusterPartition } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
@@ -24,6 +25,7 @@ const FOLLOWING_STATES = {
 
 export const describeReplicas = defineRequest({
   name: 'DescribeReplicas',
+  cost: perClusterPartition(4096),
   allow: { kind: 'filter', response: 'replicas', type: 'topic', name: 'topic' },
   handle(context: NodeContext, request: DescribeReplicasRequestOutput): DescribeReplicasResponse {
     const wanted = request.topics.length === 0 ? undefined : new Set(request.topics);

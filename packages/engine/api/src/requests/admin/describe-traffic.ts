@@ -8,6 +8,7 @@ import {
   type TrafficEntry,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perClusterPartition } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import type { PartitionTraffic, TrafficMeter } from '../../traffic/traffic-meter.ts';
@@ -29,6 +30,7 @@ const ORDERS: Readonly<
 
 export const describeTraffic = defineRequest({
   name: 'DescribeTraffic',
+  cost: perClusterPartition(),
   allow: onCluster('describe'),
   handle(
     { traffic }: Pick<NodeContext, 'traffic'>,

@@ -3,6 +3,7 @@
 import { failure, isFailure } from '@tidemark/core';
 import { failureDetail, type ElectLeadersRequestOutput, type ElectLeadersResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perClusterPartition } from '../../cost.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
@@ -10,6 +11,7 @@ import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const electLeaders = defineRequest({
   name: 'ElectLeaders',
+  cost: perClusterPartition(),
   allow: onCluster('alter'),
   async handle(
     context: QuorumContext,

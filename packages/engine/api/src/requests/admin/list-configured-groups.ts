@@ -4,12 +4,14 @@
 import type { ListConfiguredGroupsRequestOutput, ListConfiguredGroupsResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { groupsWithVisibleConfigs } from '../../access/permission-queries.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 
 export const listConfiguredGroups = defineRequest({
   name: 'ListConfiguredGroups',
+  cost: perEntry,
   allow: checkedByHandler,
   async handle(
     context: NodeContext,

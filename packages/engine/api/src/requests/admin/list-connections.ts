@@ -7,6 +7,7 @@ import type {
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
 import type { ClientConnection } from '../../connections/client-connection.ts';
+import { withResponseOf } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
@@ -15,6 +16,7 @@ const PAGE_SIZE = 200;
 
 export const listConnections = defineRequest({
   name: 'ListConnections',
+  cost: withResponseOf(256 * 1024),
   allow: onCluster('describe'),
   handle(
     context: Pick<NodeContext, 'connections'>,

@@ -7,12 +7,14 @@ import type {
   OngoingReassignment,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perClusterPartition } from '../../cost.ts';
 import { defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
 
 export const listPartitionReassignments = defineRequest({
   name: 'ListPartitionReassignments',
+  cost: perClusterPartition(),
   allow: onCluster('describe'),
   async handle(
     context: QuorumContext,

@@ -2,11 +2,13 @@
 
 import type { ListTopicNamesRequestOutput, ListTopicNamesResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
+import { perClusterPartition } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 
 export const listTopicNames = defineRequest({
   name: 'ListTopicNames',
+  cost: perClusterPartition(64),
   allow: checkedByHandler,
   handle(
     { authorizer, metadata }: NodeContext,

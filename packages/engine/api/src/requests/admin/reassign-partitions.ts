@@ -7,6 +7,7 @@ import {
   type ReassignPartitionsResponse,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
@@ -14,6 +15,7 @@ import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const reassignPartitions = defineRequest({
   name: 'ReassignPartitions',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: QuorumContext,

@@ -3,6 +3,7 @@
 import { isFailure, type BrokerId } from '@tidemark/core';
 import type { UnregisterBrokerRequestOutput, UnregisterBrokerResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
@@ -10,6 +11,7 @@ import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const unregisterBroker = defineRequest({
   name: 'UnregisterBroker',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: QuorumContext,

@@ -5,6 +5,7 @@ import { isFailure, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import type { UpgradeMetadataVersionRequestOutput, UpgradeMetadataVersionResponse } from '@tidemark/messages';
 import { upgradeMetadata } from '@tidemark/quorum';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
@@ -12,6 +13,7 @@ import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const upgradeMetadataVersion = defineRequest({
   name: 'UpgradeMetadataVersion',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

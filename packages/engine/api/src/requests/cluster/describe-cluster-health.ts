@@ -5,6 +5,7 @@ import type { BrokerId } from '@tidemark/core';
 import type { DescribeClusterHealthRequestOutput, DescribeClusterHealthResponse } from '@tidemark/messages';
 import { collectTieringProblems, type TieringReport } from '@tidemark/tiering';
 import { onCluster } from '../../access/access-rule.ts';
+import { perClusterPartition } from '../../cost.ts';
 import { clusterHealth } from '../../health/cluster-health.ts';
 import { MAX_SURVEY_MS } from '../../health/cluster-survey.ts';
 import { forwardToController, defineRequest } from '../../request.ts';
@@ -16,6 +17,7 @@ import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const describeClusterHealth = defineRequest({
   name: 'DescribeClusterHealth',
+  cost: perClusterPartition(),
   allow: onCluster('describe'),
   forwarded: { ...forwardToController, attemptMs: MAX_SURVEY_MS + 1_000 },
   async handle(

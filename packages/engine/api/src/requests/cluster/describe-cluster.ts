@@ -18,6 +18,7 @@ import type {
 import { allowAuthenticated } from '../../access/access-rule.ts';
 import type { Caller } from '../../access/caller.ts';
 import { namespaceOfCaller } from '../../access/namespace-authorizer.ts';
+import { perEntry } from '../../cost.ts';
 import { partitionHealth } from '../../health/partition-health.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
@@ -27,6 +28,7 @@ import { describeBrokers } from './metadata-responses.ts';
 
 export const describeCluster = defineRequest({
   name: 'DescribeCluster',
+  cost: perEntry,
   allow: allowAuthenticated,
   async handle(
     context: QuorumContext,

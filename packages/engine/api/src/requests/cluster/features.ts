@@ -4,6 +4,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
@@ -77,6 +78,7 @@ function problemOf(features: ReturnType<typeof featuresOf>, update: Update): str
  */
 export const checkFeatureUpdates = defineRequest({
   name: 'UpdateFeatures',
+  cost: perEntry,
   allow: onCluster('alter'),
   handle({ metadata }: NodeContext, { featureUpdates }: { readonly featureUpdates: readonly Update[] }) {
     const features = featuresOf(metadata.image);

@@ -7,6 +7,7 @@ import { isFailure, isInternalTopic, isTopicName, parseQueueTopicName } from '@t
 import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { metadataCost } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
@@ -15,6 +16,7 @@ import { metadataResponse } from './metadata-responses.ts';
 
 export const getMetadata = defineRequest({
   name: 'GetMetadata',
+  cost: metadataCost,
   allow: checkedByHandler,
   async handle(
     context: NodeContext,

@@ -9,6 +9,7 @@ import { changedTopics, havePermissionsChanged } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
 import type { WatchMetadataRequestOutput, WatchMetadataResponse } from '@tidemark/messages';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { describeTopic, metadataResponse } from './metadata-responses.ts';
@@ -18,6 +19,7 @@ const controllerOf = ({ metadata }: NodeContext): number => metadata.leader?.nod
 
 export const watchMetadata = defineStream({
   name: 'WatchMetadata',
+  cost: HANDLER_BYTES,
   open(
     context: NodeContext,
     stream: MessageStream<WatchMetadataRequestOutput, WatchMetadataResponse>,

@@ -8,6 +8,7 @@ import {
   type AlterBindingsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { limitNeedsRetention } from '../admin/backlog-limit.ts';
@@ -21,6 +22,7 @@ const MAX_BYTES = { group_id: 1_024, request_id: 64 };
 
 export const alterBindings = defineRequest({
   name: 'AlterBindings',
+  cost: perEntry,
   allow: allOf(onGroup('read'), {
     kind: 'resource',
     operation: 'read',

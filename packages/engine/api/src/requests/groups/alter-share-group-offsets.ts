@@ -14,6 +14,7 @@ import {
   type AlterShareGroupOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { checkDistinctPartitions, groupIdOf, partitionResult } from './group-requests.ts';
@@ -22,6 +23,7 @@ type Start = AlterShareGroupOffsetsRequestOutput['partitions'][number];
 
 export const alterShareGroupOffsets = defineRequest({
   name: 'AlterShareGroupOffsets',
+  cost: perEntry,
   allow: allOf(onGroup('read'), onTopics('partitions', 'read')),
   async handle(
     context: BrokerContext,

@@ -9,6 +9,7 @@ import {
   type CommitOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import {
@@ -31,6 +32,7 @@ interface Request extends CommitOffsetsRequestOutput {
 
 export const commitOffsets = defineRequest({
   name: 'CommitOffsets',
+  cost: perEntry,
   allow: allOf(onGroup('read'), onTopics('offsets', 'read')),
   async handle(context: BrokerContext, request: Request, call: ApiCall): Promise<CommitOffsetsResponse> {
     if (request.isClassicOnly === true && context.groups.hasEpoch(request.groupId, request.memberId)) {

@@ -9,6 +9,7 @@ import {
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
 import { visibleTopicId } from '../../access/permission-queries.ts';
+import { perItem } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkFilterSupport } from './filter-support.ts';
@@ -17,6 +18,7 @@ import { memberHeartbeat } from './member-heartbeat.ts';
 
 export const consumerGroupHeartbeat = defineRequest({
   name: 'ConsumerGroupHeartbeat',
+  cost: perItem,
   allow: onGroup('read'),
   isKeepAlive: ({ memberEpoch }: ConsumerGroupHeartbeatRequestOutput) => memberEpoch > 0,
   handle(

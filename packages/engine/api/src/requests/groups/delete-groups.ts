@@ -10,6 +10,7 @@ import {
 } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { onGroups } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
@@ -55,6 +56,7 @@ async function deleteBindings(
 
 export const deleteGroups = defineRequest({
   name: 'DeleteGroups',
+  cost: perEntry,
   allow: onGroups('results', 'delete'),
   async handle(
     context: BrokerContext,

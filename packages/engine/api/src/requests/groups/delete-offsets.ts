@@ -6,12 +6,14 @@ import {
   type DeleteOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { callGroupCoordinator, groupIdOf, toOffsetPartition, partitionResult } from './group-requests.ts';
 
 export const deleteOffsets = defineRequest({
   name: 'DeleteOffsets',
+  cost: perEntry,
   allow: allOf(onGroup('delete'), onTopics('partitions', 'read')),
   async handle(
     context: BrokerContext,

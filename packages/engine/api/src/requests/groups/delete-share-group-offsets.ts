@@ -8,12 +8,14 @@ import {
   type DeleteShareGroupOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { groupIdOf } from './group-requests.ts';
 
 export const deleteShareGroupOffsets = defineRequest({
   name: 'DeleteShareGroupOffsets',
+  cost: perEntry,
   allow: allOf(onGroup('delete'), onTopics('topics', 'read')),
   async handle(
     { groups, metadata: { image } }: BrokerContext,

@@ -3,12 +3,14 @@
 import type { GroupBindings } from '@tidemark/controller';
 import type { Binding, DescribeBindingsRequestOutput, DescribeBindingsResponse } from '@tidemark/messages';
 import { allOf, allowAuthenticated, onGroup } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 
 export const describeBindings = defineRequest({
   name: 'DescribeBindings',
+  cost: perEntry,
   allow: allOf(
     { ...onGroup('describe'), ifUnnamed: allowAuthenticated },
     { kind: 'filter', type: 'group', response: 'groups', name: 'groupId' },

@@ -18,12 +18,14 @@ import {
   type RememberedRebalance as WireRebalance,
 } from '@tidemark/messages';
 import { onGroups } from '../../access/access-rule.ts';
+import { listingOfState } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { checkGroupIds, groupIdOf } from './group-requests.ts';
 
 export const describeGroups = defineRequest({
   name: 'DescribeGroups',
+  cost: listingOfState,
   allow: onGroups('groups', 'describe'),
   handle(
     { groups, replicas, clock }: BrokerContext,

@@ -6,12 +6,14 @@ import {
   type DescribeShareGroupOffsetsResponse,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { perClusterPartition } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { groupIdOf } from './group-requests.ts';
 
 export const describeShareGroupOffsets = defineRequest({
   name: 'DescribeShareGroupOffsets',
+  cost: perClusterPartition(),
   allow: onGroup('describe'),
   async handle(
     { groups, replicas, authorizer }: BrokerContext,

@@ -13,6 +13,7 @@ import {
   type FetchOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onEveryTopic, onGroup } from '../../access/access-rule.ts';
+import { offsetsCost } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { checkDistinctPartitions, groupIdOf, memberIdOf, toOffsetPartition } from './group-requests.ts';
@@ -31,6 +32,7 @@ const unsure = ({ message }: Failure): Failure =>
 
 export const fetchOffsets = defineRequest({
   name: 'FetchOffsets',
+  cost: offsetsCost,
   allow: allOf(
     onGroup('describe'),
     onEveryTopic('partitions', 'describe'),

@@ -11,6 +11,7 @@ import {
   type FindCoordinatorResponse,
 } from '@tidemark/messages';
 import { onGroups } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { clientEndpoint } from '../cluster/metadata-responses.ts';
@@ -20,6 +21,7 @@ const CREATION_MS = 5_000;
 
 export const findCoordinator = defineRequest({
   name: 'FindCoordinator',
+  cost: perEntry,
   allow: onGroups('coordinators', 'describe'),
   async handle(
     context: BrokerContext,

@@ -3,6 +3,7 @@
 import type { Generation } from '@tidemark/group';
 import type { HeartbeatRequestOutput, HeartbeatResponse } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkFilterSupport } from './filter-support.ts';
@@ -10,6 +11,7 @@ import { callGroupCoordinator, outcomeError, groupIdOf, instanceIdOf, memberIdOf
 
 export const heartbeat = defineRequest({
   name: 'Heartbeat',
+  cost: perEntry,
   allow: onGroup('read'),
   isKeepAlive: () => true,
   async handle(

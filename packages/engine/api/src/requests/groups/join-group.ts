@@ -8,6 +8,7 @@ import {
   type JoinedMember,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { perItem } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkEmbeddedTopics } from './embedded-topics.ts';
@@ -22,6 +23,7 @@ import {
 
 export const joinGroup = defineRequest({
   name: 'JoinGroup',
+  cost: perItem,
   allow: onGroup('read'),
   async handle(
     context: BrokerContext,

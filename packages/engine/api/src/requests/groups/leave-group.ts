@@ -7,12 +7,14 @@ import {
   type LeftMember,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { callGroupCoordinator, outcomeError, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const leaveGroup = defineRequest({
   name: 'LeaveGroup',
+  cost: perEntry,
   allow: onGroup('read'),
   async handle(
     context: BrokerContext,

@@ -15,6 +15,7 @@ import {
   type TopicGroup,
 } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { groupIdOf } from './group-requests.ts';
@@ -29,6 +30,7 @@ type Reader = Omit<ListedGroup, 'state'>;
 
 export const listTopicGroups = defineRequest({
   name: 'ListTopicGroups',
+  cost: perEntry,
   allow: checkedByHandler,
   async handle(
     context: BrokerContext,

@@ -7,12 +7,14 @@ import {
   type RefreshOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { callGroupCoordinator, groupIdOf, toOffsetPartition, partitionResult } from './group-requests.ts';
 
 export const refreshOffsets = defineRequest({
   name: 'RefreshOffsets',
+  cost: perEntry,
   allow: allOf(onGroup('read'), onTopics('partitions', 'read')),
   async handle(
     context: BrokerContext,

@@ -4,6 +4,7 @@ import { isFailure, type PartitionIndex } from '@tidemark/core';
 import { NO_GENERATION, NO_MEMBER_ID } from '@tidemark/group';
 import { failureDetail, type SeekGroupRequestOutput, type SeekGroupResponse } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkSeek } from '../seek-validation.ts';
@@ -18,6 +19,7 @@ import { checkNoStandaloneConsumers } from './standalone-consumers.ts';
 
 export const seekGroup = defineRequest({
   name: 'SeekGroup',
+  cost: perEntry,
   allow: allOf(onGroup('read'), onTopics('partitions', 'read')),
   async handle(
     context: BrokerContext,

@@ -9,6 +9,7 @@ import {
   type ShareGroupHeartbeatStreamResponse,
   type StreamedHeartbeatResult,
 } from '@tidemark/messages';
+import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { runRequest, type OnDenied } from '../../run-request.ts';
@@ -25,6 +26,7 @@ type Stream = MessageStream<ShareGroupHeartbeatStreamRequestOutput, ShareGroupHe
 
 export const shareGroupHeartbeatStream = defineStream({
   name: 'ShareGroupHeartbeatStream',
+  cost: HANDLER_BYTES,
   open: (context: BrokerContext, stream: Stream, onDenied?: OnDenied): StreamHandler =>
     new HeartbeatStream(context, stream, onDenied),
 });

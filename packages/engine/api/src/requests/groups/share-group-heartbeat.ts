@@ -4,6 +4,7 @@ import { haveBindingsChanged, havePermissionsChanged } from '@tidemark/controlle
 import { NO_PARTITIONS } from '@tidemark/group';
 import type { ShareGroupHeartbeatRequestOutput, ShareGroupHeartbeatResponse } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { perItem } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { changedBoundTopics } from './bound-topics.ts';
@@ -12,6 +13,7 @@ import { memberHeartbeat } from './member-heartbeat.ts';
 
 export const shareGroupHeartbeat = defineRequest({
   name: 'ShareGroupHeartbeat',
+  cost: perItem,
   allow: onGroup('read'),
   isKeepAlive: ({ memberEpoch }: ShareGroupHeartbeatRequestOutput) => memberEpoch > 0,
   async handle(

@@ -3,6 +3,7 @@
 import { type Generation, CONSUMER_PROTOCOL_TYPE } from '@tidemark/group';
 import { failureDetail, type SyncGroupRequestOutput, type SyncGroupResponse } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { perItem } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkEmbeddedTopics } from './embedded-topics.ts';
@@ -10,6 +11,7 @@ import { callGroupCoordinator, groupIdOf, instanceIdOf, memberIdOf } from './gro
 
 export const syncGroup = defineRequest({
   name: 'SyncGroup',
+  cost: perItem,
   allow: onGroup('read'),
   async handle(
     context: BrokerContext,

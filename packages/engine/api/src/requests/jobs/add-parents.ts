@@ -20,6 +20,7 @@ import {
 import { FLOW_LIMITS, isFlowToken, validateJobId } from '@tidemark/record';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { perItem } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -37,6 +38,7 @@ function recordBytes({ parents }: AddParentsRequestOutput): number {
 
 export const addParents = defineRequest({
   name: 'AddParents',
+  cost: perItem,
   allow: checkedByHandler,
   recordBytes,
   async handle(

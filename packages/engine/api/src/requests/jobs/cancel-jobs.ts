@@ -6,6 +6,7 @@ import type { CancelJobsRequestOutput, CancelJobsResponse } from '@tidemark/mess
 import { parseDerivedJobId } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkOffset } from '../partition-validation.ts';
@@ -21,6 +22,7 @@ const OUTCOMES = {
 
 export const cancelJobs = defineRequest({
   name: 'CancelJobs',
+  cost: perEntry,
   allow: onTopics('jobs', 'write', { orOperation: 'delete' }),
   async handle(
     context: BrokerContext,

@@ -10,6 +10,7 @@ import {
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -20,6 +21,7 @@ const MAX_REQUEST_ID_LENGTH = 64;
 
 export const closeDeadLetters = defineRequest({
   name: 'CloseDeadLetters',
+  cost: perEntry,
   allow: onGroup('read'),
   async handle(
     context: BrokerContext,

@@ -4,6 +4,7 @@ import { isFailure, type Failure } from '@tidemark/core';
 import type { PartitionJobCounts } from '@tidemark/delivery';
 import { failureDetail, type CountJobsRequestOutput, type CountJobsResponse } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkJobRequest, JOB_COUNT_TIMEOUT_MS } from './job-requests.ts';
@@ -12,6 +13,7 @@ const ACCEPTED_MS = 1_000;
 
 export const countJobs = defineRequest({
   name: 'CountJobs',
+  cost: perEntry,
   allow: onGroup('describe'),
   async handle(
     context: BrokerContext,

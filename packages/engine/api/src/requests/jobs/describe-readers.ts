@@ -8,6 +8,7 @@ import {
   type DescribeReadersResponse,
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { handlePartitions } from '../partition-validation.ts';
@@ -16,6 +17,7 @@ const MAX_READERS = 1_000;
 
 export const describeReaders = defineRequest({
   name: 'DescribeReaders',
+  cost: perEntry,
   allow: onTopics('partitions', 'describe'),
   async handle(
     { replicas, eventReaders }: BrokerContext,

@@ -8,12 +8,14 @@ import { parseDerivedJobId } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { forEachJob } from './job-id-requests.ts';
 
 export const findJobs = defineRequest({
   name: 'FindJobs',
+  cost: perEntry,
   allow: onTopics('jobs', 'describe'),
   async handle(
     context: BrokerContext,

@@ -13,6 +13,7 @@ import {
 import type { Partition } from '@tidemark/replica';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
@@ -27,6 +28,7 @@ const BARRIER_MS = 2_000;
 
 export const jobEventStream = defineStream({
   name: 'JobEventStream',
+  cost: HANDLER_BYTES,
   open: (context: BrokerContext, stream: Stream): StreamHandler => new JobEventStream(context, stream),
 });
 

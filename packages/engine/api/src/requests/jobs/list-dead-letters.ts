@@ -9,6 +9,7 @@ import {
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -24,6 +25,7 @@ import {
 
 export const listDeadLetters = defineRequest({
   name: 'ListDeadLetters',
+  cost: perEntry,
   allow: onGroup('describe'),
   async handle(
     context: BrokerContext,

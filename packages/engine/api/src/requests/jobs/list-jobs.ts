@@ -12,6 +12,7 @@ import {
 import type { JobState } from '@tidemark/queue';
 import { onGroup } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -29,6 +30,7 @@ const STATES = {
 
 export const listJobs = defineRequest({
   name: 'ListJobs',
+  cost: perEntry,
   allow: onGroup('describe'),
   async handle(
     context: BrokerContext,

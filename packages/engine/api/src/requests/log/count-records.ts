@@ -3,12 +3,14 @@
 import { isFailure } from '@tidemark/core';
 import { failureDetail, type CountRecordsRequestOutput, type CountRecordsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkOffset, handlePartitions } from '../partition-validation.ts';
 
 export const countRecords = defineRequest({
   name: 'CountRecords',
+  cost: perEntry,
   allow: onTopics('partitions', 'describe'),
   async handle(
     { jobs, quotas }: BrokerContext,

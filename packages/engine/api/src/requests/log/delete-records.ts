@@ -7,6 +7,7 @@ import {
   type DeleteRecordsResponse,
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { handlePartitions, checkOffset } from '../partition-validation.ts';
@@ -14,6 +15,7 @@ import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const deleteRecords = defineRequest({
   name: 'DeleteRecords',
+  cost: perEntry,
   allow: onTopics('partitions', 'delete'),
   async handle(context: BrokerContext, request: DeleteRecordsRequestOutput): Promise<DeleteRecordsResponse> {
     const results = await handlePartitions(

@@ -17,6 +17,7 @@ import type {
   SessionPush,
 } from '@tidemark/replica';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
+import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
@@ -37,6 +38,7 @@ type Stream = MessageStream<FetchStreamRequestOutput, Push>;
 
 export const fetchStream = defineStream({
   name: 'FetchStream',
+  cost: HANDLER_BYTES,
   open(context: BrokerContext, stream: Stream): StreamHandler {
     const session = context.replicas.openFetchSession();
     const permission = topicPermission(context, stream.caller, 'read');

@@ -16,6 +16,7 @@ import {
 } from '@tidemark/replica';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { entriesAt } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
@@ -51,6 +52,7 @@ export function checkFetchPartition(
 
 export const fetch = defineRequest({
   name: 'Fetch',
+  cost: entriesAt(1024),
   allow: checkedByHandler,
   handle(context: BrokerContext, request: FetchRequestOutput, call: ApiCall): Promise<FetchResponseData> {
     checkNotNegative('max_wait_ms', request.maxWaitMs);

@@ -10,6 +10,7 @@ import {
 } from '@tidemark/messages';
 import type { TransactionalId } from '@tidemark/transaction';
 import { onTransactionalId } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { callTransactionCoordinator } from '../transactions/transaction-requests.ts';
@@ -25,6 +26,7 @@ const LOADING_BACKOFF_MS = 25;
 
 export const initProducerId = defineRequest({
   name: 'InitProducerId',
+  cost: perEntry,
   allow: {
     ...onTransactionalId('write'),
     ifUnnamed: { kind: 'clusterOrTopic', operation: 'idempotent-write', onTopic: 'write', error: 'error' },

@@ -4,6 +4,7 @@ import { failure, type Failure, isFailure } from '@tidemark/core';
 import { failureDetail, type ListOffsetsRequestOutput, type ListOffsetsResponse } from '@tidemark/messages';
 import type { OffsetQuery } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkEpoch } from '../partition-validation.ts';
@@ -36,6 +37,7 @@ function query(timestampMs: number): OffsetQuery | Failure {
 
 export const listOffsets = defineRequest({
   name: 'ListOffsets',
+  cost: perEntry,
   allow: onTopics('partitions', 'describe'),
   async handle(
     context: BrokerContext,

@@ -8,12 +8,14 @@ import {
   type OffsetForLeaderEpochResponse,
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { handlePartitions, checkEpoch } from '../partition-validation.ts';
 
 export const offsetForLeaderEpoch = defineRequest({
   name: 'OffsetForLeaderEpoch',
+  cost: perEntry,
   allow: onTopics('partitions', 'describe'),
   async handle(
     context: BrokerContext,

@@ -10,6 +10,7 @@ import {
   type ProduceStreamResponseData,
   type ProduceStreamRequestOutput,
 } from '@tidemark/messages';
+import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
@@ -49,6 +50,7 @@ type Stream = MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseDat
 
 export const produceStream = defineStream({
   name: 'ProduceStream',
+  cost: HANDLER_BYTES,
   borrowsBytes: true,
   open: (context: BrokerContext, stream: Stream): StreamHandler => new ProduceStream(context, stream),
 });

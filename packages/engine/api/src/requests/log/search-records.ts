@@ -13,6 +13,7 @@ import type { FoundRecord, PartitionAddress, RecordSearchRequest } from '@tidema
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkOffset } from '../partition-validation.ts';
@@ -26,6 +27,7 @@ const MAX_SELECTORS = 100;
 
 export const searchRecords = defineRequest({
   name: 'SearchRecords',
+  cost: perEntry,
   allow: checkedByHandler,
   async handle(
     context: BrokerContext,

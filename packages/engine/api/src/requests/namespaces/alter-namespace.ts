@@ -10,6 +10,7 @@ import {
 } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
@@ -20,6 +21,7 @@ const MAX_LIMIT = 2 ** 51;
 
 export const alterNamespace = defineRequest({
   name: 'AlterNamespace',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

@@ -8,6 +8,7 @@ import {
 } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { type BrokerContext, isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
@@ -15,6 +16,7 @@ import { NOT_A_BROKER } from './namespace-requests.ts';
 
 export const deleteNamespace = defineRequest({
   name: 'DeleteNamespace',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

@@ -12,6 +12,7 @@ import {
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
 import { namespaceOfCaller } from '../../access/namespace-authorizer.ts';
+import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
@@ -19,6 +20,7 @@ import { anonymousListeners, NOT_A_BROKER } from './namespace-requests.ts';
 
 export const describeNamespaces = defineRequest({
   name: 'DescribeNamespaces',
+  cost: perEntry,
   allow: checkedByHandler,
   async handle(
     context: NodeContext,

@@ -2,6 +2,7 @@
 import { isFailure } from '@tidemark/core';
 import { failureDetail, type UnlockUserRequestOutput, type UnlockUserResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
@@ -9,6 +10,7 @@ import { principalOf } from './namespace-requests.ts';
 
 export const unlockUser = defineRequest({
   name: 'UnlockUser',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

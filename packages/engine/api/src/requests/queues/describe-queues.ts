@@ -9,6 +9,7 @@ import {
   type DescribeQueuesResponse,
 } from '@tidemark/messages';
 import { allOf, allowAuthenticated } from '../../access/access-rule.ts';
+import { perClusterPartition } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { catchUp } from '../linearizable-reads.ts';
@@ -16,6 +17,7 @@ import { onQueue } from './queue-requests.ts';
 
 export const describeQueues = defineRequest({
   name: 'DescribeQueues',
+  cost: perClusterPartition(),
   allow: allOf(
     { ...onQueue('describe'), ifUnnamed: allowAuthenticated },
     {

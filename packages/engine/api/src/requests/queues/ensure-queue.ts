@@ -10,6 +10,7 @@ import { waitForBrokersToApply } from '@tidemark/quorum';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
 import type { Caller } from '../../access/caller.ts';
+import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkBacklogLimit } from '../admin/backlog-limit.ts';
@@ -27,6 +28,7 @@ const GROUP_CHECK_RETRY = {
 
 export const ensureQueue = defineRequest({
   name: 'EnsureQueue',
+  cost: perEntry,
   allow: checkedByHandler,
   async handle(
     context: NodeContext,

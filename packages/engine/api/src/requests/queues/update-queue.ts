@@ -8,6 +8,7 @@ import { queueNotFound } from '@tidemark/controller';
 import { isFailure, MAX_PREFETCHED_MS, type Failure } from '@tidemark/core';
 import { failureDetail, type UpdateQueueRequestOutput, type UpdateQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkBacklogLimit } from '../admin/backlog-limit.ts';
@@ -16,6 +17,7 @@ import { catchUp } from '../linearizable-reads.ts';
 
 export const updateQueue = defineRequest({
   name: 'UpdateQueue',
+  cost: perEntry,
   allow: { kind: 'resource', operation: 'alter-configs', type: 'group', name: 'queue', error: 'error' },
   async handle(
     context: NodeContext,

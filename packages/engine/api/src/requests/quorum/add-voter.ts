@@ -5,6 +5,7 @@ import { failure, type Failure, isFailure, isTopicId, type NodeId } from '@tidem
 import type { AddVoterRequestOutput, AddVoterResponse } from '@tidemark/messages';
 import type { Voter } from '@tidemark/raft';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { requestTimeoutOf } from '../request-timeout.ts';
 import { quorumError } from './controller-hint.ts';
@@ -54,6 +55,7 @@ function checkHost({ metadata: { image, quorum } }: QuorumContext, id: number): 
 
 export const addVoter = defineRequest({
   name: 'AddVoter',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: QuorumContext,

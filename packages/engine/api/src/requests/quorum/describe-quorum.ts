@@ -11,6 +11,7 @@ import type {
 } from '@tidemark/messages';
 import { isSameReplica, type ReplicaKey, type Role } from '@tidemark/raft';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { forwardToController, defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 import { notControllerError } from './controller-hint.ts';
@@ -34,6 +35,7 @@ const NOT_KNOWN = { matchOffset: -1, lag: -1, lastContactMs: -1 } as const;
 
 export const describeQuorum = defineRequest({
   name: 'DescribeQuorum',
+  cost: perEntry,
   allow: onCluster('describe'),
   forwarded: forwardToController,
   async handle(

@@ -5,6 +5,7 @@ import { failure, type Failure, isFailure, type NodeId } from '@tidemark/core';
 import type { RemoveVoterRequestOutput, RemoveVoterResponse, ResponseError } from '@tidemark/messages';
 import type { ReplicaKey } from '@tidemark/raft';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 import { requestTimeoutOf } from '../request-timeout.ts';
@@ -14,6 +15,7 @@ import type { QuorumContext } from './quorum-context.ts';
 
 export const removeVoter = defineRequest({
   name: 'RemoveVoter',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: QuorumContext,

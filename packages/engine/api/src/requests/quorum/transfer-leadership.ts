@@ -4,6 +4,7 @@
 import { failure, isFailure, type NodeId } from '@tidemark/core';
 import type { TransferLeadershipRequestOutput, TransferLeadershipResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { requestTimeoutOf } from '../request-timeout.ts';
 import { quorumError } from './controller-hint.ts';
@@ -11,6 +12,7 @@ import type { QuorumContext } from './quorum-context.ts';
 
 export const transferLeadership = defineRequest({
   name: 'TransferLeadership',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: QuorumContext,

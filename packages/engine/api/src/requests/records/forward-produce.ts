@@ -10,6 +10,7 @@ import type {
   ForwardProduceRequestOutput,
   ForwardProduceResponse,
 } from '@tidemark/messages';
+import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { startProduce } from '../log/produce-partitions.ts';
@@ -23,6 +24,7 @@ type Stream = MessageStream<ForwardProduceRequestOutput, ForwardProduceResponse>
 
 export const forwardProduce = defineStream({
   name: 'ForwardProduce',
+  cost: HANDLER_BYTES,
   borrowsBytes: true,
   open(context: BrokerContext, stream: Stream): StreamHandler {
     // Only brokers may open this stream. Each batch names its own principal, so a client could use it to

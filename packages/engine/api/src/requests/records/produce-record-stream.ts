@@ -10,6 +10,7 @@ import type {
   ProducerStartOutput,
   TopicRecordsOutput,
 } from '@tidemark/messages';
+import { HANDLER_BYTES } from '../../cost.ts';
 import type { ReleaseMemory } from '../../memory/memory-part.ts';
 import { STREAM_BYTES } from '../../memory/stream-memory.ts';
 import type { MessageStream, StreamHandler } from '../../message-stream.ts';
@@ -32,6 +33,7 @@ const WINDOW_BYTES = 4 * 1024 * 1024;
 
 export const produceRecordStream = definePublicStream({
   name: 'ProduceRecordStream',
+  cost: HANDLER_BYTES,
   borrowsBytes: true,
   open: (context: RecordsContext, stream: Stream): StreamHandler => new ProduceRecordStream(context, stream),
   liveness: (first) => first.start?.liveness,

@@ -12,6 +12,7 @@ import {
   type RecordReceipt,
 } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
+import { recordsCost } from '../../cost.ts';
 import { timeLeftMs } from '../../public/call-deadline.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { partitionRecords, type PartitionRecords } from './new-records.ts';
@@ -36,6 +37,7 @@ const UNCONFIRMED = errorDetail(
 
 export const produceRecords = defineRequest({
   name: 'ProduceRecords',
+  cost: recordsCost,
   allow: checkedByHandler,
   recordBytes: ({ records }) => writeMemoryBytes(records),
   async handle(

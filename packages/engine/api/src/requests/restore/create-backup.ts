@@ -3,6 +3,7 @@
 import { isFailure } from '@tidemark/core';
 import type { CreateBackupRequestOutput, CreateBackupResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { onBackupBroker } from './describe-backup.ts';
@@ -10,6 +11,7 @@ import { limitWait } from './restore-topic.ts';
 
 export const createBackup = defineRequest({
   name: 'CreateBackup',
+  cost: perEntry,
   allow: onCluster('alter'),
   handle: (context: NodeContext, request: CreateBackupRequestOutput): Promise<CreateBackupResponse> =>
     onBackupBroker(context, async (backups) => {

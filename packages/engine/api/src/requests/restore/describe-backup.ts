@@ -4,6 +4,7 @@
 import { isFailure, type Failure } from '@tidemark/core';
 import { failureDetail, type DescribeBackupResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type BrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { NOT_A_BROKER } from './restore-topic.ts';
@@ -24,6 +25,7 @@ export async function onBackupBroker<R extends object>(
 
 export const describeBackup = defineRequest({
   name: 'DescribeBackup',
+  cost: perEntry,
   allow: onCluster('describe'),
   handle: (context: NodeContext): Promise<DescribeBackupResponse> =>
     onBackupBroker(context, async (backups) => {

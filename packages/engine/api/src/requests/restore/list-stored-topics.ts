@@ -8,12 +8,14 @@ import {
   type ListStoredTopicsResponse,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { NOT_A_BROKER } from './restore-topic.ts';
 
 export const listStoredTopics = defineRequest({
   name: 'ListStoredTopics',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

@@ -4,6 +4,7 @@
 import { isFailure } from '@tidemark/core';
 import type { PruneBackupsRequestOutput, PruneBackupsResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { onBackupBroker } from './describe-backup.ts';
@@ -11,6 +12,7 @@ import { limitWait } from './restore-topic.ts';
 
 export const pruneBackups = defineRequest({
   name: 'PruneBackups',
+  cost: perEntry,
   allow: onCluster('alter'),
   handle: (context: NodeContext, request: PruneBackupsRequestOutput): Promise<PruneBackupsResponse> =>
     onBackupBroker(context, async (backups) => {

@@ -8,12 +8,14 @@ import {
   type ResolveDoubtfulObjectsResponse,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { limitWait, NOT_A_BROKER } from './restore-topic.ts';
 
 export const resolveDoubtfulObjects = defineRequest({
   name: 'ResolveDoubtfulObjects',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

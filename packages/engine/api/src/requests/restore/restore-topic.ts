@@ -4,6 +4,7 @@
 import { failure, isFailure } from '@tidemark/core';
 import { failureDetail, type RestoreTopicRequestOutput, type RestoreTopicResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
@@ -18,6 +19,7 @@ export const NOT_A_BROKER = failure(
 
 export const restoreTopic = defineRequest({
   name: 'RestoreTopic',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

@@ -4,6 +4,7 @@
 import { isFailure } from '@tidemark/core';
 import type { VerifyBackupRequestOutput, VerifyBackupResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { onBackupBroker } from './describe-backup.ts';
@@ -11,6 +12,7 @@ import { limitWait } from './restore-topic.ts';
 
 export const verifyBackup = defineRequest({
   name: 'VerifyBackup',
+  cost: perEntry,
   allow: onCluster('alter'),
   handle: (context: NodeContext, request: VerifyBackupRequestOutput): Promise<VerifyBackupResponse> =>
     onBackupBroker(context, async (backups) => {

@@ -2,12 +2,14 @@
 
 import type { CancelRecurringRecordsRequestOutput, CancelRecurringRecordsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handleScheduleItems, callScheduleCoordinator, requesterOf } from './schedule-requests.ts';
 
 export const cancelRecurringRecords = defineRequest({
   name: 'CancelRecurringRecords',
+  cost: perEntry,
   allow: onTopics('records', 'write', { orOperation: 'delete' }),
   async handle(
     context: BrokerContext,

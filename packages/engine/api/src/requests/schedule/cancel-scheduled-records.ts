@@ -5,6 +5,7 @@ import { identifyJob } from '@tidemark/delivery';
 import type { CancelScheduledRecordsRequestOutput, CancelScheduledRecordsResponse } from '@tidemark/messages';
 import { decodePayload } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkOffset } from '../partition-validation.ts';
@@ -18,6 +19,7 @@ import {
 
 export const cancelScheduledRecords = defineRequest({
   name: 'CancelScheduledRecords',
+  cost: perEntry,
   allow: onTopics('records', 'write', { orOperation: 'delete' }),
   async handle(
     context: BrokerContext,

@@ -7,6 +7,7 @@ import {
   type ListRecurringRecordsResponse,
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -19,6 +20,7 @@ import {
 
 export const listRecurringRecords = defineRequest({
   name: 'ListRecurringRecords',
+  cost: perEntry,
   allow: onTopics('partitions', 'read'),
   async handle(
     context: BrokerContext,

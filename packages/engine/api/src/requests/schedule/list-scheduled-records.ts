@@ -4,6 +4,7 @@ import { isFailure, type Failure, type Offset } from '@tidemark/core';
 import type { ListScheduledRecordsRequestOutput, ListScheduledRecordsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -19,6 +20,7 @@ const MAX_CONTENT_BYTES = 1_048_576;
 
 export const listScheduledRecords = defineRequest({
   name: 'ListScheduledRecords',
+  cost: perEntry,
   allow: onTopics('partitions', 'read'),
   async handle(
     context: BrokerContext,

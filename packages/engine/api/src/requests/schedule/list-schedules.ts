@@ -8,6 +8,7 @@ import {
   type ListSchedulesResponse,
 } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 
@@ -17,6 +18,7 @@ const limited = (count: number): number => Math.max(0, Math.min(count, MAX_COUNT
 
 export const listSchedules = defineRequest({
   name: 'ListSchedules',
+  cost: perEntry,
   allow: checkedByHandler,
   handle(
     { authorizer, scheduleCoordinator }: BrokerContext,

@@ -6,6 +6,7 @@ import type { PutRecurringRecordsRequestOutput, PutRecurringRecordsResponse } fr
 import { checkScheduledSize, CronSchedule } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
 import { callerAsOwner } from '../../access/owner-policy.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -19,6 +20,7 @@ const recordBytes = ({ records }: PutRecurringRecordsRequestOutput): number =>
 
 export const putRecurringRecords = defineRequest({
   name: 'PutRecurringRecords',
+  cost: perEntry,
   allow: onTopics('records', 'write'),
   recordBytes,
   async handle(

@@ -4,6 +4,7 @@ import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/co
 import type { RescheduleRecordsRequestOutput, RescheduleRecordsResponse } from '@tidemark/messages';
 import { MAX_DELAY_MS } from '@tidemark/record';
 import { onTopics } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkOffset } from '../partition-validation.ts';
@@ -16,6 +17,7 @@ import {
 
 export const rescheduleRecords = defineRequest({
   name: 'RescheduleRecords',
+  cost: perEntry,
   allow: onTopics('records', 'write', { orOperation: 'delete' }),
   async handle(
     context: BrokerContext,

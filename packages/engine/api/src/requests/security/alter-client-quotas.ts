@@ -9,6 +9,7 @@ import {
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
 import { validateIpAddress } from '../../access/ip-address-validation.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
@@ -37,6 +38,7 @@ function alterationOf(
 
 export const alterClientQuotas = defineRequest({
   name: 'AlterClientQuotas',
+  cost: perEntry,
   allow: onCluster('alter-configs'),
   async handle(
     context: NodeContext,

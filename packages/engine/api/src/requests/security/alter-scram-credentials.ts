@@ -10,6 +10,7 @@ import {
   type ScramRotationOutput,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
@@ -45,6 +46,7 @@ const accepted = <T extends object>(wanted: readonly (T | Failure)[]): T[] =>
 
 export const alterScramCredentials = defineRequest({
   name: 'AlterScramCredentials',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

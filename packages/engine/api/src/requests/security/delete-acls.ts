@@ -3,6 +3,7 @@
 import { isFailure } from '@tidemark/core';
 import { failureDetail, type DeleteAclsRequestOutput, type DeleteAclsResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { aclsCost } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
@@ -10,6 +11,7 @@ import { parseAclFilter } from './acl-filter.ts';
 
 export const deleteAcls = defineRequest({
   name: 'DeleteAcls',
+  cost: aclsCost,
   allow: onCluster('alter'),
   async handle(
     context: NodeContext,

@@ -4,6 +4,7 @@ import { matchesAclFilter, type AclBinding } from '@tidemark/controller';
 import { isFailure } from '@tidemark/core';
 import { failureDetail, type DescribeAclsRequestOutput, type DescribeAclsResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { aclsCost } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
@@ -11,6 +12,7 @@ import { parseAclFilter } from './acl-filter.ts';
 
 export const describeAcls = defineRequest({
   name: 'DescribeAcls',
+  cost: aclsCost,
   allow: onCluster('describe'),
   async handle(context: NodeContext, request: DescribeAclsRequestOutput): Promise<DescribeAclsResponse> {
     const filter = parseAclFilter(request.filter);

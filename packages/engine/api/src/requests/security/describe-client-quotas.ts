@@ -3,12 +3,14 @@
 import { quotaEntity, type QuotaEntity } from '@tidemark/controller';
 import type { DescribeClientQuotasResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 
 export const describeClientQuotas = defineRequest({
   name: 'DescribeClientQuotas',
+  cost: perEntry,
   allow: onCluster('describe-configs'),
   async handle(context: NodeContext): Promise<DescribeClientQuotasResponse> {
     const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs: 0 });

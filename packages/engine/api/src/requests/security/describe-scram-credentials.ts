@@ -7,12 +7,14 @@ import {
   type DescribeScramCredentialsResponse,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 
 export const describeScramCredentials = defineRequest({
   name: 'DescribeScramCredentials',
+  cost: perEntry,
   allow: onCluster('describe'),
   async handle(
     context: NodeContext,

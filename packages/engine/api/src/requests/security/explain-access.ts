@@ -8,6 +8,7 @@ import {
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
 import { aclAuthorizerOf } from '../../access/authorizer.ts';
+import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
@@ -15,6 +16,7 @@ import { parseAclFilter } from './acl-filter.ts';
 
 export const explainAccess = defineRequest({
   name: 'ExplainAccess',
+  cost: perEntry,
   allow: onCluster('describe'),
   async handle(
     context: NodeContext,

@@ -16,6 +16,7 @@ import { utf8Bytes } from '@tidemark/record';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { entriesAt } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -65,6 +66,7 @@ const TYPES: ReadonlyMap<ShareAcknowledgeTypeOutput, AcknowledgeType> = new Map(
 
 export const shareAcknowledge = defineRequest({
   name: 'ShareAcknowledge',
+  cost: entriesAt(1024),
   allow: onGroup('read'),
   isKeepAlive: onlyRenews,
   async handle(

@@ -11,6 +11,7 @@ import type { DescribedRecordState } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkOffset, checkPartitionCount } from '../partition-validation.ts';
@@ -33,6 +34,7 @@ const STATES: Readonly<Record<DescribedRecordState, ShareRecordState>> = {
 
 export const shareDescribeRecords = defineRequest({
   name: 'ShareDescribeRecords',
+  cost: perEntry,
   allow: onGroup('describe'),
   async handle(
     context: BrokerContext,

@@ -12,6 +12,7 @@ import {
 import { onGroup } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { entriesAt } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -28,6 +29,7 @@ const DEFAULT_RECORDS = 500;
 
 export const shareFetch = defineRequest({
   name: 'ShareFetch',
+  cost: entriesAt(1024),
   allow: onGroup('read'),
   async handle(
     context: BrokerContext,

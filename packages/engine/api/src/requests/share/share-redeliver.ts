@@ -6,6 +6,7 @@ import type { ShareRedeliverRequestOutput, ShareRedeliverResponse } from '@tidem
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkOffset, checkPartitionCount } from '../partition-validation.ts';
@@ -25,6 +26,7 @@ const MAX_OFFSETS = 5_000;
 
 export const shareRedeliver = defineRequest({
   name: 'ShareRedeliver',
+  cost: perEntry,
   allow: onGroup('read'),
   async handle(
     context: BrokerContext,

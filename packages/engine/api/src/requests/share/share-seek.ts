@@ -6,6 +6,7 @@ import type { ShareSeek } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkPartitionCount, handlePartitions } from '../partition-validation.ts';
@@ -15,6 +16,7 @@ import { toSharePartitionResponse } from './share-requests.ts';
 
 export const shareSeek = defineRequest({
   name: 'ShareSeek',
+  cost: perEntry,
   allow: onGroup('read'),
   async handle(
     context: BrokerContext,

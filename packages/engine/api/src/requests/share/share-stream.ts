@@ -11,6 +11,7 @@ import {
   type ShareStreamResponseData,
   type ShareStreamRequestOutput,
 } from '@tidemark/messages';
+import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { runRequest, type OnDenied } from '../../run-request.ts';
@@ -36,6 +37,7 @@ type Stream = MessageStream<ShareStreamRequestOutput, ShareStreamResponseData>;
 
 export const shareStream = defineStream({
   name: 'ShareStream',
+  cost: HANDLER_BYTES,
   open: (context: BrokerContext, stream: Stream, onDenied?: OnDenied): StreamHandler =>
     new ShareStream(context, stream, onDenied),
 });

@@ -8,12 +8,14 @@ import {
   type AddOffsetsToTxnResponse,
 } from '@tidemark/messages';
 import { onTransactionalId, allOf, onGroup } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { callTransactionCoordinator, offsetsPartition, producerOf } from './transaction-requests.ts';
 
 export const addOffsetsToTxn = defineRequest({
   name: 'AddOffsetsToTxn',
+  cost: perEntry,
   allow: allOf(onTransactionalId('write'), onGroup('read')),
   async handle(
     context: BrokerContext,

@@ -4,6 +4,7 @@
 import { errorTable, type Failure, type PartitionIndex } from '@tidemark/core';
 import { failureDetail, type ResponseError } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { producerOf } from './transaction-requests.ts';
@@ -24,6 +25,7 @@ export interface AddedPartitions {
 
 export const addPartitionsAsBroker = defineRequest({
   name: 'AddPartitionsToTxn',
+  cost: perEntry,
   allow: onCluster('cluster-action'),
   async handle(context: BrokerContext, { transactions }: { readonly transactions: readonly Transaction[] }) {
     return { transactions: await Promise.all(transactions.map((each) => resultsOf(context, each))) };

@@ -10,12 +10,14 @@ import {
 } from '@tidemark/messages';
 import { findTopicIn } from '@tidemark/replica';
 import { onTopics, allOf, onTransactionalId } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { callTransactionCoordinator, producerOf } from './transaction-requests.ts';
 
 export const addPartitionsToTxn = defineRequest({
   name: 'AddPartitionsToTxn',
+  cost: perEntry,
   allow: allOf(onTransactionalId('write'), onTopics('partitions', 'write')),
   async handle(
     context: BrokerContext,

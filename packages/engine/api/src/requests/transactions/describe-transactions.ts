@@ -9,6 +9,7 @@ import {
 } from '@tidemark/messages';
 import { listPartitions, type TransactionalId } from '@tidemark/transaction';
 import { onTransactionalIds } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkDuplicates } from '../duplicate-limit.ts';
@@ -16,6 +17,7 @@ import { preparedTimestampField } from './transaction-requests.ts';
 
 export const describeTransactions = defineRequest({
   name: 'DescribeTransactions',
+  cost: perEntry,
   allow: onTransactionalIds('transactions', 'describe'),
   handle(
     { transactions, authorizer }: BrokerContext,

@@ -3,12 +3,14 @@
 
 import { failureDetail, type EndTxnRequestOutput, type EndTxnResponse } from '@tidemark/messages';
 import { onTransactionalId } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { callTransactionCoordinator, producerOf, toTransactionVersion } from './transaction-requests.ts';
 
 export const endTxn = defineRequest({
   name: 'EndTxn',
+  cost: perEntry,
   allow: onTransactionalId('write'),
   async handle(context: BrokerContext, request: EndTxnRequestOutput, call: ApiCall): Promise<EndTxnResponse> {
     const response = await callTransactionCoordinator<'endTransaction'>(context, call, {

@@ -10,6 +10,7 @@ import {
   type TransactionCoordinator,
 } from '@tidemark/messages';
 import { onTransactionalIds } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { clientEndpoint } from '../cluster/metadata-responses.ts';
@@ -17,6 +18,7 @@ import { TOPIC_CREATION_TIMEOUT_MS } from './transaction-requests.ts';
 
 export const findTransactionCoordinators = defineRequest({
   name: 'FindTransactionCoordinators',
+  cost: perEntry,
   allow: onTransactionalIds('coordinators', 'describe'),
   async handle(
     context: BrokerContext,

@@ -4,11 +4,13 @@
 
 import type { NotifyConsumerRequestOutput, NotifyConsumerResponse } from '@tidemark/messages';
 import { allOf, onGroup, onEveryTopic } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
 export const notifyConsumer = defineRequest({
   name: 'NotifyConsumer',
+  cost: perEntry,
   allow: allOf(onGroup('read'), onEveryTopic('offsets', 'read')),
   handle(
     { metadata, publicCalls }: BrokerContext,

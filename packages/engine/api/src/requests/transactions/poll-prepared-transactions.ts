@@ -8,6 +8,7 @@ import {
   type PollPreparedTransactionsResponse,
 } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 
@@ -19,6 +20,7 @@ const MAX_CHECK_BACKS = 100;
 
 export const pollPreparedTransactions = defineRequest({
   name: 'PollPreparedTransactions',
+  cost: perEntry,
   allow: checkedByHandler,
   handle(
     { transactions, authorizer }: BrokerContext,

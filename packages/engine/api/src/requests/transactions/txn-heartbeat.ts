@@ -2,12 +2,14 @@
 
 import { failureDetail, type TxnHeartbeatRequestOutput, type TxnHeartbeatResponse } from '@tidemark/messages';
 import { onTransactionalId } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { callTransactionCoordinator, producerOf } from './transaction-requests.ts';
 
 export const txnHeartbeat = defineRequest({
   name: 'TxnHeartbeat',
+  cost: perEntry,
   allow: onTransactionalId('write'),
   isKeepAlive: () => true,
   async handle(

@@ -9,6 +9,7 @@ import {
   type TxnOffsetCommitResponse,
 } from '@tidemark/messages';
 import { onTopics, allOf, onGroup, onTransactionalId } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import {
@@ -24,6 +25,7 @@ import { offsetsPartition, producerOf, toTransactionVersion } from './transactio
 
 export const txnOffsetCommit = defineRequest({
   name: 'TxnOffsetCommit',
+  cost: perEntry,
   allow: allOf(onTransactionalId('write'), onGroup('read'), onTopics('offsets', 'read')),
   async handle(
     context: BrokerContext,

@@ -11,6 +11,7 @@ import {
 } from '@tidemark/core';
 import { failureDetail } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
@@ -32,6 +33,7 @@ const MAX_PARTITIONS = 100;
 /** `errors` has an entry for each marker, which is undefined if it was written. */
 export const writeTxnMarkers = defineRequest({
   name: 'WriteTxnMarkers',
+  cost: perEntry,
   allow: onCluster('alter'),
   async handle(context: BrokerContext, { markers }: { readonly markers: readonly Marker[] }) {
     const tooMany =
