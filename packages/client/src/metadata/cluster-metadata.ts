@@ -17,7 +17,7 @@ import {
   type TopicInfo,
   type TopicPartition,
 } from './cluster-info.ts';
-import { MetadataWatch } from './metadata-watch.ts';
+import { MetadataWatch, type MetadataScope } from './metadata-watch.ts';
 import {
   TopicMetadataCache,
   type ResponsePartition,
@@ -109,9 +109,9 @@ export class ClusterMetadata {
       nextAddress: () => this.anyAddress(),
       addressCount: () => this.#addresses.trusted.length,
       topics: () => this.#tracked.names,
-      onMetadata: (metadata, all) => {
+      onMetadata: (metadata, scope) => {
         this.#watchedOffset = metadata.metadataOffset;
-        this.#learn(metadata, all);
+        this.#learn(metadata, scope);
       },
     });
     this.#tracked.keep(() => [...this.#waiters].map(({ topic }) => topic));
@@ -582,10 +582,10 @@ export class ClusterMetadata {
     // once, so it would not repair the overwritten metadata.
     const isOutdated = this.#watch.covers(all) && response.metadataOffset < this.#watchedOffset;
     if (isOutdated) this.#settleWaiters();
-    else this.#learn(response, all);
+    else this.#learn(response, all ? 'all' : 'tracked');
   }
 
-  #learn(response: MetadataResponse, all: boolean): void {
+  #learn(response: MetadataResponse, scope: MetadataScope): void {
     this.#clusterId = response.clusterId;
     this.#controllerId = response.controllerId;
     this.#addresses.learn(response.brokers);
@@ -593,11 +593,13 @@ export class ClusterMetadata {
     // which they cannot outlive.
     if (!this.#options.connections.isMonitored(this.#options.bootstrap[0]!)) this.#addresses.share();
     for (const topic of response.topics) {
-      // Skip topics that were forgotten during the request. They are no longer refreshed, so their leaders
+      // A topic that was forgotten during the request is skipped. It is no longer refreshed, so its leaders
       // would become stale.
-      if (all || this.#tracked.has(topic.name)) this.#topics.learn(topic);
+      if (scope === 'all' || this.#tracked.has(topic.name)) this.#topics.learn(topic);
+      else if (scope === 'changed' && topic.error === null) this.#topics.learn(topic);
+      else if (scope === 'changed') this.#topics.forget(topic.name);
     }
-    if (all) {
+    if (scope === 'all') {
       const present = new Set(response.topics.map(({ name }) => name));
       this.#topics.keepOnly(present);
       for (const { topic } of this.#waiters) if (!present.has(topic)) this.#topics.markUnknown(topic);

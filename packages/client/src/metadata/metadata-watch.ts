@@ -11,6 +11,12 @@ type WatchRequest = RequestOf<typeof clusterService.WatchMetadata>;
 type WatchResponse = ResponseOf<typeof clusterService.WatchMetadata>;
 export type WatchedMetadata = NonNullable<WatchResponse['metadata']>;
 
+/**
+ * What a response lists: `all` topics of the cluster, the `changed` ones among them, or some of the `tracked`
+ * topics.
+ */
+export type MetadataScope = 'all' | 'changed' | 'tracked';
+
 export interface MetadataWatchOptions {
   /** Opens the stream to a broker. Returns undefined if the client is closed. */
   readonly open: (
@@ -24,11 +30,8 @@ export interface MetadataWatchOptions {
   /** Number of known addresses. */
   readonly addressCount: () => number;
   readonly topics: () => readonly string[];
-  /**
-   * Receives each update. If `all` is true, the metadata contains all topics; otherwise it contains only new
-   * or changed topics.
-   */
-  readonly onMetadata: (metadata: WatchedMetadata, all: boolean) => void;
+  /** Receives each update. */
+  readonly onMetadata: (metadata: WatchedMetadata, scope: MetadataScope) => void;
 }
 
 /**
@@ -164,14 +167,14 @@ export class MetadataWatch {
     };
     stream.on('error', ended);
     stream.on('end', ended);
-    stream.on('data', ({ metadata }: WatchResponse) => {
+    stream.on('data', ({ metadata, onlyChanges }: WatchResponse) => {
       if (stream !== this.#stream || metadata === null) return;
       if (!this.#live) {
         this.#live = true;
         this.#failures = 0;
         this.#endLater();
       }
-      onMetadata(metadata, all);
+      onMetadata(metadata, !all ? 'tracked' : onlyChanges ? 'changed' : 'all');
     });
     stream.write(all ? { allTopics: true } : { topics: topics().map((name) => ({ name })) });
     this.#timer = setResponseTimer(clock, FIRST_RESPONSE_MS, watchDownload(stream), ended);

@@ -219,4 +219,22 @@ describe('GetMetadata', () => {
     expect(await next()).to.deep.equal(['second']);
     stream.cancel();
   });
+
+  it('WatchMetadata of all topics lists them once, and then only those that change', async () => {
+    await broker.createTopic('old');
+    const { path, requestSerialize, responseDeserialize } = clusterService.WatchMetadata;
+    const request = { allTopics: true };
+    const call = broker.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, request);
+    const stream = new TestStream<never, WatchMetadataResponseOutput>(call);
+    const next = async (): Promise<unknown> => {
+      const { metadata, onlyChanges } = (await stream.next())!;
+      return [onlyChanges, ...metadata!.topics.map(({ name, error }) => `${name} ${error?.name ?? 'OK'}`)];
+    };
+    expect(await next()).to.deep.equal([false, 'old OK']);
+    await broker.createTopic('new');
+    expect(await next()).to.deep.equal([true, 'new OK']);
+    await broker.call(adminService.DeleteTopics, { topics: [{ name: 'old' }] });
+    expect(await next()).to.deep.equal([true, 'old UNKNOWN_TOPIC_OR_PARTITION']);
+    stream.cancel();
+  });
 });

@@ -6257,10 +6257,12 @@ export interface WatchMetadataRequestOutput {
 
 export interface WatchMetadataResponse {
   'metadata'?: (GetMetadataResponse | null);
+  'onlyChanges'?: (boolean);
 }
 
 export interface WatchMetadataResponseOutput {
   'metadata': (GetMetadataResponseOutput | null);
+  'onlyChanges': (boolean);
 }
 
 export const Acks = {

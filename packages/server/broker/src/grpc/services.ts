@@ -20,7 +20,7 @@ import { invariant } from '@tidemark/core';
 import * as gateway from '@tidemark/gateway';
 import {
   adminService,
-  clusterService,
+  type clusterService,
   groupService,
   withDecodeLimits,
   healthHandlers,
@@ -33,6 +33,7 @@ import {
   type recordService,
   securityService,
   reflectionHandlers,
+  serverClusterService,
   serverLogService,
   serverQueueService,
   serverRecordService,
@@ -66,7 +67,7 @@ const BROKER_SERVICES: ReadonlySet<string> = new Set([
 
 const definitions = {
   'tidemark.internal.v1.AdminService': (entries) => withDecodeLimits(adminService, { entries }),
-  'tidemark.internal.v1.ClusterService': (entries) => withDecodeLimits(clusterService, { entries }),
+  'tidemark.internal.v1.ClusterService': serverClusterService,
   [ADMIN_SERVICE]: (entries) => withDecodeLimits(publicAdminService, { entries }),
   [GROUP_SERVICE]: (entries) => withDecodeLimits(groupService, { entries }),
   [LOG_SERVICE]: serverLogService,

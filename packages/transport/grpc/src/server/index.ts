@@ -1,4 +1,5 @@
 export * from './call-server.ts';
+export * from './cluster-service.ts';
 export * from './grpc-status.ts';
 export * from './fetch-codec.ts';
 export * from './forward-codec.ts';

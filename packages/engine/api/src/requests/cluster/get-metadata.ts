@@ -12,7 +12,7 @@ import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
 import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
-import { metadataResponse } from './metadata-responses.ts';
+import { describeAllTopics, describeNamedTopics, metadataResponse } from './metadata-responses.ts';
 
 export const getMetadata = defineRequest({
   name: 'GetMetadata',
@@ -24,7 +24,10 @@ export const getMetadata = defineRequest({
     call: ApiCall,
   ): Promise<GetMetadataResponse> {
     if (!request.skipTopicCreation) await autoCreateTopics(context, request.topics, call);
-    return metadataResponse(context, request, topicPermission(context, call.caller, 'describe'));
+    const topics = request.allTopics
+      ? describeAllTopics(context, call.caller)
+      : describeNamedTopics(context, request.topics, topicPermission(context, call.caller, 'describe'));
+    return metadataResponse(context, topics);
   },
 });
 

@@ -2,7 +2,7 @@
 
 import { listenerKind } from '@tidemark/config';
 import type { BrokerImage, Endpoint, MetadataImage, TopicImage } from '@tidemark/controller';
-import { type BrokerId, type Failure, isFailure, isInternalTopic } from '@tidemark/core';
+import { type Failure, isFailure } from '@tidemark/core';
 import {
   failureDetail,
   type Broker,
@@ -11,14 +11,11 @@ import {
   type TopicRefOutput,
 } from '@tidemark/messages';
 import { findTopicIn } from '@tidemark/replica';
+import type { Caller } from '../../access/caller.ts';
 import type { TopicPermission } from '../../access/topic-permission.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { checkTopicId, checkTopicName } from '../partition-validation.ts';
-
-export interface MetadataQuery {
-  readonly topics: readonly TopicRefOutput[];
-  readonly allTopics: boolean;
-}
+import { sortedTopics, topicMetadata } from './topic-metadata.ts';
 
 /**
  * Placeholder address for a single node that has no PEER listener. Only clients inside the node's own process
@@ -53,29 +50,6 @@ export function describeBrokers(context: { readonly listenerName: string }, imag
   return image.brokers().map((broker) => brokerResponse(broker, context.listenerName));
 }
 
-function topicResponse(image: MetadataImage, topic: TopicImage): TopicMetadata {
-  const offline = (id: BrokerId): boolean => image.broker(id)?.fenced ?? true;
-  return {
-    name: topic.name,
-    topicId: topic.id,
-    internal: isInternalTopic(topic.name),
-    partitions: topic.partitions.map((partition) => ({
-      partition: partition.partition,
-      leaderId: partition.leader,
-      leaderEpoch: partition.leaderEpoch,
-      partitionEpoch: partition.partitionEpoch,
-      replicas: [...partition.replicas],
-      inSyncReplicas: [...partition.isr],
-      offlineReplicas: partition.replicas.filter(offline),
-      eligibleLeaderReplicas: [...partition.elr],
-      lastKnownLeaderReplicas: [...partition.lastKnownElr],
-      addingReplicas: [...partition.addingReplicas],
-      removingReplicas: [...partition.removingReplicas],
-      recovering: partition.leaderRecoveryState === 'recovering',
-    })),
-  };
-}
-
 function findTopic(context: NodeContext, reference: TopicRefOutput): TopicImage | Failure {
   const name = reference.name === '' ? undefined : checkTopicName(reference.name);
   if (isFailure(name)) return name;
@@ -101,22 +75,31 @@ export function describeTopic(
   const topic = permission({ topic: name, topicId }) ?? findTopic(context, reference);
   return isFailure(topic)
     ? { name, topicId, error: failureDetail(topic) }
-    : topicResponse(context.metadata.image, topic);
+    : topicMetadata(context.metadata.image, topic);
 }
 
-/** Omits topics that the client may not describe. If such a topic is requested by name, it gets an error. */
-export function metadataResponse(
-  context: NodeContext,
-  query: MetadataQuery,
-  permission: TopicPermission,
-): GetMetadataResponse {
+/** Returns the topics that the caller may describe, ordered by name. */
+export function describeAllTopics(context: NodeContext, caller: Caller): TopicMetadata[] {
   const { image } = context.metadata;
-  const topics = query.allTopics
-    ? [...image.topics()]
-        .filter(({ name }) => permission({ topic: name, topicId: '' }) === undefined)
-        .sort((a, b) => (a.name < b.name ? -1 : 1))
-        .map((topic) => topicResponse(image, topic))
-    : distinct(query.topics).map((reference) => describeTopic(context, reference, permission));
+  return sortedTopics(image)
+    .filter(({ name }) => mayDescribe(context, caller, name))
+    .map((topic) => topicMetadata(image, topic));
+}
+
+export const mayDescribe = ({ authorizer }: NodeContext, caller: Caller, topic: string): boolean =>
+  !authorizer.restricts(caller) || authorizer.allows(caller, 'describe', 'topic', topic);
+
+/** Describes each topic once. A topic that the caller may not describe gets an error. */
+export function describeNamedTopics(
+  context: NodeContext,
+  topics: readonly TopicRefOutput[],
+  permission: TopicPermission,
+): TopicMetadata[] {
+  return distinct(topics).map((reference) => describeTopic(context, reference, permission));
+}
+
+export function metadataResponse(context: NodeContext, topics: TopicMetadata[]): GetMetadataResponse {
+  const { image } = context.metadata;
   return {
     clusterId: context.clusterId,
     nodeId: context.self,
