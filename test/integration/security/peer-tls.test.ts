@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { WorkScheduler } from '@tidemark/async';
 import { MetadataImage } from '@tidemark/controller';
 import { pino } from 'pino';
 import type { NodeId, PeerEndpoint } from '@tidemark/core';
@@ -62,6 +63,7 @@ describe('the network between nodes with TLS', () => {
     const shared = {
       config,
       clock: new NodeClock(),
+      scheduler: new WorkScheduler(new NodeClock()),
       log: pino({ level: 'warn' }, { write: (line: string) => void log.push(line) }),
       metrics: new SecurityMetrics(),
     };

@@ -1,7 +1,7 @@
 // What request handlers know of their node: its running parts, and the ports through which they log and
 // measure. Handlers use no module-level state. The protocol adapters add a listener name for each listener.
 
-import type { NodeMemory } from '@tidemark/async';
+import type { NodeMemory, WorkScheduler } from '@tidemark/async';
 import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { BrokerId, Clock } from '@tidemark/core';
 import type { BrokerServices, DiskStatus } from '@tidemark/node';
@@ -33,6 +33,8 @@ export interface NodeContext {
   /** The node's static configuration: file, environment, flags. Dynamic overrides are in the metadata. */
   readonly config: BrokerConfig;
   readonly clock: Clock;
+  /** Starts the work of clients. Handlers use it to spread long work over turns of the event loop. */
+  readonly scheduler: WorkScheduler;
   readonly metadata: MetadataNode;
   /** Undefined on a node without the broker role. */
   readonly replicas: ReplicaManager | undefined;

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import {
   ANONYMOUS_CALLER,
   definePublicStream,
+  flowOf,
   PublicCalls,
   STREAM_BYTES,
   StreamMemory,
@@ -9,7 +10,7 @@ import {
   type MessageStream,
   type PublicStreamContext,
 } from '@tidemark/api';
-import { NodeMemory } from '@tidemark/async';
+import { NodeMemory, WorkScheduler } from '@tidemark/async';
 import type { Heartbeat, LivenessOutput } from '@tidemark/messages';
 import { SimClock } from '@tidemark/simulation';
 
@@ -51,11 +52,13 @@ class FakeTransport implements Stream {
 describe('a public stream', () => {
   let clock: SimClock;
   let publicCalls: PublicCalls;
+  let scheduler: WorkScheduler;
   let streamMemory: StreamMemory;
   let isolate: () => void;
 
   beforeEach(() => {
     clock = new SimClock();
+    scheduler = new WorkScheduler(clock);
     const replicas = {
       isIsolated: false,
       onIsolated(listener: () => void) {
@@ -74,21 +77,19 @@ describe('a public stream', () => {
     const transport = new FakeTransport();
     const received: Message[] = [];
     let stream!: Stream;
-    let isStarted = false;
     definePublicStream({
       name: 'Test',
       cost: 0,
       liveness: (first) => first.liveness,
       open: (_context: PublicStreamContext, opened: Stream) => {
         stream = opened;
-        isStarted = true;
         opened.onMessage((message) => received.push(message));
         return { drain: () => drained };
       },
-    }).open({ clock, publicCalls, streamMemory }, transport);
+    }).open({ clock, publicCalls, scheduler, streamMemory }, transport);
     const start = (heartbeatIntervalMs: number, clientTimeoutMs: number): void =>
       transport.receive({ kind: 'data', liveness: { heartbeatIntervalMs, clientTimeoutMs } });
-    return { transport, stream, received, start, isStarted: () => isStarted };
+    return { transport, stream, received, start };
   }
 
   it('gives way to others while it has sent no request', async () => {
@@ -157,18 +158,12 @@ describe('a public stream', () => {
     expect(transport.status).to.contain('send the first request');
   });
 
-  it('starts in a later turn if many are opened at once, unless it has ended by then', async () => {
-    streamMemory = new StreamMemory(clock, 2 ** 24, () => undefined);
-    const all = Array.from({ length: 10 }, () => open());
-    const countStarted = (): number => {
-      return all.filter(({ isStarted }) => isStarted()).length;
-    };
-    expect(countStarted()).to.equal(4);
-    await clock.advance(1);
-    expect(countStarted()).to.equal(8);
-    isolate();
-    await clock.advance(1);
-    expect(countStarted()).to.equal(8);
+  it('uses up the turn of the event loop with a few starts, although their work comes later', () => {
+    const mayStart = (): boolean => scheduler.mayStart(flowOf(ANONYMOUS_CALLER), 'new');
+    for (let count = 0; count < 3; count++) open();
+    expect(mayStart()).to.equal(true);
+    open();
+    expect(mayStart()).to.equal(false);
   });
 
   it('rejects times that it cannot honor', () => {

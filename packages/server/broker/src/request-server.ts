@@ -56,15 +56,25 @@ export interface ServingNode extends Pick<OpenNode, 'self' | 'clusterId' | 'code
 /** The parts of the process that request handlers need. */
 export type ServingProcess = Pick<
   ProcessContext,
-  'config' | 'clock' | 'tracing' | 'log' | 'metrics' | 'onFatal' | 'logDirSpace' | 'listenerInspector'
+  | 'config'
+  | 'clock'
+  | 'scheduler'
+  | 'tracing'
+  | 'log'
+  | 'metrics'
+  | 'onFatal'
+  | 'logDirSpace'
+  | 'listenerInspector'
 > & {
   /** Carries gRPC calls between nodes. It may be omitted only if the server offers no gRPC services. */
   readonly peerCalls?: GatewayPeers;
 };
 
 /** How the gateway reaches the nodes of the cluster, and serves the gateways of the others. */
-export type GatewayPeers = Pick<PeerCalls, 'access' | 'defer' | 'reconnect' | 'serve'> &
-  Pick<LocalNode, 'observeCall'>;
+export type GatewayPeers = Pick<PeerCalls, 'access' | 'reconnect' | 'serve'> & Pick<LocalNode, 'observeCall'>;
+
+/** The rounds serve the streams of all clients, and their callbacks must stay in order. */
+const SEND_ROUNDS = { owner: '', lane: SendRounds };
 
 export class RequestServer {
   readonly context: ServerContext;
@@ -84,7 +94,7 @@ export class RequestServer {
     const gateway = {
       connect: (caller: Caller) => this.#connect(caller),
       brokerCount: () => node.metadata.image.brokers().length,
-      rounds: new SendRounds(process.clock, (work) => this.#peerCalls!.defer(work)),
+      rounds: new SendRounds(process.clock, (work) => process.scheduler.enqueue(SEND_ROUNDS, 'begun', work)),
       fetches: new SharedFetches(),
       commits: new CommitPacer(process.clock),
     };
@@ -123,7 +133,6 @@ export class RequestServer {
       context: { ...this.context, listenerName: 'PEER', listenerKind: 'PEER' },
       methods: servedMethods(),
       onDenied: this.security.deniedLog(),
-      defer: this.#peerCalls.defer,
       observeCall: this.#peerCalls.observeCall,
     };
     return {

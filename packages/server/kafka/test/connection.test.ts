@@ -9,7 +9,6 @@ import { ReceiveMemory } from '@tidemark/net';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
-import { LargeRequestScheduler } from '../src/server/large-request-scheduler.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { SocketStream } from '../src/server/socket-stream.ts';
 import { framed } from './raw-client.ts';
@@ -32,7 +31,6 @@ describe('a Kafka connection', () => {
       } as unknown as BrokerContext,
       maxRequestBytes: 1_000_000,
       heapBytes: 0,
-      scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       onDenied: () => undefined,

@@ -11,7 +11,6 @@ import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import { FrameDecoder } from '../src/server/frame-decoder.ts';
-import { LargeRequestScheduler } from '../src/server/large-request-scheduler.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { SocketStream } from '../src/server/socket-stream.ts';
 import type { Api } from '../src/wire/api.ts';
@@ -88,7 +87,6 @@ export class KafkaClient {
       received: new ReceiveMemory(MAX_BYTES),
       fetchSessions: new FetchSessionCache(1),
       shareSessions: new ShareSessionCache(),
-      scheduler: new LargeRequestScheduler(),
     });
     return client;
   }

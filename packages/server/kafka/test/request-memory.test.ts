@@ -12,7 +12,6 @@ import { handlers } from '../src/requests/index.ts';
 import type { OutgoingMessage } from '../src/server/byte-stream.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
-import { LargeRequestScheduler } from '../src/server/large-request-scheduler.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import type { ResponseOf } from '../src/wire/api.ts';
 import { responseHeader } from '../src/wire/header.ts';
@@ -65,7 +64,6 @@ describe('the memory of waiting Kafka requests', () => {
       sasl: undefined,
       maxRequestBytes: 2_000_000,
       heapBytes: 1024 ** 3,
-      scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       onDenied: ignore,

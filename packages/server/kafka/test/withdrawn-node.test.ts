@@ -15,7 +15,6 @@ import { metadata } from '../src/requests/metadata.ts';
 import { produce } from '../src/requests/produce.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
-import { LargeRequestScheduler } from '../src/server/large-request-scheduler.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { encoded } from './raw-client.ts';
 
@@ -28,6 +27,7 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
       memory: new NodeMemory({} as never, { heapBytes: Infinity, bufferBytes: Infinity }),
       metadata: { image: { partitionCount: 0, parts: { features: new Map() } } },
       disk: { isWithdrawn: true },
+      scheduler: { mayStart: () => true },
     };
     new Connection({
       stream: {
@@ -46,7 +46,6 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
       sasl: undefined,
       maxRequestBytes: 1_000_000,
       heapBytes: 0,
-      scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       onDenied: ignore,

@@ -19,7 +19,6 @@ import { expect } from 'chai';
 import { Channel, healthService } from '@tidemark/grpc';
 import { ConnectorCredentials } from '../src/grpc-internals/connector-credentials.ts';
 import { asBuffer } from '../src/grpc-internals/copied-message.ts';
-import { dropDistantDeadlines } from '../src/grpc-internals/distant-deadlines.ts';
 import { allowPreframedMessages, type FramingMessage } from '../src/grpc-internals/preframed-messages.ts';
 import {
   baseCallOfHandler,
@@ -28,7 +27,7 @@ import {
   resetCall,
   type BaseCall,
 } from '../src/grpc-internals/server-call.ts';
-import { onServerSession } from '../src/grpc-internals/server-sessions.ts';
+import { onServerSession, takeOverStreams } from '../src/grpc-internals/server-sessions.ts';
 import { selfSigned } from './self-signed.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
@@ -104,16 +103,26 @@ describe('grpc-js internals', () => {
     await once(stream.end(), 'end');
   });
 
-  it('distant-deadlines.ts: a listener of the session can remove the timeout of a call', async () => {
-    await exchange((call) => call.write(Buffer.from(`${Number.isFinite(call.getDeadline())}`)));
-    onServerSession(server, dropDistantDeadlines);
-    for (const days of [24, 25, 36_500]) {
-      const stream = client.makeBidiStreamRequest(PATH, same, same, {
-        deadline: Date.now() + days * 86_400_000,
-      });
-      stream.on('error', () => undefined);
-      expect(String(await once(stream, 'data'))).to.equal(`${days === 24}`);
-    }
+  it('server-sessions.ts: a call is built at once when its stream is passed on, from the headers as they are then', async () => {
+    let builtCount = 0;
+    await exchange(
+      (call) => call.write(Buffer.from(`${Number(call.getDeadline())}`)),
+      [(_, call) => ((builtCount += 1), new ServerInterceptingCall(call))],
+    );
+    const buildCall = takeOverStreams(server);
+    const counts: number[] = [];
+    onServerSession(server, (session) =>
+      session.on('stream', (stream, headers) => {
+        delete headers['grpc-timeout'];
+        const before = builtCount;
+        buildCall(stream, headers);
+        counts.push(builtCount - before);
+      }),
+    );
+    const stream = client.makeBidiStreamRequest(PATH, same, same, { deadline: Date.now() + 86_400_000 });
+    stream.on('error', () => undefined);
+    expect(String(await once(stream, 'data'))).to.equal('Infinity');
+    expect(new Set(counts)).to.deep.equal(new Set([1]));
   });
 
   it('server-call.ts: the HTTP/2 stream of a call can be reset, with or without interceptors', async () => {

@@ -4,7 +4,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { TlsAcceptor, type ClientAuth } from './security/tls-acceptor.ts';
+import { TlsAcceptor, type ClientAuth, type TlsAcceptorOptions } from './security/tls-acceptor.ts';
 import type { TlsMaterial } from './security/tls-material.ts';
 
 export interface ConnectionLimits {
@@ -20,7 +20,7 @@ export interface ConnectionLimits {
 export type DynamicConnectionLimits = Pick<ConnectionLimits, 'maxConnections' | 'maxConnectionsPerIp'>;
 
 /** The TLS options of a listener. */
-export interface ListenerTls {
+export interface ListenerTls extends Pick<TlsAcceptorOptions, 'schedule'> {
   readonly material: TlsMaterial;
   readonly clientAuth: ClientAuth;
   readonly onRefused: (remoteAddress: string, reason: string) => void;
@@ -33,6 +33,8 @@ export interface PeerConnection {
   readonly certificate: X509Certificate | undefined;
   /** Missing in the simulator, and for calls that other nodes forward. */
   readonly socket?: Socket;
+  /** The owner of the latest call, which authentication sets. New calls wait in this owner's queue. */
+  owner?: string;
 }
 
 export interface ConnectionAcceptorOptions {

@@ -73,6 +73,11 @@ export class FrameAssembler {
     return this.#bytes[0];
   }
 
+  /** The first two bytes as a big-endian number. Missing bytes count as 0. */
+  get firstUint16(): number {
+    return ((this.#bytes[0] ?? 0) << 8) | (this.#bytes[1] ?? 0);
+  }
+
   /** The memory that the message occupies so far, including the unused end of a pooled buffer. */
   get occupiedBytes(): number {
     return occupiedBytesOf(this.#bytes);

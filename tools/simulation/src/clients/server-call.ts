@@ -54,6 +54,7 @@ export class ServerCall extends EventEmitter {
       onHalfClose: (listener) => void this.on('end', listener),
       onArriving: () => undefined,
       setWaiting: () => undefined,
+      takeTurn: (start) => start(),
       pause: () => {
         this.#isPaused = true;
       },

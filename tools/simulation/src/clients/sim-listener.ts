@@ -4,6 +4,7 @@
 
 import type { handleUnaryCall, MethodDefinition } from '@grpc/grpc-js';
 import type { Caller, RecordsContext, StreamMemory } from '@tidemark/api';
+import { WorkScheduler } from '@tidemark/async';
 import {
   callerHeaders,
   clientServices,
@@ -70,18 +71,27 @@ export class SimListener implements ClientFacingServer {
     this.clock = clock;
     const tracing = new Tracing(() => undefined, clock);
     const metrics = new RequestMetrics();
+    const scheduler = new WorkScheduler(clock);
     const peerCalls: GatewayPeers = {
       access,
       // Simulated clients share no connections.
       reconnect: () => undefined,
-      defer: (work) => void clock.after(0, work),
       serve: (services) => this.#register('forwarded', services),
       observeCall: (path, request) => {
         const onResponse = this.#arrived(path, request);
         return (response) => onResponse.forEach((observe) => observe(response));
       },
     };
-    this.#server = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal, peerCalls });
+    this.#server = new RequestServer(node, {
+      config,
+      clock,
+      scheduler,
+      tracing,
+      log,
+      metrics,
+      onFatal,
+      peerCalls,
+    });
     const listeners: ServiceListeners = {
       serve: (_kind, servicesOf) => {
         this.#register(

@@ -1,5 +1,6 @@
 // The Kafka listener of a simulated broker: the production server and request handlers, on simulated streams.
 
+import { WorkScheduler } from '@tidemark/async';
 import { createLogger, type RequestMetrics, RequestServer, Tracing } from '@tidemark/broker';
 import { HealthRegistry } from '@tidemark/grpc';
 import { type ByteStream, FetchSessionCache, KafkaServer } from '@tidemark/kafka';
@@ -28,7 +29,8 @@ export class SimKafkaListener implements ClientFacingServer {
     const { clock, onFatal } = env;
     this.#clock = clock;
     const tracing = new Tracing(() => undefined, clock);
-    this.#requests = new RequestServer(node, { config, clock, tracing, log, metrics, onFatal });
+    const scheduler = new WorkScheduler(clock);
+    this.#requests = new RequestServer(node, { config, clock, scheduler, tracing, log, metrics, onFatal });
     const options = {
       limits,
       received: new ReceiveMemory(4 * limits.maxRequestBytes, env.buffers),

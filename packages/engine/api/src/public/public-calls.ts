@@ -6,7 +6,6 @@ import { settledWithin } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ReplicaManager } from '@tidemark/replica';
 import { ConsumerStreams } from './consumer-streams.ts';
-import { StartQueue } from './start-queue.ts';
 
 export interface OpenStream {
   /** Ends the stream at once. */
@@ -28,7 +27,6 @@ type Isolation = Pick<ReplicaManager, 'isIsolated' | 'onIsolated'>;
 
 export class PublicCalls {
   readonly consumers = new ConsumerStreams();
-  readonly starts: StartQueue;
   readonly #clock: Clock;
   readonly #replicas: Isolation | undefined;
   readonly #streams = new Set<OpenStream>();
@@ -36,7 +34,6 @@ export class PublicCalls {
 
   /** `replicas` is undefined on a node without the broker role. */
   constructor(clock: Clock, replicas: Isolation | undefined) {
-    this.starts = new StartQueue(clock);
     this.#clock = clock;
     this.#replicas = replicas;
     replicas?.onIsolated(() => this.#failAll(isolatedError()));

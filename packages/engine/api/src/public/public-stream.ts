@@ -10,13 +10,19 @@ import type { NodeContext } from '../node-context.ts';
 import type { OpenStream } from './public-calls.ts';
 import { StreamLiveness, type LivenessListener } from './stream-liveness.ts';
 
-export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls' | 'streamMemory'>;
+export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls' | 'scheduler' | 'streamMemory'>;
 
 /**
  * The memory of a new stream cannot be reclaimed for this long, because the stream's first request is
  * probably on its way.
  */
 const UNSTARTED_GRACE_MS = 1_000;
+
+/**
+ * What the start of a stream counts in the scheduler. Most of its work comes later, with the responses to the
+ * requests that it sends. If thousands of returning streams began together, those requests would time out.
+ */
+const START_MS = 2.5;
 
 interface PublicResponse {
   heartbeat?: Heartbeat | null;
@@ -71,7 +77,6 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   #handler: StreamHandler | undefined;
   #onHalfClose: (() => void) | undefined;
   #releaseUnstarted: (() => void) | undefined;
-  #cancelStart: (() => void) | undefined;
   #draining: Promise<void> | undefined;
   #isPaused = false;
   #isHalfClosed = false;
@@ -99,18 +104,10 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   }
 
   attach(open: () => StreamHandler): void {
-    const { starts } = this.#context.publicCalls;
-    const start = (): void => this.#attempt(() => (this.#handler = open()));
     this.#attempt(() => this.#admitUnstarted());
     if (this.isClosed) return;
-    if (starts.tryStart()) start();
-    else {
-      this.pause();
-      this.#cancelStart = starts.wait(() => {
-        this.resume();
-        start();
-      });
-    }
+    this.#context.scheduler.prepay(START_MS);
+    this.#attempt(() => (this.#handler = open()));
   }
 
   get isClosed(): boolean {
@@ -248,7 +245,6 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
 
   #stop(): void {
     this.#hasEnded = true;
-    this.#cancelStart?.();
     this.#releaseUnstarted?.();
     this.#liveness.stop();
     this.#context.publicCalls.remove(this);

@@ -5,7 +5,8 @@
 import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import type { Logger } from 'pino';
-import { STREAM_BYTES, STREAM_MEMORY_SHARES } from '@tidemark/api';
+import { isUrgent, STREAM_BYTES, STREAM_MEMORY_SHARES } from '@tidemark/api';
+import type { WorkScheduler } from '@tidemark/async';
 import {
   advertisedListeners,
   brokerAdvertisedListeners,
@@ -29,6 +30,7 @@ import {
   type ConnectionAcceptorOptions,
   type ConnectionLimits,
   type ConnectionThrottle,
+  normalizeIpAddress,
   ReceiveMemory,
   type ListenerTls,
   type PeerConnection,
@@ -69,6 +71,7 @@ interface Bound {
 export interface ListenersOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
+  readonly scheduler: WorkScheduler;
   readonly log: Logger;
   readonly http: Omit<HttpListenerOptions, 'onNotAccepted'>;
   readonly metrics: SecurityMetrics;
@@ -363,7 +366,7 @@ async function bindOne(
 /** The server for the listener's protocol. */
 function protocolOf(
   { kind }: Listener,
-  { config }: ListenersOptions,
+  { config, scheduler }: ListenersOptions,
   received: ListenerMemoryPools,
   fetchSessions: FetchSessionCache,
   accepting: Pick<ConnectionAcceptorOptions, 'tls' | 'onNotAccepted'>,
@@ -397,7 +400,7 @@ function protocolOf(
   }
   return {
     grpc: new GrpcListener(
-      { ...limits, openCalls: received.openCalls },
+      { ...limits, openCalls: received.openCalls, scheduling: { scheduler, isUrgent } },
       accepting.tls,
       received.CLIENT,
       accepting.onNotAccepted,
@@ -406,15 +409,21 @@ function protocolOf(
 }
 
 function tlsOptions(
-  { name }: Listener,
+  { name, kind }: Listener,
   { material }: ReloadingTls,
-  { config, clock, log, metrics }: ListenersOptions,
+  { config, clock, log, metrics, scheduler }: ListenersOptions,
 ): ListenerTls {
   const rejections = new RejectionLog(clock, log, 'a TLS connection was rejected', () => {
     metrics.rejectedHandshakes += 1;
   });
+  const schedule: ListenerTls['schedule'] = (socket, handshake) => {
+    const flow = { owner: normalizeIpAddress(socket.remoteAddress ?? ''), lane: socket };
+    scheduler.enqueue(flow, 'new', handshake);
+  };
   return {
     material,
+    // Other nodes never wait behind clients.
+    schedule: kind === 'PEER' ? undefined : schedule,
     clientAuth: listenerConfig(config, name, 'ssl.client.auth'),
     onRefused: (remoteAddress, reason) => rejections.report({ listener: name, remoteAddress, reason }),
   };

@@ -5,7 +5,15 @@
 // timers.
 
 import { Metadata } from '@grpc/grpc-js';
-import { ownerOf, runRequest, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
+import {
+  ownerOf,
+  flowOf,
+  isUrgent,
+  runRequest,
+  type ApiCall,
+  type Caller,
+  type OnDenied,
+} from '@tidemark/api';
 import { abortReason, type MemoryAccount, type NodeMemory } from '@tidemark/async';
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { invariant, TidemarkError } from '@tidemark/core';
@@ -26,7 +34,6 @@ export interface LocalNode {
   /** Map from gRPC path to the RPC's codec and handler. */
   readonly methods: ReadonlyMap<string, ServedMethod>;
   readonly onDenied: OnDenied;
-  readonly defer: (work: () => void) => void;
   /**
    * Reports local unary calls to the simulator's checkers, which otherwise see only the calls that cross the
    * simulated network.
@@ -53,7 +60,7 @@ export class LocalConnection implements Connection {
     request: Request,
     { timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions = {},
   ): Promise<Response> {
-    const { context, methods, onDenied, defer, observeCall } = this.#node;
+    const { context, methods, onDenied, observeCall } = this.#node;
     const served = methods.get(method.path);
     invariant(served?.request !== undefined, 'a local call has a handler', { path: method.path });
     const definition = served.request;
@@ -80,7 +87,7 @@ export class LocalConnection implements Connection {
       });
       const respond = async (): Promise<void> => {
         const received = route.toHandler(request);
-        await new Promise<void>((start) => defer(start));
+        await new Promise<void>((start) => route.defer(start));
         if (!this.#calls.has(call)) return;
         const observeResponse = observeCall?.(method.path, received);
         const response = await runRequest(context, definition, received, call, onDenied);
@@ -116,13 +123,15 @@ export class LocalConnection implements Connection {
 
   #route<Request, Response>(
     client: CallDefinition<Request, Response>,
-    { codec }: ServedMethod,
+    { codec, request, stream }: ServedMethod,
   ): LocalRoute<Request, Response> {
-    const { address, context, defer } = this.#node;
+    const { address, context } = this.#node;
+    const flow = flowOf(this.#caller);
+    const priority = isUrgent((request ?? stream)!.name) ? 'urgent' : 'begun';
     return {
-      defer,
-      toHandler: (request) => {
-        const received = codec.requestDeserialize(copied(client.requestSerialize(request)));
+      defer: (work) => context.scheduler.enqueue(flow, priority, work),
+      toHandler: (sent) => {
+        const received = codec.requestDeserialize(copied(client.requestSerialize(sent)));
         if (received instanceof UndecodableRequest) throw received.error;
         return received;
       },

@@ -8,10 +8,7 @@ import type { MemoryAccount, NodeMemory } from '@tidemark/async';
 import type { CallStream } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 
-/**
- * Converts and schedules the messages between the client and the handler of a local call. The simulator
- * provides its own `defer`.
- */
+/** Converts and schedules the messages between the client and the handler of a local call. */
 export interface LocalRoute<Request, Response> {
   /**
    * Converts the client's request into the form that the handler expects. Throws if the server's decoder
@@ -21,7 +18,7 @@ export interface LocalRoute<Request, Response> {
   readonly toClient: (response: unknown) => Response;
   /** Returns the error that a client on the network would get. */
   readonly toClientError: (thrown: unknown) => Error;
-  /** Runs `work` in a later turn of the event loop, in the order of the calls. */
+  /** Runs `work` when the node's scheduler gives the caller a turn, in the order of the calls. */
   readonly defer: (work: () => void) => void;
 }
 

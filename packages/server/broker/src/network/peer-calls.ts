@@ -8,7 +8,8 @@
 import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
-import { IN_PROCESS_ENDPOINT, type Caller } from '@tidemark/api';
+import { IN_PROCESS_ENDPOINT, isUrgent, type Caller } from '@tidemark/api';
+import type { WorkScheduler } from '@tidemark/async';
 import type { CallStream, Connection, Transport } from '@tidemark/client/internal';
 import { hostAndPort, type BrokerConfig } from '@tidemark/config';
 import { TidemarkError, type Clock, type NodeId } from '@tidemark/core';
@@ -25,9 +26,8 @@ import {
 } from '@tidemark/grpc';
 import type { MetadataNode } from '@tidemark/quorum';
 import type { Listeners } from '../listeners/listeners.ts';
-import { callerHeaders } from '../security/forwarded-caller.ts';
+import { callerHeaders, forwardedFlow } from '../security/forwarded-caller.ts';
 import { peerTlsOf } from './peer-network.ts';
-import { TurnQueue } from './turn-queue.ts';
 
 /**
  * Maximum number of concurrent calls on a connection between nodes. The limit is high because many clients
@@ -39,6 +39,7 @@ const MAX_SESSION_MB = 512;
 export interface PeerCallsOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
+  readonly scheduler: WorkScheduler;
   readonly listeners: Listeners;
   /**
    * Returns the node's metadata. `PeerCalls` is created before the node, and calls this function only after
@@ -53,7 +54,6 @@ export class PeerCalls {
    * `caller`.
    */
   readonly access: (caller: Caller) => ClusterAccess;
-  readonly defer = new TurnQueue().add;
   readonly #options: PeerCallsOptions;
   readonly #channels = new Map<string, Channel>();
   #server: CallServer | undefined;
@@ -69,12 +69,13 @@ export class PeerCalls {
 
   /** Starts to respond to calls of other nodes. */
   serve(services: readonly ServiceRegistration[]): void {
-    const { config, listeners } = this.#options;
+    const { config, listeners, scheduler } = this.#options;
     const limits = {
       ...defaultGrpcLimits,
       maxRequestBytes: config.get('socket.request.max.bytes'),
       maxStreamsPerConnection: MAX_CALLS,
       maxSessionMemoryMb: MAX_SESSION_MB,
+      scheduling: { scheduler, isUrgent, forwardedFlow },
     };
     this.#server = new CallServer(limits, listeners.received.CLIENT, services);
   }

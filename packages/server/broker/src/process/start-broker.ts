@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import type { Tracer } from '@opentelemetry/api';
 import type { Logger } from 'pino';
 import { STREAM_BYTES } from '@tidemark/api';
+import { WorkScheduler } from '@tidemark/async';
 import { nodeCodecs } from '@tidemark/compression';
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId, Clock, Disk, KeyValueStore, ObjectStore, Prng } from '@tidemark/core';
@@ -135,12 +136,14 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   const readiness = startingReadiness(health);
   let page: MetricsPage | undefined;
   const requests = new RequestMetrics();
+  const scheduler = new WorkScheduler(clock, setImmediate);
   warnIfMemoryLow(config, log);
   const verifyToken = await openTokenVerifier(config, clock, log);
   const objectStore = await brokerObjectStore(config, options.environment);
   const listeners = await Listeners.bind({
     config,
     clock,
+    scheduler,
     log,
     metrics: requests.security,
     http: httpOptions(readiness, log, () => page),
@@ -154,7 +157,13 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const [storage, replication] = [new StorageMetrics(), new ReplicationMetrics()];
     const tracing = new Tracing(() => options.tracer ?? registeredTracer(), clock);
     const folder = resolve(config.get('log.dirs')[0]!);
-    const peerCalls: PeerCalls = new PeerCalls({ config, clock, listeners, metadata: () => node.metadata });
+    const peerCalls: PeerCalls = new PeerCalls({
+      config,
+      clock,
+      scheduler,
+      listeners,
+      metadata: () => node.metadata,
+    });
     let network: TcpNetwork | undefined;
     const peerContext = { config, clock, log, listeners, metrics: requests.security, calls: peerCalls };
     const node = await openNode(
@@ -181,6 +190,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const process = {
       config,
       clock,
+      scheduler,
       tracing,
       log,
       metrics: requests,

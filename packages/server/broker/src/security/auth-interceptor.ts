@@ -70,9 +70,12 @@ function proceedLater(
   };
   waiting.once('cancelled', dropRequest);
   requests.setWaiting(true);
-  void decision.then((error) => {
-    waiting.off('cancelled', dropRequest);
-    requests.setWaiting(false);
-    if (!waiting.cancelled) proceed(error);
-  });
+  // Thousands of calls can wait for the same password, and must not start together.
+  void decision.then((error) =>
+    requests.takeTurn(() => {
+      waiting.off('cancelled', dropRequest);
+      requests.setWaiting(false);
+      if (!waiting.cancelled) proceed(error);
+    }),
+  );
 }

@@ -1,7 +1,7 @@
 // Identifies the client of a call by its TLS certificate or its `authorization` header. Listeners that
 // require authentication reject unknown clients, except on open calls.
 
-import type { Caller, ClientConnections } from '@tidemark/api';
+import { ownerOf, type Caller, type ClientConnections } from '@tidemark/api';
 import { ANONYMOUS, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { CLIENT_ID_HEADER } from '@tidemark/grpc';
@@ -65,6 +65,7 @@ export function createCallerIdentifier(
       // Calls that need no authentication, such as a health check or a renewed login, must not reset the
       // connection's recorded identity to anonymous.
       if (client === undefined || isOpen) return { caller, session };
+      connection.owner = ownerOf(caller);
       const error = connections.identify(client, caller);
       if (error === undefined) return { caller, session };
       // The connection is closed only if it has no identified user yet. A connection that has already served

@@ -24,7 +24,10 @@ const CLEANUP_MS = 3_000;
 export interface QueueServiceContext
   extends
     GatewayContext,
-    Pick<NodeContext, 'authorizer' | 'clusterId' | 'config' | 'metadata' | 'metrics' | 'publicCalls'> {
+    Pick<
+      NodeContext,
+      'authorizer' | 'clusterId' | 'config' | 'metadata' | 'metrics' | 'publicCalls' | 'scheduler'
+    > {
   readonly queueGateway: QueueGateway;
 }
 

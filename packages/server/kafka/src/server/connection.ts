@@ -6,13 +6,15 @@
 
 import {
   ownerOf,
+  flowOf,
+  isUrgent,
   runRequest,
   type BrokerContext,
   type ApiCall,
   type Caller,
   type OnDenied,
 } from '@tidemark/api';
-import type { MemoryAccount } from '@tidemark/async';
+import { MAX_QUEUE_MS, MAX_URGENT_BYTES, type MemoryAccount, type Priority } from '@tidemark/async';
 import { ProtocolError, WireReader, skipTaggedFields, WireWriter } from '@tidemark/codec';
 import { MessageProgress, releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
 import {
@@ -40,7 +42,6 @@ import { FrameDecoder } from './frame-decoder.ts';
 import type { Handler, KafkaCall } from './handler.ts';
 import { KnownBrokers } from './known-brokers.ts';
 import { itemLimit } from './item-limit.ts';
-import type { LargeRequestScheduler } from './large-request-scheduler.ts';
 import { ProducerStream } from './producer-stream.ts';
 import { RequestCall } from './request-call.ts';
 import type { SaslSession } from './sasl.ts';
@@ -52,8 +53,8 @@ const API_VERSIONS = apiVersions.key;
 /** Frequent requests that are pointless when the client has disconnected. */
 const ONLY_READ: ReadonlySet<number> = new Set([apiVersions.key, fetch.key, metadata.key]);
 /**
- * Requests up to this size bypass the `LargeRequestScheduler`, and their decoded form does not count against
- * the receive memory. Record batches always stay encoded.
+ * The decoded form of requests up to this size does not count against the receive memory.
+ * Record batches always stay encoded.
  */
 const USUAL_REQUEST_BYTES = 64 * 1024;
 /**
@@ -77,8 +78,6 @@ export interface ConnectionOptions {
   readonly heapBytes: number;
   /** Memory for requests that are being received, shared by all connections. */
   readonly received: ReceiveMemory;
-  /** Shared by all connections. */
-  readonly scheduler: LargeRequestScheduler;
   /** Shared by all connections. */
   readonly fetchSessions: FetchSessionCache;
   /** Shared by all connections. */
@@ -129,8 +128,10 @@ export class Connection implements ReceiveAllocation {
   #caller: Caller;
   /** A request other than Produce is being handled, or its response is being sent. */
   #isBusy = false;
-  /** True while the next request, a large one, waits for its turn in the `LargeRequestScheduler`. */
+  /** True while the next request waits for its turn in the node's scheduler. */
   #isQueued = false;
+  /** The throttle time with which responses tell the client that the node is overloaded, or 0. */
+  #overloadMs = 0;
   /** The producer stream does not accept requests. */
   #isPaused = false;
   #isDraining = false;
@@ -244,14 +245,13 @@ export class Connection implements ReceiveAllocation {
   }
 
   /** Handles complete messages while nothing has to wait. */
-  #proceed(isLargeNext = false): void {
+  #proceed(hasTurn = false): void {
     try {
       while (!this.#mustWait) {
         const bytes = this.#frames.nextBytes(this.#options.sasl?.receiveLimit);
         if (bytes === undefined) break;
-        if (bytes > USUAL_REQUEST_BYTES && !isLargeNext) this.#awaitScheduler();
-        else this.#takeNext();
-        isLargeNext = false;
+        if (hasTurn || this.#mayStart(bytes)) this.#takeNext();
+        hasTurn = false;
       }
     } catch (thrown) {
       this.fail(thrown);
@@ -260,12 +260,29 @@ export class Connection implements ReceiveAllocation {
     this.#flow();
   }
 
-  #awaitScheduler(): void {
+  /**
+   * Returns true if the next request, which has `bytes`, may start now. Otherwise the connection proceeds
+   * when it has its turn. Kafka's protocol cannot refuse a request, so the client is slowed down instead: it
+   * is not read meanwhile, and after a long wait it is asked to pause equally long (KIP-219).
+   */
+  #mayStart(bytes: number): boolean {
+    const { scheduler } = this.#options.context;
+    const flow = flowOf(this.caller);
+    const priority = this.#nextPriority(bytes);
+    this.#overloadMs = 0;
+    if (scheduler.mayStart(flow, priority)) return true;
     this.#isQueued = true;
-    this.#options.scheduler.wait(() => {
+    scheduler.enqueue(flow, priority, (waitedMs) => {
       this.#isQueued = false;
-      this.#proceed(true);
+      if (priority === 'new' && waitedMs > MAX_QUEUE_MS) this.#overloadMs = Math.round(waitedMs);
+      if (!this.#isClosed) this.#proceed(true);
     });
+    return false;
+  }
+
+  #nextPriority(bytes: number): Priority {
+    const name = this.#options.handlers.get(this.#frames.nextApiKey)?.api.name ?? '';
+    return bytes <= MAX_URGENT_BYTES && isUrgent(name) ? 'urgent' : 'new';
   }
 
   /**
@@ -446,7 +463,7 @@ export class Connection implements ReceiveAllocation {
     if (this.#isClosed) return;
     const writer = frameWriter(buffer);
     responseHeader.write(writer, responseHeaderVersion(api, apiVersion), { correlationId });
-    api.response.write(writer, apiVersion, response);
+    api.response.write(writer, apiVersion, throttled(response, this.#overloadMs));
     this.#respond(slot, writer);
   }
 
@@ -484,29 +501,33 @@ export class Connection implements ReceiveAllocation {
     if (this.#isClosed) return;
     this.#isClosed = true;
     if (this.#isDraining) this.#end();
-    else this.#takeRest(false);
+    else this.#takeRest();
   }
 
   /**
    * Handles what arrived before the client disconnected. Clients do not wait for the responses to their last
    * requests, such as LeaveGroup or Produce with acks=0.
    */
-  #takeRest(isLargeNext: boolean): void {
+  #takeRest(): void {
     try {
-      const bytes = this.#frames.nextBytes(this.#options.sasl?.receiveLimit);
-      if (bytes !== undefined) {
-        if (bytes > USUAL_REQUEST_BYTES && !isLargeNext) {
-          this.#options.scheduler.wait(() => this.#takeRest(true));
-        } else {
-          this.#takeNext();
-          this.#options.context.clock.setTimer(0, () => this.#takeRest(false));
-        }
+      if (this.#frames.nextBytes(this.#options.sasl?.receiveLimit) !== undefined) {
+        this.#options.context.scheduler.enqueue(flowOf(this.caller), 'new', () => this.#takeOneOfRest());
         return;
       }
     } catch (thrown) {
       this.fail(thrown);
     }
     this.#end();
+  }
+
+  #takeOneOfRest(): void {
+    try {
+      // The rest is dropped if the connection has been destroyed meanwhile.
+      if (this.#frames.nextBytes() !== undefined) this.#takeNext();
+    } catch (thrown) {
+      this.fail(thrown);
+    }
+    this.#takeRest();
   }
 
   #end(): void {
@@ -521,6 +542,13 @@ export class Connection implements ReceiveAllocation {
     this.#endListeners.clear();
     this.memory.close();
   }
+}
+
+/** Raises the throttle time of a response. The writer ignores the field if the version lacks it. */
+function throttled(response: unknown, throttleMs: number): unknown {
+  if (throttleMs === 0) return response;
+  const fields = response as { readonly throttleTimeMs?: number };
+  return { ...fields, throttleTimeMs: Math.max(throttleMs, fields.throttleTimeMs ?? 0) };
 }
 
 /** Enough for most responses to Produce. */

@@ -91,6 +91,11 @@ export class FrameDecoder {
     return this.#message.isComplete ? length : undefined;
   }
 
+  /** The API key of the message whose length `nextBytes` has returned. */
+  get nextApiKey(): number {
+    return this.#message!.firstUint16;
+  }
+
   /**
    * Returns the next complete message, or undefined. The caller must release the pooled buffer with
    * `releaseBytes`. Throws `ProtocolError`.

@@ -8,7 +8,6 @@ import { handlers } from '../requests/index.ts';
 import type { ByteStream } from './byte-stream.ts';
 import { Connection } from './connection.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
-import { LargeRequestScheduler } from './large-request-scheduler.ts';
 import { SaslSession, type SaslMechanisms } from './sasl.ts';
 import { ShareSessionCache } from './share-session-cache.ts';
 
@@ -61,7 +60,6 @@ export class KafkaServer {
   readonly #service: KafkaService;
   readonly #options: KafkaServerOptions;
   readonly #connections = new Set<Connection>();
-  readonly #scheduler = new LargeRequestScheduler();
   readonly #shareSessions = new ShareSessionCache();
   #idleTimer: Timer | undefined;
 
@@ -107,7 +105,6 @@ export class KafkaServer {
       onFatal,
       maxRequestBytes: limits.maxRequestBytes,
       heapBytes: limits.heapBytes,
-      scheduler: this.#scheduler,
       shareSessions: this.#shareSessions,
       sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),
       caller: { principal, host, clientId: '', connection: client },

@@ -31,6 +31,8 @@ export interface RequestSource {
    * against the listener's memory, which can end the call if that memory is full.
    */
   setWaiting(isWaiting: boolean): void;
+  /** Calls `start` when the node's scheduler gives the call another turn. */
+  takeTurn(start: () => void): void;
 }
 
 /**
@@ -59,6 +61,8 @@ export interface BaseCall extends DirectCall {
   /** Asks for one message or the half-close. */
   startRead(): void;
   start(listener: BaseCallListener): void;
+  /** Returns the deadline in ms since the Unix epoch, or Infinity. */
+  getDeadline(): number;
   /** Returns true if the call has ended. */
   checkCancelled(): boolean;
   /** The header `grpc-encoding`, or `identity`. */

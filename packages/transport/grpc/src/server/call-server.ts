@@ -12,11 +12,12 @@ import {
   type ServiceDefinition,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
+import { WorkScheduler } from '@tidemark/async';
 import type { PeerConnection, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
-import { dropDistantDeadlines } from '../grpc-internals/distant-deadlines.ts';
 import { baseCallOf, peerName } from '../grpc-internals/server-call.ts';
-import { onServerSession } from '../grpc-internals/server-sessions.ts';
+import { onServerSession, takeOverStreams } from '../grpc-internals/server-sessions.ts';
+import { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import type { OpenCalls } from './open-calls.ts';
 import { poolResponses } from './pooled-responses.ts';
@@ -45,6 +46,8 @@ export interface CallLimits extends KeepaliveLimits {
    * Counts the open calls of all connections, and can be shared by servers. Without it, they have no limit.
    */
   readonly openCalls?: OpenCalls;
+  /** Without it, the server has a scheduler of its own, and no call is urgent. */
+  readonly scheduling?: CallScheduling;
 }
 
 /** Length of the HTTP/2 client preface: `PRI * HTTP/2.0`, empty lines and `SM`. */
@@ -59,6 +62,9 @@ export class CallServer {
   /** By the peer's `address:port`, which is how grpc-js identifies the peer of a call. */
   readonly #connections = new Map<string, PeerConnection>();
 
+  /** Belongs to the call that grpc-js is building. */
+  #turns: CallTurns | undefined;
+
   /** `received` is the memory for incoming requests, which servers can share. */
   constructor(limits: CallLimits, received: ReceiveMemory, services: readonly ServiceRegistration[]) {
     this.#limits = limits;
@@ -66,7 +72,7 @@ export class CallServer {
     const readRequests = requestReaders(received, windows, limits);
     const interceptor: ServerInterceptor = (method, intercepted) => {
       const call = baseCallOf(intercepted);
-      call.requests = readRequests(method, call);
+      call.requests = readRequests(method, call, this.#turns!);
       poolResponses(call, method.responseSerialize, received.buffers);
       return new ServerInterceptingCall(intercepted);
     };
@@ -82,7 +88,7 @@ export class CallServer {
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
-    onServerSession(this.#server, dropDistantDeadlines);
+    this.#gateCalls(services.map(([definition]) => definition));
     onServerSession(this.#server, (session) => limits.openCalls?.watch(session));
     onServerSession(this.#server, (session) =>
       windows.set(session, openSessionWindow(received.windows, session)),
@@ -121,6 +127,26 @@ export class CallServer {
     this.#server.forceShutdown();
   }
 
+  #gateCalls(services: readonly ServiceDefinition[]): void {
+    const { scheduling = ownScheduling() } = this.#limits;
+    const gate = new CallGate(scheduling, services);
+    const buildCall = takeOverStreams(this.#server);
+    onServerSession(this.#server, (session) => {
+      const { remoteAddress = '', remotePort } = session.socket;
+      const connection = this.connectionOf(peerName(remoteAddress, remotePort)) ?? {
+        remoteAddress,
+        certificate: undefined,
+      };
+      session.on('stream', (stream, headers) =>
+        gate.accept(stream, headers, connection, (turns) => {
+          this.#turns = turns;
+          buildCall(stream, headers);
+          this.#turns = undefined;
+        }),
+      );
+    });
+  }
+
   /** Node has no timeout for the client preface of HTTP/2. */
   #expectPreface(socket: Socket): void {
     const deadline = setTimeout(() => {
@@ -130,3 +156,8 @@ export class CallServer {
     socket.once('close', () => clearTimeout(deadline));
   }
 }
+
+const ownScheduling = (): CallScheduling => ({
+  scheduler: new WorkScheduler(nodeClock, setImmediate),
+  isUrgent: () => false,
+});

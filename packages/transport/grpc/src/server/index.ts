@@ -1,3 +1,4 @@
+export type { CallScheduling } from './call-gate.ts';
 export * from './call-server.ts';
 export * from './cluster-service.ts';
 export * from './grpc-status.ts';

@@ -1,6 +1,6 @@
 // Reads the requests of a call from its HTTP/2 stream, in place of grpc-js, which has no limit for their
 // memory and pauses the stream for each of them. Contract: a request is passed on in the event that completes
-// it, unless the `RequestPacer` delays it. Whatever remains after an event counts against the listener's
+// it, unless the node's scheduler delays it. Whatever remains after an event counts against the listener's
 // memory. RESOURCE_EXHAUSTED tells a client to repeat its call, so it is returned only if that is safe and
 // can help.
 
@@ -18,10 +18,10 @@ import { nodeClock } from '../client/node-clock.ts';
 import { queueService, recordService } from '../definitions.ts';
 import type { BaseCall, CallStatus, RequestSource } from '../grpc-internals/server-call.ts';
 import { abortSession } from './abort-session.ts';
+import type { CallTurns } from './call-gate.ts';
 import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
-import { RequestPacer } from './request-pacer.ts';
 import { EncodedRequest } from './single-request.ts';
 import { UnreadData } from './unread-data.ts';
 import { uploadPings, type OnUpload } from './upload-pings.ts';
@@ -52,17 +52,16 @@ export function requestReaders(
   memory: ReceiveMemory,
   windows: WeakMap<object, ReceiveWindow>,
   { maxRequestBytes, beginTimeoutMs }: { readonly maxRequestBytes: number; readonly beginTimeoutMs: number },
-): (method: ServerMethodDefinition<unknown, unknown>, call: BaseCall) => RequestSource {
+): (method: ServerMethodDefinition<unknown, unknown>, call: BaseCall, turns: CallTurns) => RequestSource {
   const unpooled = new BufferPool({ maxIdleBytes: 0 });
   const onUpload = uploadPings(nodeClock);
-  const pacer = new RequestPacer(() => nodeClock.monotonicMs());
-  return (method, call) =>
+  return (method, call, turns) =>
     new RequestReader(call, {
+      turns,
       memory,
       windows,
       unpooled,
       onUpload,
-      pacer,
       maxBytes: maxRequestBytes,
       decode: method.requestDeserialize,
       timeoutMs: beginTimeoutMs,
@@ -72,6 +71,7 @@ export function requestReaders(
 }
 
 interface RequestReaderOptions {
+  readonly turns: CallTurns;
   readonly memory: ReceiveMemory;
   readonly windows: WeakMap<object, ReceiveWindow>;
   /**
@@ -80,7 +80,6 @@ interface RequestReaderOptions {
    */
   readonly unpooled: BufferPool;
   readonly onUpload: OnUpload;
-  readonly pacer: RequestPacer;
   readonly maxBytes: number;
   readonly decode: (bytes: Buffer) => unknown;
   /**
@@ -133,8 +132,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #singleBytes = 0;
   /** Encoded size of the single message. */
   #singleLength = 0;
-  /** True while the pacer lets this call start the request that it has delayed. */
-  #hasTurn = false;
+  /** Whether the next request waits in the scheduler, or is being started by it. */
+  #turn: 'none' | 'waiting' | 'granted' = 'none';
+  /** No message of the stream has been passed on yet. */
+  #isOpening = true;
   /**
    * True while the call's single request has not reached its handler. grpc-js holds the request until the
    * request stream ends, and authentication may hold it longer.
@@ -213,6 +214,10 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#count();
   }
 
+  takeTurn(start: () => void): void {
+    this.#options.turns.wait('new', start);
+  }
+
   abandon(): void {
     const details =
       'the node has no memory for more incoming requests, and this one uses the most; try again later';
@@ -288,16 +293,27 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#onHalfClose();
   }
 
+  /** Returns true if the next request may start now. Otherwise it starts in a later turn, or is refused. */
   #mayStart(sizeBytes: number): boolean {
-    const hasTurn = this.#hasTurn;
-    this.#hasTurn = false;
-    return hasTurn || this.#options.pacer.admit(sizeBytes, this.#onTurn);
+    if (this.#turn === 'waiting' || this.#isDone) return false;
+    const { turns, isSingle } = this.#options;
+    const priority = turns.priority(sizeBytes, this.#isOpening && !isSingle);
+    const mayStart = this.#turn === 'granted' || turns.mayStart(priority);
+    this.#turn = mayStart ? 'none' : 'waiting';
+    if (mayStart) return true;
+    // The messages of a stream are not refused. Its client waits in HTTP/2's flow control instead.
+    if (!isSingle) turns.wait(priority, this.#onTurn);
+    else
+      turns.admit(priority, this.#call.getDeadline() - Date.now(), this.#onTurn, (status) =>
+        this.#fail(status),
+      );
+    return false;
   }
 
   readonly #onTurn = (): void => {
-    this.#hasTurn = true;
+    this.#turn = 'granted';
     this.#deliver();
-    this.#hasTurn = false;
+    if (this.#turn === 'granted') this.#turn = 'none';
   };
 
   #passOn({ bytes, occupiedBytes }: AssembledMessage): void {
@@ -310,6 +326,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
       this.#singleLength = bytes.length;
     }
     this.#wanted -= 1;
+    this.#isOpening = false;
     let message: unknown;
     try {
       message = isSingle ? new EncodedRequest(bytes, decode) : decode(bytes);
@@ -376,7 +393,6 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     if (this.#isDone) return;
     this.#isDone = true;
     clearTimeout(this.#deadline);
-    this.#options.pacer.cancel(this.#onTurn);
     this.#options.memory.end(this);
     this.#unread.discard();
     this.#assembler.drop();

@@ -22,6 +22,11 @@ export interface TlsAcceptorOptions {
   /** `certificate` is the client's verified certificate. Undefined if it sent none and none is required. */
   readonly onSecure: (socket: TLSSocket, certificate: X509Certificate | undefined) => void;
   readonly onRefused: (remoteAddress: string, reason: string) => void;
+  /**
+   * Decides when a handshake starts, once its first bytes have arrived. A handshake takes milliseconds, so
+   * many at once would stall the node. Default: at once.
+   */
+  readonly schedule?: ((socket: Socket, handshake: () => void) => void) | undefined;
 }
 
 export class TlsAcceptor {
@@ -48,7 +53,26 @@ export class TlsAcceptor {
   }
 
   accept(socket: Socket): void {
-    this.#server.emit('connection', socket);
+    const { schedule, handshakeTimeoutMs, onRefused } = this.#options;
+    if (schedule === undefined) {
+      this.#server.emit('connection', socket);
+      return;
+    }
+    const deadline = setTimeout(() => {
+      onRefused(
+        socket.remoteAddress ?? '',
+        `the TLS handshake has not begun within ${handshakeTimeoutMs} ms`,
+      );
+      socket.destroy();
+    }, handshakeTimeoutMs);
+    socket.once('close', () => clearTimeout(deadline));
+    socket.once('data', (chunk: Buffer) => {
+      socket.pause().unshift(chunk);
+      schedule(socket, () => {
+        clearTimeout(deadline);
+        if (!socket.destroyed) this.#server.emit('connection', socket);
+      });
+    });
   }
 
   /** Uses the certificates for new connections. */

@@ -1,0 +1,35 @@
+// How the work of a client is presented to the node's `WorkScheduler`, in every protocol.
+
+import type { Flow } from '@tidemark/async';
+import { ownerOf, type Caller } from './access/caller.ts';
+
+/** Requests and streams that keep or finish what a client holds, by their names in either protocol. */
+const URGENT = new Set([
+  'CommitOffsets',
+  'ConsumerGroupHeartbeat',
+  'EndTxn',
+  'Heartbeat',
+  'LeaveGroup',
+  'OffsetCommit',
+  'ShareAcknowledge',
+  'ShareGroupHeartbeat',
+  'TxnHeartbeat',
+  'TxnOffsetCommit',
+  // After their first message, these streams carry acknowledgements, results, renewals and heartbeats.
+  'ConsumeRecords',
+  'ProcessJobs',
+  'ShareFetch',
+  'ShareGroupHeartbeatStream',
+  'ShareStream',
+  // A node that fails its health checks under load would be restarted, or lose its clients to the others.
+  'Check',
+]);
+
+/** Returns true if the request, or the later messages of the stream, have the priority `urgent`. */
+export const isUrgent = (name: string): boolean => URGENT.has(name);
+
+/** Callers without a connection, whose calls another node has forwarded, are told apart by client ID. */
+export const flowOf = (caller: Caller): Flow => ({
+  owner: ownerOf(caller),
+  lane: caller.connection ?? caller.clientId,
+});

@@ -1,0 +1,253 @@
+// Starts all work that clients bring to a node. Raft, replication and the heartbeats between nodes never pass
+// through it, so they wait for at most one short turn of the event loop.
+//
+// Contract: work starts only in the first `TURN_MS` of a turn. The rest waits, and owners take turns by the
+// time that they use. A new call is refused if it would wait for too long. A node with time to spare delays
+// nothing.
+
+import type { Clock } from '@tidemark/core';
+import { FairQueue } from './fair-queue.ts';
+import { LoadHistory, type RecentLoad } from './load-history.ts';
+
+/**
+ * For how long a turn of the event loop starts work. The whole turn is a few times longer, because it also
+ * reads the sockets and finishes earlier work. A replicated write needs several turns, and a transaction
+ * dozens, so longer turns would make them miss their deadlines.
+ */
+export const TURN_MS = 10;
+
+/**
+ * The kinds of work:
+ *
+ * - `urgent` work keeps or finishes what a client holds: acknowledgements, commits, heartbeats and renewals.
+ * - `begun` work continues a call that this node or another one has accepted.
+ * - `new` work is everything else.
+ */
+export type Priority = 'urgent' | 'begun' | 'new';
+
+/** A larger request is never urgent. It costs too much time to let it overtake others. */
+export const MAX_URGENT_BYTES = 64 * 1024;
+
+/**
+ * The shares of the priorities while all have work. They are not absolute, because then a flood of commits or
+ * a few busy readers would lock out every new call.
+ */
+const PRIORITY_QUANTUM_MS: Readonly<Record<Priority, number>> = { urgent: 8, begun: 8, new: 1 };
+const OWNER_QUANTUM_MS = 1;
+const LANE_QUANTUM_MS = 0.25;
+/** For how long a lane that has got its turn may go on with further work, which it then owes. */
+const RUN_MS = 2;
+/** Work counts with at least this time, so that flows take turns even on a clock that stands still. */
+const MIN_WORK_MS = 0.01;
+/** A turn starts at most this many pieces of waiting work. */
+const MAX_STEPS = 256;
+
+/** A call is refused on arrival if the queue of its flow is older than this part of the call's timeout. */
+const QUEUE_PART = 1 / 20;
+/** The age of the queue at which calls with a long timeout, or with none, are refused. */
+export const MAX_QUEUE_MS = 1_000;
+/** A call that has waited for this part of its timeout is not started, because it would hardly finish. */
+const WAIT_PART = 1 / 2;
+/** With this much waiting work, only flows that have none are admitted, however short the wait has been. */
+const MAX_WAITING = 4_096;
+
+/** Whose work it is. Owners get equal shares of the time, and so do the lanes of one owner. */
+export interface Flow {
+  /** The principal, or the address of an anonymous client. */
+  readonly owner: string;
+  /**
+   * Identifies a connection or another source of work, by identity. Its work of one priority stays in order.
+   */
+  readonly lane: unknown;
+}
+
+/** Neither function may throw, and exactly one of them is called. */
+export interface RefusableCall {
+  /** The time until the caller's deadline, in ms. It is Infinity if there is none. */
+  readonly timeoutMs: number;
+  start(waitedMs: number): void;
+  refuse(): void;
+}
+
+interface Work {
+  readonly sinceMs: number;
+  readonly start: (waitedMs: number) => void;
+}
+
+export class WorkScheduler {
+  readonly #clock: Clock;
+  readonly #defer: (callback: () => void) => void;
+  readonly #history = new LoadHistory();
+  /** Its levels are the priority, the owner and the lane. */
+  readonly #waiting = new FairQueue<Work>();
+  /** When the first work of this turn started. It is undefined if there was none. */
+  #turnStartMs: number | undefined;
+  #isTurnRequested = false;
+  /**
+   * Each piece of waiting work starts in a deferred callback of its own, a step. The next step then finds out
+   * how long it took, including its microtasks. These are the steps of the next turn, and those left in this
+   * one.
+   */
+  #requestedSteps = 0;
+  #stepsLeft = 0;
+  /** The lane whose work is running, which includes its microtasks. */
+  #running: FairQueue<Work> | undefined;
+  #runningSinceMs = 0;
+  #runningWaitedMs = 0;
+  #refusedCount = 0;
+  #startedCount = 0;
+  #waitedMs = 0;
+
+  /**
+   * `defer` must run its callbacks in order, with all microtasks in between, and those that it gets from
+   * within a callback only after pending I/O. In Node, this is `setImmediate`. The default is for
+   * simulations.
+   */
+  constructor(clock: Clock, defer = (callback: () => void): unknown => clock.setTimer(0, callback)) {
+    this.#clock = clock;
+    this.#defer = defer;
+  }
+
+  get waitingCount(): number {
+    return this.#waiting.length;
+  }
+
+  /** Counted since the start: the refused calls, the work that had to wait, and the sum of its waits. */
+  get totals(): { readonly refusedCount: number; readonly startedCount: number; readonly waitedMs: number } {
+    return { refusedCount: this.#refusedCount, startedCount: this.#startedCount, waitedMs: this.#waitedMs };
+  }
+
+  get recentLoad(): RecentLoad {
+    return this.#history.recent(this.#clock.monotonicMs());
+  }
+
+  /**
+   * Returns true if work may start or continue now. Otherwise the caller must `enqueue` it. Long work is
+   * divided like this:
+   *
+   * ```ts
+   * if (!scheduler.mayStart(flow, 'begun')) await scheduler.later(flow);
+   * ```
+   */
+  mayStart({ lane }: Flow, priority: Priority): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    // Work that has just got its turn often has a next step at once, such as the request after the headers.
+    const running = this.#running;
+    if (running !== undefined && running.key === lane && nowMs - this.#runningSinceMs < RUN_MS) return true;
+    return (this.#waiting.find(priority)?.length ?? 0) === 0 && this.#hasTime(nowMs);
+  }
+
+  /**
+   * Calls `start` when it is the turn of `flow`, but never during this call. `start` must not throw, and must
+   * check itself whether the work is still wanted. The work is never refused, so the caller must limit it,
+   * for example by not reading from the client meanwhile.
+   */
+  enqueue({ owner, lane }: Flow, priority: Priority, start: (waitedMs: number) => void): void {
+    this.#waiting
+      .branch(priority, PRIORITY_QUANTUM_MS[priority])
+      .branch(owner, OWNER_QUANTUM_MS)
+      .branch(lane, LANE_QUANTUM_MS)
+      .push({ sinceMs: this.#clock.monotonicMs(), start });
+    this.#requestSteps(this.#requestedSteps + 1);
+  }
+
+  /** Resolves when `flow` may continue work that it has begun. Other events can run before that. */
+  later(flow: Flow): Promise<void> {
+    return new Promise((resolve) => this.enqueue(flow, 'begun', () => resolve()));
+  }
+
+  /**
+   * Starts a call now or later, or refuses it. Only the flow's own queue decides that, so a light caller is
+   * not refused because of a heavy one.
+   */
+  admit(flow: Flow, priority: Priority, call: RefusableCall): void {
+    if (this.mayStart(flow, priority)) {
+      call.start(0);
+      return;
+    }
+    const oldest = this.#waiting.find(priority)?.find(flow.owner)?.find(flow.lane)?.first;
+    const maxAgeMs = Math.min(MAX_QUEUE_MS, call.timeoutMs * QUEUE_PART);
+    const isFull =
+      oldest !== undefined &&
+      (this.#waiting.length >= MAX_WAITING || this.#clock.monotonicMs() - oldest.sinceMs > maxAgeMs);
+    if (isFull) this.#refuse(flow, call);
+    else {
+      this.enqueue(flow, priority, (waitedMs) => {
+        if (waitedMs > call.timeoutMs * WAIT_PART) this.#refuse(flow, call);
+        else call.start(waitedMs);
+      });
+    }
+  }
+
+  /**
+   * Counts `ms` as used by the work that is running. This is for work that is cheap to start, and expensive
+   * in later turns.
+   */
+  prepay(ms: number): void {
+    this.#hasTime(this.#clock.monotonicMs());
+    this.#turnStartMs! -= ms;
+    this.#runningSinceMs -= ms;
+  }
+
+  #refuse({ owner }: Flow, call: RefusableCall): void {
+    this.#refusedCount += 1;
+    this.#history.addRefusal(this.#clock.monotonicMs(), owner);
+    call.refuse();
+  }
+
+  #hasTime(nowMs: number): boolean {
+    if (this.#turnStartMs !== undefined) return nowMs - this.#turnStartMs < TURN_MS;
+    this.#turnStartMs = nowMs;
+    this.#requestSteps(0);
+    return true;
+  }
+
+  #requestSteps(count: number): void {
+    if (!this.#isTurnRequested) this.#defer(this.#beginTurn);
+    this.#isTurnRequested = true;
+    for (; this.#requestedSteps < Math.min(MAX_STEPS, count); this.#requestedSteps++) this.#defer(this.#step);
+  }
+
+  readonly #beginTurn = (): void => {
+    this.#isTurnRequested = false;
+    this.#turnStartMs = undefined;
+    this.#stepsLeft = this.#requestedSteps;
+    this.#requestedSteps = 0;
+    this.#startNext();
+    // Debts matter only while others wait. Clearing them also lets go of the lanes of closed connections.
+    if (this.#waiting.length === 0 && this.#running === undefined) this.#waiting.clear();
+  };
+
+  readonly #step = (): void => {
+    this.#stepsLeft -= 1;
+    this.#startNext();
+  };
+
+  #startNext(): void {
+    if (this.#waiting.length === 0 && this.#running === undefined) return;
+    const nowMs = this.#clock.monotonicMs();
+    this.#finishRunning(nowMs);
+    if (this.#waiting.length === 0) return;
+    if (this.#stepsLeft <= 0 || !this.#hasTime(nowMs)) {
+      this.#requestSteps(this.#waiting.length);
+      return;
+    }
+    const lane = this.#waiting.next();
+    const { sinceMs, start } = lane.shift();
+    this.#running = lane;
+    this.#runningSinceMs = nowMs;
+    this.#runningWaitedMs = nowMs - sinceMs;
+    start(this.#runningWaitedMs);
+  }
+
+  #finishRunning(nowMs: number): void {
+    const lane = this.#running;
+    if (lane === undefined) return;
+    this.#running = undefined;
+    const usedMs = Math.max(MIN_WORK_MS, nowMs - this.#runningSinceMs);
+    lane.charge(usedMs);
+    this.#startedCount += 1;
+    this.#waitedMs += this.#runningWaitedMs;
+    this.#history.addWork(nowMs, lane.parent!.key as string, this.#runningWaitedMs, usedMs);
+  }
+}

@@ -1,0 +1,179 @@
+// The scheduler on an event loop that the test turns by hand, with work that takes a known time.
+
+import { expect } from 'chai';
+import { MAX_QUEUE_MS, TURN_MS, WorkScheduler, type Flow, type Priority } from '@tidemark/async';
+import type { Clock } from '@tidemark/core';
+
+const flow = (owner: string, lane: unknown = owner): Flow => ({ owner, lane });
+const [HEAVY, LIGHT] = [flow('heavy'), flow('light')];
+
+describe('the work scheduler', () => {
+  let nowMs: number;
+  let scheduler: WorkScheduler;
+  let nextTurn: (() => void)[];
+  let ticks: (() => void)[];
+  let started: string[];
+  let refused: string[];
+
+  beforeEach(() => {
+    [nowMs, nextTurn, ticks, started, refused] = [0, [], [], [], []];
+    scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, (callback) =>
+      nextTurn.push(callback),
+    );
+  });
+
+  /** Runs one turn, and returns how long it took. */
+  function turn(): number {
+    const startMs = nowMs;
+    for (const callback of nextTurn.splice(0)) {
+      callback();
+      while (ticks.length > 0) ticks.shift()!();
+    }
+    return nowMs - startMs;
+  }
+
+  function drain(): void {
+    while (nextTurn.length > 0) turn();
+  }
+
+  const work = (name: string, costMs: number) => (): void => {
+    started.push(name);
+    nowMs += costMs;
+  };
+  const call = (from: Flow, costMs: number, timeoutMs = Infinity, name = from.owner): void =>
+    scheduler.admit(from, 'new', { timeoutMs, start: work(name, costMs), refuse: () => refused.push(name) });
+  const count = (names: readonly string[], name: string): number =>
+    names.filter((each) => each === name).length;
+
+  /**
+   * Keeps one piece of work waiting for ever, like a client that sends its next request after each response.
+   */
+  function keepBusy(from: Flow, priority: Priority, costMs: number, name = from.owner): void {
+    scheduler.enqueue(from, priority, () => {
+      work(name, costMs)();
+      keepBusy(from, priority, costMs, name);
+    });
+  }
+
+  it('starts calls at once while the turn has time, and the others in order in later turns', () => {
+    for (const name of ['a', 'b', 'c', 'd', 'e']) call(HEAVY, TURN_MS / 2, Infinity, name);
+    expect(started).to.deep.equal(['a', 'b']);
+    turn();
+    expect(started).to.deep.equal(['a', 'b', 'c', 'd']);
+    drain();
+    call(HEAVY, 0, Infinity, 'f');
+    expect(started.join('')).to.equal('abcdef');
+  });
+
+  it('keeps every turn short, however many small calls wait', () => {
+    for (let at = 0; at < 4_000; at++) call(flow(`owner ${at}`), 0.2);
+    while (nextTurn.length > 0) expect(turn()).to.be.at.most(TURN_MS + 0.21);
+    expect(started).to.have.length(4_000);
+  });
+
+  it('counts the time of the microtasks of a piece of work', () => {
+    for (let at = 0; at < 3; at++) scheduler.enqueue(HEAVY, 'new', () => ticks.push(work('a', TURN_MS)));
+    turn();
+    expect(started).to.have.length(1);
+  });
+
+  it('ends a turn although work keeps adding work that takes no time', () => {
+    keepBusy(HEAVY, 'begun', 0);
+    turn();
+    expect(started).to.have.length(1);
+  });
+
+  it('gives owners equal time, whatever the cost of their work and the number of their connections', () => {
+    for (let lane = 0; lane < 50; lane++) keepBusy(flow('heavy', lane), 'new', 20);
+    for (let at = 0; at < 20; at++) keepBusy(LIGHT, 'new', 0.5);
+    while (nowMs < 10_000) turn();
+    expect(count(started, 'light') * 0.5).to.be.closeTo(5_000, 100);
+  });
+
+  it('gives the connections of one owner equal time', () => {
+    for (let at = 0; at < 1_000; at++) scheduler.enqueue(flow('all', 1), 'new', work('heavy', 1));
+    scheduler.enqueue(flow('all', 2), 'new', work('light', 1));
+    turn();
+    expect(started.indexOf('light')).to.equal(1);
+  });
+
+  it('starts urgent work within a turn, but does not let it lock out new calls', () => {
+    for (let at = 0; at < 1_000; at++) scheduler.enqueue(HEAVY, 'new', work('new', 1));
+    for (let at = 0; at < 3; at++) turn();
+    for (let at = 0; at < 20; at++) keepBusy(HEAVY, 'urgent', 1, 'urgent');
+    started = [];
+    turn();
+    expect(started.indexOf('urgent')).to.be.within(0, 1);
+    while (started.length < 900) turn();
+    expect(count(started, 'new')).to.be.closeTo(100, 5);
+  });
+
+  it('keeps its full rate at five times its capacity, refuses on arrival, and serves a light caller', () => {
+    const waits: number[] = [];
+    let [offered, lateRefusals] = [0, 0];
+    while (nowMs < 20_000) {
+      for (; offered < 5 * nowMs + 1; offered++) {
+        const arrivedMs = nowMs;
+        scheduler.admit(flow('heavy', offered % 4), 'new', {
+          timeoutMs: 2_000,
+          start: (waitedMs) => void (waits.push(waitedMs), (nowMs += 1)),
+          refuse: () => void (lateRefusals += nowMs > arrivedMs ? 1 : 0),
+        });
+      }
+      call(LIGHT, 0.1, 2_000);
+      if (turn() === 0) nowMs += 1;
+    }
+    expect(waits.length).to.be.above(19_000);
+    expect(Math.max(...waits)).to.be.below(700);
+    expect([lateRefusals, refused.length]).to.deep.equal([0, 0]);
+    const { owners, refusedCount } = scheduler.recentLoad;
+    expect(owners.map(({ owner }) => owner)).to.deep.equal(['heavy', 'light']);
+    expect([refusedCount, owners[0]!.refusedCount]).to.deep.equal([
+      scheduler.totals.refusedCount,
+      refusedCount,
+    ]);
+    expect(refusedCount).to.be.closeTo(80_000, 1_500);
+  });
+
+  it('does not start a call that has waited for half of its timeout', () => {
+    call(HEAVY, 1_001, Infinity, 'slow');
+    nowMs = 20;
+    call(LIGHT, 0, 2_000, 'hurried');
+    call(LIGHT, 0, Infinity, 'patient');
+    nowMs += 1_001;
+    drain();
+    expect([started, refused]).to.deep.equal([['slow', 'patient'], ['hurried']]);
+  });
+
+  it('refuses a call without a deadline only behind an old or very long queue', () => {
+    call(HEAVY, TURN_MS);
+    call(HEAVY, 0);
+    nowMs += MAX_QUEUE_MS;
+    call(HEAVY, 0);
+    expect(refused).to.deep.equal([]);
+    nowMs += 1;
+    call(HEAVY, 0);
+    expect(refused).to.deep.equal(['heavy']);
+    for (let at = 0; at < 10_000; at++) call(LIGHT, 0);
+    call(flow('other'), 0);
+    expect([scheduler.waitingCount, count(refused, 'other')]).to.deep.equal([4_097, 0]);
+  });
+
+  it('counts prepaid time against the turn', () => {
+    const start = (): void => void (started.push('stream'), scheduler.prepay(TURN_MS / 4));
+    for (let at = 0; at < 10; at++)
+      scheduler.admit(flow('all', at), 'new', { timeoutMs: Infinity, start, refuse: () => undefined });
+    expect(started).to.have.length(4);
+    turn();
+    expect(started).to.have.length(8);
+  });
+
+  it('forgets an overload after a minute', () => {
+    call(HEAVY, TURN_MS);
+    call(HEAVY, 5);
+    drain();
+    expect(scheduler.recentLoad.owners).to.deep.equal([{ owner: 'heavy', usedMs: 5, refusedCount: 0 }]);
+    nowMs += 60_000;
+    expect(scheduler.recentLoad).to.deep.equal({ refusedCount: 0, maxWaitMs: 0, owners: [] });
+  });
+});

@@ -1,0 +1,189 @@
+// Passes each new HTTP/2 stream through the node's scheduler before grpc-js builds a call for it. Building a
+// call costs several times more than refusing a bare stream, and an overloaded node refuses most of them.
+//
+// Contract: a refused call gets RESOURCE_EXHAUSTED with a retry pushback, and no handler has seen it. The
+// time that a call waits here counts against its deadline.
+
+import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { ServiceDefinition } from '@grpc/grpc-js';
+import { MAX_URGENT_BYTES, type Flow, type Priority, type WorkScheduler } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
+import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
+import { CLIENT_ID_HEADER } from '../client/index.ts';
+import type { CallStatus } from '../grpc-internals/server-call.ts';
+import { errorStatus } from './grpc-status.ts';
+
+export interface CallScheduling {
+  readonly scheduler: WorkScheduler;
+  /** Returns true if the RPC with this name is urgent, or, for a stream, its messages after the first. */
+  readonly isUrgent: (name: string) => boolean;
+  /**
+   * Set this on a server for calls that other nodes forward, to find the client in their headers. Such a call
+   * is part of one that the other node has accepted, so it is never refused.
+   */
+  readonly forwardedFlow?: (headers: IncomingHttpHeaders) => Flow;
+}
+
+const TIMEOUT = 'grpc-timeout';
+const UNIT_MS: Readonly<Record<string, number>> = { H: 3.6e6, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
+/**
+ * grpc-js converts a timeout to a 32-bit number of milliseconds, so one of 30 days would expire immediately.
+ * A call with a longer timeout is served without a deadline. Its client still cancels it in time.
+ */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+/** A timeout in a header has at most eight digits. */
+const MAX_TIMEOUT_DIGITS = 99_999_999;
+
+/**
+ * Clients with a retry policy wait exactly as long as the pushback says. So refusals use these values in
+ * turn, and the clients do not return together.
+ */
+const PUSHBACKS_MS = [250, 400, 550, 700, 850, 1_000];
+const OVERLOADED =
+  'this node is overloaded, and has not started the call; try again later, send fewer calls, or add brokers';
+
+/** The statuses are built once, and HTTP/2 sends a repeated header as a single byte. */
+const REFUSALS = PUSHBACKS_MS.map((pushbackMs) => {
+  const status = errorStatus(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', OVERLOADED));
+  status.metadata.set('grpc-retry-pushback-ms', `${pushbackMs}`);
+  const headers: OutgoingHttpHeaders = {
+    ':status': 200,
+    'content-type': 'application/grpc+proto',
+    'grpc-status': status.code,
+    'grpc-message': encodeURI(status.details),
+  };
+  for (const [name, values] of Object.entries(status.metadata.toHttp2Headers()))
+    headers[name] = String(values);
+  return { status, headers };
+});
+const END_STREAM = { endStream: true };
+const ignore = (): void => undefined;
+
+/** The place of one call in the scheduler, which its requests use after the call has started. */
+export class CallTurns {
+  readonly flow: Flow;
+  readonly #gate: CallGate;
+  readonly #isUrgent: boolean;
+
+  constructor(gate: CallGate, flow: Flow, isUrgent: boolean) {
+    this.#gate = gate;
+    this.flow = flow;
+    this.#isUrgent = isUrgent;
+  }
+
+  /** `isOpening` is true for the first message of a stream, which starts the stream's work. */
+  priority(sizeBytes: number, isOpening: boolean): Priority {
+    if (this.#isUrgent && !isOpening && sizeBytes <= MAX_URGENT_BYTES) return 'urgent';
+    return this.#gate.isForwarded ? 'begun' : 'new';
+  }
+
+  mayStart(priority: Priority): boolean {
+    return this.#gate.scheduler.mayStart(this.flow, priority);
+  }
+
+  /** Calls `start` in a later turn. */
+  wait(priority: Priority, start: () => void): void {
+    this.#gate.scheduler.enqueue(this.flow, priority, start);
+  }
+
+  /** Like `wait`, for the request of a call that can still be refused as a whole. */
+  admit(
+    priority: Priority,
+    timeoutMs: number,
+    start: () => void,
+    refuse: (status: CallStatus) => void,
+  ): void {
+    const gate = this.#gate;
+    if (gate.isForwarded) this.wait(priority, start);
+    else
+      gate.scheduler.admit(this.flow, priority, {
+        timeoutMs,
+        start,
+        refuse: () => refuse(gate.nextRefusal().status),
+      });
+  }
+}
+
+export class CallGate {
+  readonly scheduler: WorkScheduler;
+  readonly #scheduling: CallScheduling;
+  /** Map from the path of an urgent RPC to whether its client streams. */
+  readonly #urgent = new Map<string, boolean>();
+  readonly #connectionIds = new WeakMap<PeerConnection, number>();
+  #connectionCount = 0;
+  #refusalCount = 0;
+
+  constructor(scheduling: CallScheduling, services: readonly ServiceDefinition[]) {
+    this.scheduler = scheduling.scheduler;
+    this.#scheduling = scheduling;
+    for (const [name, { path, requestStream }] of services.flatMap((each) => Object.entries(each)))
+      if (scheduling.isUrgent(name)) this.#urgent.set(path, requestStream);
+  }
+
+  get isForwarded(): boolean {
+    return this.#scheduling.forwardedFlow !== undefined;
+  }
+
+  /** Calls `build` when the call may start, unless the stream is refused or closed before. */
+  accept(
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    connection: PeerConnection,
+    build: (turns: CallTurns) => void,
+  ): void {
+    const isStream = this.#urgent.get(headers[':path'] ?? '');
+    const flow = this.#scheduling.forwardedFlow?.(headers) ?? this.#flowOf(connection, headers);
+    const turns = new CallTurns(this, flow, isStream !== undefined);
+    const priority = turns.priority(0, isStream === true);
+    const timeoutMs = takeTimeoutMs(headers);
+    if (turns.mayStart(priority)) {
+      build(turns);
+      return;
+    }
+    // A stream that the client resets emits an error, which needs a listener.
+    stream.on('error', ignore);
+    const start = (waitedMs: number): void => {
+      if (stream.closed || stream.destroyed) return;
+      if (timeoutMs <= MAX_TIMEOUT_DIGITS)
+        headers[TIMEOUT] = `${Math.max(0, Math.floor(timeoutMs - waitedMs))}m`;
+      build(turns);
+    };
+    const refuse = (): void => {
+      if (!stream.closed && !stream.destroyed) stream.respond(this.nextRefusal().headers, END_STREAM);
+    };
+    if (this.isForwarded) this.scheduler.enqueue(flow, priority, start);
+    else this.scheduler.admit(flow, priority, { timeoutMs, start, refuse });
+  }
+
+  nextRefusal(): (typeof REFUSALS)[number] {
+    return REFUSALS[this.#refusalCount++ % REFUSALS.length]!;
+  }
+
+  /**
+   * The owner is that of the connection's latest call, because this call is not authenticated yet. A proxy
+   * sends the calls of many clients over one connection, so the headers that tell them apart select a lane.
+   * Forged headers gain a client nothing at the expense of other owners.
+   */
+  #flowOf(connection: PeerConnection, headers: IncomingHttpHeaders): Flow {
+    let id = this.#connectionIds.get(connection);
+    if (id === undefined) this.#connectionIds.set(connection, (id = ++this.#connectionCount));
+    const { authorization = '', [CLIENT_ID_HEADER]: clientId = '', 'x-forwarded-for': hosts = '' } = headers;
+    return {
+      owner: connection.owner ?? normalizeIpAddress(connection.remoteAddress),
+      lane:
+        authorization || clientId || hosts
+          ? `${id} ${authorization} ${String(clientId)} ${String(hosts)}`
+          : id,
+    };
+  }
+}
+
+/** Returns the timeout of a call in ms, or Infinity. Removes a timeout that grpc-js would misread. */
+function takeTimeoutMs(headers: IncomingHttpHeaders): number {
+  const timeout = headers[TIMEOUT];
+  if (typeof timeout !== 'string') return Infinity;
+  const timeoutMs = Number.parseInt(timeout, 10) * (UNIT_MS[timeout.slice(-1)] ?? NaN);
+  if (timeoutMs > MAX_TIMEOUT_MS) delete headers[TIMEOUT];
+  // grpc-js rejects a call with a malformed timeout.
+  return timeoutMs >= 0 && timeoutMs <= MAX_TIMEOUT_MS ? timeoutMs : Infinity;
+}
