@@ -11,6 +11,7 @@ await runProgram({
     soak: () => import('./soak/scenario.ts'),
     'soak-growth': () => import('./soak/judge-scenario.ts'),
     'full-load': () => import('./full-load-scenario.ts'),
+    overload: () => import('./overload/scenario.ts'),
     transactions: () => import('./copy/scenario.ts'),
     queue: () => import('./queue/workers-scenario.ts'),
     waiting: () => import('./queue/waiting-scenario.ts'),

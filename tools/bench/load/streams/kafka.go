@@ -16,6 +16,9 @@ func connect(more ...kgo.Opt) *kgo.Client {
 	if *authority != "" {
 		more = append(more, kgo.DialTLSConfig(tlsConfig()))
 	}
+	if *source != "" {
+		more = append(more, kgo.Dialer(dialFromSource))
+	}
 	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.DefaultProduceTopic(*topic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0), kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.DisableClientMetrics()}

@@ -1,4 +1,5 @@
-// Runs one load over Kafka's protocol or plain gRPC, and prints one line of JSON.
+// Runs one load over Kafka's protocol or plain gRPC, and prints one line of JSON. With -calls or -hold, it
+// answers lines of input instead.
 // The Go clients need little CPU, so that most of a small machine is left for the brokers.
 package main
 
@@ -32,6 +33,11 @@ var (
 	stable      = flag.Duration("stable", 0, "how long all brokers must be available before the topic is created")
 	check       = flag.Bool("check", false, "only check that the topic is healthy")
 	remove      = flag.Bool("delete", false, "only delete the topic")
+	calls       = flag.String("calls", "", "run the generator with this kind of calls; see calls.go")
+	connections = flag.Int("connections", callers, "gRPC connections or Kafka producers of the generator")
+	login       = flag.String("login", "", "user:password for the calls that log in")
+	hold        = flag.Int("hold", 0, "only hold this many streams; see held.go")
+	source      = flag.String("source", "", "local IP address of the generator and of held streams")
 	background  = context.Background()
 )
 
@@ -52,6 +58,10 @@ func main() {
 		must(err)
 	case *create:
 		createTopic(client)
+	case *calls != "":
+		generate(callsOf(*calls))
+	case *hold > 0:
+		holdStreams(*hold)
 	case *check:
 		must(checkBrokers(client, kmsg.MetadataRequestTopic{Topic: topic}))
 	default:

@@ -5,7 +5,8 @@ import { outputOf } from '../child.ts';
 
 const inRepository = (path: string): string => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
 const SOURCE = inRepository('tools/bench/load/streams');
-const PROGRAM = inRepository('node_modules/.cache/stream-load');
+/** It is linked statically, so it also runs in a container. */
+export const LOAD_PROGRAM = inRepository('node_modules/.cache/stream-load');
 const BUILD_MS = 600_000;
 
 async function generateStubs(): Promise<void> {
@@ -29,11 +30,12 @@ export async function requireLoadProgram(): Promise<void> {
   requirePrograms('go');
   try {
     await generateStubs();
-    await outputOf('go', ['build', '-C', SOURCE, '-buildvcs=false', '-o', PROGRAM, '.'], BUILD_MS);
+    const build = ['go', 'build', '-C', SOURCE, '-buildvcs=false', '-o', LOAD_PROGRAM, '.'];
+    await outputOf('env', ['CGO_ENABLED=0', ...build], BUILD_MS);
   } catch (error) {
     throw new Skipped(messageOf(error));
   }
 }
 
 export const runLoadProgram = (flags: readonly string[], maxMs: number): Promise<string> =>
-  outputOf(PROGRAM, flags, maxMs);
+  outputOf(LOAD_PROGRAM, flags, maxMs);

@@ -13,12 +13,14 @@ const OPENSSL_MS = 30_000;
 const keyStore = (): string => join(tmpdir(), 'keystore.pem');
 const trustStore = (): string => join(tmpdir(), 'truststore.pem');
 
-export async function createCertificate(): Promise<void> {
+/** Returns the path of a PEM file with the key and the certificate. */
+export async function createCertificate(): Promise<string> {
   requirePrograms('openssl');
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', keyStore()];
   const names = ['-subj', '/CN=bench', '-addext', 'subjectAltName=IP:127.0.0.1'];
   await outputOf('openssl', ['req', '-x509', ...key, ...names, '-out', trustStore()], OPENSSL_MS);
   await appendFile(keyStore(), await readFile(trustStore()));
+  return keyStore();
 }
 
 export function brokerTlsSettings({ tls, identities }: StreamOptions): readonly string[] {

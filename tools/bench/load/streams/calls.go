@@ -1,0 +1,237 @@
+// The kinds of calls that the generator makes. gRPC calls go to the first address of -grpc, and Kafka's
+// clients connect to the leaders. Each write has one record or job.
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/base64"
+	"log"
+	"math"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"google.golang.org/protobuf/proto"
+	pb "tidemark/stream-load/dist/tidemark/v1"
+)
+
+const (
+	dialTimeout    = 5 * time.Second
+	recordsPerRead = 100
+	// Each of these producers has its own connections to all brokers.
+	maxKafkaTransactions = 512
+	endTimeout           = 30 * time.Second
+)
+
+var payload = random(smallBytes)
+
+func callsOf(kind string) startCall {
+	describe := request{path: pb.AdminService_DescribeTopic_FullMethodName, body: frameMessage(&pb.DescribeTopicRequest{Topic: *topic})}
+	switch kind {
+	case "produce":
+		return repeated(produceRecords(""))
+	case "produce-ids":
+		return onChannels(func(int) request { return produceRecords(rand.Text()) })
+	case "jobs":
+		return repeated(addJobs())
+	case "transactions":
+		return transactions()
+	case "new-transactions":
+		return onChannels(func(int) request { return commitTransaction(rand.Text(), 0) })
+	case "kafka-produce":
+		return kafkaProduce()
+	case "kafka-transactions":
+		return kafkaTransactions()
+	case "readers":
+		read := &pb.ReadRecordsRequest{Topic: *topic, Limit: recordsPerRead}
+		return repeated(request{path: pb.RecordService_ReadRecords_FullMethodName, body: frameMessage(read)})
+	case "admin":
+		return repeated(describe,
+			request{path: pb.AdminService_ListTopics_FullMethodName, body: frameMessage(&pb.ListTopicsRequest{})},
+			request{path: pb.AdminService_ListConsumerGroups_FullMethodName, body: frameMessage(&pb.ListConsumerGroupsRequest{})})
+	case "connections":
+		return onNewConnections(dialPlain, func() request { return describe })
+	case "handshakes":
+		return handshakes
+	case "logins":
+		return onNewConnections(dialTls, func() request { return withLogin(describe, *login) })
+	case "wrong-logins":
+		return onNewConnections(dialTls, func() request { return withLogin(describe, *login+rand.Text()) })
+	}
+	log.Fatalf("unknown kind of calls %q", kind)
+	return nil
+}
+
+func dialFromSource(ctx context.Context, network, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: dialTimeout}
+	if *source != "" {
+		dialer.LocalAddr = &net.TCPAddr{IP: net.ParseIP(*source)}
+	}
+	return dialer.DialContext(ctx, network, address)
+}
+
+func dialPlain() (net.Conn, error) {
+	first, _, _ := strings.Cut(*grpcServers, ",")
+	conn, err := dialFromSource(background, "tcp", first)
+	if err != nil {
+		return nil, err
+	}
+	// Closed connections would otherwise keep their ports for a minute, and use up all of them.
+	return conn, conn.(*net.TCPConn).SetLinger(0)
+}
+
+// The handshake happens at the first use. Checking the certificate would only cost the generator time.
+func dialTls() (net.Conn, error) {
+	conn, err := dialPlain()
+	if err != nil {
+		return nil, err
+	}
+	return tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}), conn.SetDeadline(time.Now().Add(dialTimeout))
+}
+
+func openChannels() []*channel {
+	channels := make([]*channel, *connections)
+	for i := range channels {
+		channels[i] = newChannel()
+		go channels[i].stayConnected(dialPlain)
+	}
+	return channels
+}
+
+func onChannels(next func(number int) request) startCall {
+	channels := openChannels()
+	return func(number int, deadline time.Time, done func(string)) {
+		channels[number%len(channels)].start(next(number), deadline, done)
+	}
+}
+
+func repeated(requests ...request) startCall {
+	return onChannels(func(number int) request { return requests[number%len(requests)] })
+}
+
+func onNewConnections(dial func() (net.Conn, error), next func() request) startCall {
+	return func(_ int, deadline time.Time, done func(string)) {
+		c, stop := newChannel(), make(chan struct{})
+		c.start(next(), deadline, func(failure string) { close(stop); done(failure) })
+		go c.connect(dial, stop)
+	}
+}
+
+func handshakes(_ int, deadline time.Time, done func(string)) {
+	go func() {
+		conn, err := dialTls()
+		if err == nil {
+			defer conn.Close()
+			conn.SetDeadline(deadline)
+			err = conn.(*tls.Conn).Handshake()
+		}
+		done(outcomeOf(err))
+	}()
+}
+
+func withLogin(r request, userAndPassword string) request {
+	r.authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(userAndPassword))
+	return r
+}
+
+func itemFailure(item *pb.ItemError) string {
+	if item != nil {
+		return item.Name + ": " + item.Message
+	}
+	return succeeded
+}
+
+func produceRecords(id string) request {
+	body := frameMessage(&pb.ProduceRecordsRequest{Topic: *topic, Records: []*pb.NewRecord{{Value: payload, Id: id}}})
+	return request{path: pb.RecordService_ProduceRecords_FullMethodName, body: body, failureIn: func(bytes []byte) string {
+		var response pb.ProduceRecordsResponse
+		must(proto.Unmarshal(bytes, &response))
+		return itemFailure(response.Receipts[0].Error)
+	}}
+}
+
+func queueOf(topic string) string { return topic + "-jobs" }
+
+func addJobs() request {
+	body := frameMessage(&pb.AddJobsRequest{Queue: queueOf(*topic), Jobs: []*pb.NewJob{{Data: payload}}})
+	return request{path: pb.QueueService_AddJobs_FullMethodName, body: body, failureIn: func(bytes []byte) string {
+		var response pb.AddJobsResponse
+		must(proto.Unmarshal(bytes, &response))
+		return itemFailure(response.Results[0].Error)
+	}}
+}
+
+func commitTransaction(id string, number int64) request {
+	return request{path: pb.RecordService_CommitTransaction_FullMethodName, body: frameMessage(&pb.CommitTransactionRequest{
+		Writes:   []*pb.TopicRecords{{Topic: *topic, Records: []*pb.NewRecord{{Value: payload}}}},
+		Identity: &pb.CommitTransactionRequest_Sequence{Sequence: &pb.TransactionSequence{TransactionalId: id, Number: number}},
+	})}
+}
+
+// A transactional ID makes one call at a time, so there are as many IDs as there were calls at once.
+func transactions() startCall {
+	channels, ids := openChannels(), pool[string]{create: rand.Text, limit: math.MaxInt}
+	return func(number int, deadline time.Time, done func(string)) {
+		id, _ := ids.take()
+		// The time is a sequence number that also rises from one phase to the next.
+		channels[number%len(channels)].start(commitTransaction(id, deadline.UnixMicro()), deadline, func(failure string) {
+			ids.giveBack(id)
+			done(failure)
+		})
+	}
+}
+
+// Like every Kafka client, these put the records that wait for a partition into one batch.
+func kafkaProduce() startCall {
+	clients := make([]*kgo.Client, *connections)
+	for i := range clients {
+		clients[i] = connect()
+	}
+	return func(number int, deadline time.Time, done func(string)) {
+		ctx, cancel := context.WithDeadline(background, deadline)
+		clients[number%len(clients)].TryProduce(ctx, &kgo.Record{Value: payload}, func(_ *kgo.Record, err error) {
+			cancel()
+			done(outcomeOf(err))
+		})
+	}
+}
+
+func kafkaTransactions() startCall {
+	create := func() *kgo.Client { return connect(kgo.TransactionalID(rand.Text())) }
+	producers := pool[*kgo.Client]{create: create, limit: maxKafkaTransactions}
+	return func(_ int, deadline time.Time, done func(string)) {
+		producer, isAvailable := producers.take()
+		if !isAvailable {
+			done("all producers of the client are busy")
+			return
+		}
+		go func() {
+			outcome, isUsable := kafkaTransaction(producer, deadline)
+			if !isUsable {
+				producer.Close()
+				producer = create()
+			}
+			producers.giveBack(producer)
+			done(outcome)
+		}()
+	}
+}
+
+// A transaction that has begun is committed or aborted, also after its deadline.
+func kafkaTransaction(producer *kgo.Client, deadline time.Time) (outcome string, isUsable bool) {
+	if err := producer.BeginTransaction(); err != nil {
+		return err.Error(), false
+	}
+	producing, cancel := context.WithDeadline(background, deadline)
+	defer cancel()
+	produceErr := producer.ProduceSync(producing, &kgo.Record{Value: payload}).FirstErr()
+	ending, cancel := context.WithTimeout(background, endTimeout)
+	defer cancel()
+	if err := producer.EndTransaction(ending, produceErr == nil); err != nil {
+		return err.Error(), false
+	}
+	return outcomeOf(produceErr), true
+}

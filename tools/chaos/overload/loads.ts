@@ -1,0 +1,38 @@
+// The loads of the overload test. Each name is also a kind of calls of its generator.
+
+export interface CallLoad {
+  /** `go` is `tools/bench/load/streams`, and `node` is `node-generator.ts`. */
+  readonly generator: 'go' | 'node';
+  /** If this is false, any number of the load's own calls may fail, as long as it harms no other client. */
+  readonly hasTargets: boolean;
+  /** The load connects to a listener with TLS and passwords. */
+  readonly isSecure?: boolean;
+}
+
+const GO_WRITES: CallLoad = { generator: 'go', hasTargets: true };
+const NODE_WRITES: CallLoad = { generator: 'node', hasTargets: true };
+const HARMLESS: CallLoad = { generator: 'go', hasTargets: false };
+const HARMLESS_SECURE: CallLoad = { ...HARMLESS, isSecure: true };
+
+export const CALL_LOADS = {
+  produce: GO_WRITES,
+  'produce-ids': GO_WRITES,
+  jobs: GO_WRITES,
+  transactions: GO_WRITES,
+  'new-transactions': GO_WRITES,
+  'node-send': NODE_WRITES,
+  'node-jobs': NODE_WRITES,
+  'node-transactions': NODE_WRITES,
+  'kafka-produce': GO_WRITES,
+  'kafka-transactions': GO_WRITES,
+  readers: HARMLESS,
+  admin: HARMLESS,
+  connections: HARMLESS,
+  handshakes: HARMLESS_SECURE,
+  logins: HARMLESS_SECURE,
+  'wrong-logins': HARMLESS_SECURE,
+};
+
+export type CallLoadName = keyof typeof CALL_LOADS;
+
+export const LOADS = [...(Object.keys(CALL_LOADS) as CallLoadName[]), 'restart'] as const;
