@@ -5,6 +5,7 @@ export { KAFKA_VERSION, requireKafka } from './kafka-jars.ts';
 export { spawnKafka } from './kafka-process.ts';
 export { LineProcess } from './overload/line-process.ts';
 export * from './overload/phase.ts';
+export { overloadPlotScript, renderOverload, type Curve } from './overload/figures.ts';
 export * from './report.ts';
 export { median, renderRounds } from './rounds.ts';
 export { plotScript, renderSeries, type Series } from './scaling/figures.ts';

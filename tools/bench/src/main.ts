@@ -7,6 +7,7 @@ await runProgram({
   scenarios: {
     streams: () => import('./streams/scenario.ts'),
     queues: () => import('./queues/scenario.ts'),
+    overload: () => import('./overload/scenario.ts'),
     routing: () => import('./routing/scenario.ts'),
     client: () => import('./client/scenario.ts'),
     single: () => import('./single/scenario.ts'),
