@@ -1,10 +1,11 @@
 export * from './backoff.ts';
 export * from './byte-budget.ts';
 export * from './cancellation.ts';
+export * from './concurrency-limits.ts';
 export * from './deferred.ts';
 export * from './memory-account.ts';
 export * from './memory-meter.ts';
-export type { OwnerLoad, RecentLoad } from './load-history.ts';
+export type { RecentLoad } from './load-history.ts';
 export * from './mutex.ts';
 export * from './node-memory.ts';
 export * from './periodic-task.ts';

@@ -170,10 +170,10 @@ export class WorkScheduler {
     const isFull =
       oldest !== undefined &&
       (this.#waiting.length >= MAX_WAITING || this.#clock.monotonicMs() - oldest.sinceMs > maxAgeMs);
-    if (isFull) this.#refuse(flow, call);
+    if (isFull) this.refuse(flow, call);
     else {
       this.enqueue(flow, priority, (waitedMs) => {
-        if (waitedMs > call.timeoutMs * WAIT_PART) this.#refuse(flow, call);
+        if (waitedMs > call.timeoutMs * WAIT_PART) this.refuse(flow, call);
         else call.start(waitedMs);
       });
     }
@@ -189,7 +189,8 @@ export class WorkScheduler {
     this.#runningSinceMs -= ms;
   }
 
-  #refuse({ owner }: Flow, call: RefusableCall): void {
+  /** Refuses a call, and counts that for the metrics and the health check. */
+  refuse({ owner }: Flow, call: Pick<RefusableCall, 'refuse'>): void {
     this.#refusedCount += 1;
     this.#history.addRefusal(this.#clock.monotonicMs(), owner);
     call.refuse();

@@ -6,12 +6,21 @@
 
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import { MAX_URGENT_BYTES, type Flow, type Priority, type WorkScheduler } from '@tidemark/async';
+import {
+  ConcurrencyLimits,
+  MAX_URGENT_BYTES,
+  type Flow,
+  type Priority,
+  type WorkScheduler,
+} from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
 import { CLIENT_ID_HEADER } from '../client/index.ts';
+import { nodeClock } from '../client/node-clock.ts';
 import type { CallStatus } from '../grpc-internals/server-call.ts';
+import { isPublicPath } from '../service-codecs.ts';
 import { errorStatus } from './grpc-status.ts';
+import type { HeldConnections } from './held-connections.ts';
 
 export interface CallScheduling {
   readonly scheduler: WorkScheduler;
@@ -56,7 +65,7 @@ const REFUSALS = PUSHBACKS_MS.map((pushbackMs) => {
     headers[name] = String(values);
   return { status, headers };
 });
-const END_STREAM = { endStream: true };
+const END_STREAM = { endStream: true, sendDate: false };
 const ignore = (): void => undefined;
 
 /** The place of one call in the scheduler, which its requests use after the call has started. */
@@ -107,17 +116,25 @@ export class CallTurns {
 export class CallGate {
   readonly scheduler: WorkScheduler;
   readonly #scheduling: CallScheduling;
+  readonly #held: HeldConnections;
   /** Map from the path of an urgent RPC to whether its client streams. */
   readonly #urgent = new Map<string, boolean>();
+  /** The limits of the public unary RPCs, by path. Other calls may be slow on purpose, like a long poll. */
+  readonly #limits = new Map<string, ConcurrencyLimits>();
   readonly #connectionIds = new WeakMap<PeerConnection, number>();
   #connectionCount = 0;
   #refusalCount = 0;
 
-  constructor(scheduling: CallScheduling, services: readonly ServiceDefinition[]) {
+  constructor(scheduling: CallScheduling, services: readonly ServiceDefinition[], held: HeldConnections) {
+    this.#held = held;
     this.scheduler = scheduling.scheduler;
     this.#scheduling = scheduling;
-    for (const [name, { path, requestStream }] of services.flatMap((each) => Object.entries(each)))
+    for (const [name, method] of services.flatMap((each) => Object.entries(each))) {
+      const { path, requestStream, responseStream } = method;
       if (scheduling.isUrgent(name)) this.#urgent.set(path, requestStream);
+      if (isPublicPath(path) && !requestStream && !responseStream && !this.isForwarded)
+        this.#limits.set(path, new ConcurrencyLimits(nodeClock));
+    }
   }
 
   get isForwarded(): boolean {
@@ -131,28 +148,32 @@ export class CallGate {
     connection: PeerConnection,
     build: (turns: CallTurns) => void,
   ): void {
-    const isStream = this.#urgent.get(headers[':path'] ?? '');
+    const path = headers[':path'] ?? '';
+    const isStream = this.#urgent.get(path);
     const flow = this.#scheduling.forwardedFlow?.(headers) ?? this.#flowOf(connection, headers);
     const turns = new CallTurns(this, flow, isStream !== undefined);
     const priority = turns.priority(0, isStream === true);
     const timeoutMs = takeTimeoutMs(headers);
-    if (turns.mayStart(priority)) {
-      build(turns);
-      return;
-    }
+    const limits = this.#limits.get(path);
     // A stream that the client resets emits an error, which needs a listener.
     stream.on('error', ignore);
+    const refuse = (): void => {
+      if (stream.closed || stream.destroyed) return;
+      this.#held.onRefused(stream.session!);
+      stream.respond(this.nextRefusal().headers, END_STREAM);
+    };
     const start = (waitedMs: number): void => {
       if (stream.closed || stream.destroyed) return;
-      if (timeoutMs <= MAX_TIMEOUT_DIGITS)
+      if (waitedMs > 0 && timeoutMs <= MAX_TIMEOUT_DIGITS)
         headers[TIMEOUT] = `${Math.max(0, Math.floor(timeoutMs - waitedMs))}m`;
+      const onEnd = limits?.start(flow, timeoutMs - waitedMs);
+      if (onEnd !== undefined) stream.on('close', () => onEnd(stream.sentTrailers?.['grpc-status'] === 0));
       build(turns);
     };
-    const refuse = (): void => {
-      if (!stream.closed && !stream.destroyed) stream.respond(this.nextRefusal().headers, END_STREAM);
-    };
-    if (this.isForwarded) this.scheduler.enqueue(flow, priority, start);
-    else this.scheduler.admit(flow, priority, { timeoutMs, start, refuse });
+    if (limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
+    else if (!this.isForwarded) this.scheduler.admit(flow, priority, { timeoutMs, start, refuse });
+    else if (turns.mayStart(priority)) start(0);
+    else this.scheduler.enqueue(flow, priority, start);
   }
 
   nextRefusal(): (typeof REFUSALS)[number] {

@@ -18,6 +18,7 @@ import { nodeClock } from '../client/node-clock.ts';
 import { baseCallOf, peerName } from '../grpc-internals/server-call.ts';
 import { onServerSession, takeOverStreams } from '../grpc-internals/server-sessions.ts';
 import { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
+import { HeldConnections } from './held-connections.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import type { OpenCalls } from './open-calls.ts';
 import { poolResponses } from './pooled-responses.ts';
@@ -58,6 +59,7 @@ export type ServiceRegistration = readonly [ServiceDefinition, UntypedServiceImp
 export class CallServer {
   readonly #limits: CallLimits;
   readonly #server: Server;
+  readonly #held: HeldConnections;
   readonly #injector: ConnectionInjector;
   /** By the peer's `address:port`, which is how grpc-js identifies the peer of a call. */
   readonly #connections = new Map<string, PeerConnection>();
@@ -68,6 +70,7 @@ export class CallServer {
   /** `received` is the memory for incoming requests, which servers can share. */
   constructor(limits: CallLimits, received: ReceiveMemory, services: readonly ServiceRegistration[]) {
     this.#limits = limits;
+    this.#held = new HeldConnections(nodeClock, limits.maxStreamsPerConnection);
     const windows = new WeakMap<object, ReceiveWindow>();
     const readRequests = requestReaders(received, windows, limits);
     const interceptor: ServerInterceptor = (method, intercepted) => {
@@ -123,13 +126,14 @@ export class CallServer {
 
   /** Closes everything at once. */
   close(): void {
+    this.#held.close();
     this.#injector.destroy();
     this.#server.forceShutdown();
   }
 
   #gateCalls(services: readonly ServiceDefinition[]): void {
     const { scheduling = ownScheduling() } = this.#limits;
-    const gate = new CallGate(scheduling, services);
+    const gate = new CallGate(scheduling, services, this.#held);
     const buildCall = takeOverStreams(this.#server);
     onServerSession(this.#server, (session) => {
       const { remoteAddress = '', remotePort } = session.socket;

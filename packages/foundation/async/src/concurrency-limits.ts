@@ -1,0 +1,86 @@
+// Finds the queues that the scheduler cannot see. If a disk, another node or a coordinator is the bottleneck,
+// calls start at once and then wait inside their handlers, until all of them miss their deadlines.
+//
+// Contract: while most successful calls of one kind take more than `TARGET_PART` of their timeout, their
+// owner may run only as many as finish within that part. Failed calls say nothing about load, so a partition
+// without a leader limits no calls to other partitions.
+
+import type { Clock } from '@tidemark/core';
+import type { Flow } from './work-scheduler.ts';
+
+const TARGET_PART = 1 / 3;
+/** The limit is adjusted at this interval. */
+const WINDOW_MS = 200;
+/** The limit grows slowly, because its effect shows only after the time that a call takes. */
+const GROWTH = 1.05;
+export const MIN_CONCURRENCY = 32;
+
+/** The running calls of one owner and one kind. */
+class Pipeline {
+  readonly lanes = new Map<unknown, number>();
+  count = 0;
+  limit = Infinity;
+  #windowEndMs = -Infinity;
+  #fastCount = 0;
+  #slowCount = 0;
+  #sumOfLimits = 0;
+
+  /** `concurrency` is the number of calls that ran when this one started. `part` is that of its timeout. */
+  addSuccess(nowMs: number, concurrency: number, part: number): void {
+    if (nowMs >= this.#windowEndMs) this.#adjust(nowMs);
+    if (part <= TARGET_PART) this.#fastCount += 1;
+    else {
+      this.#slowCount += 1;
+      // By Little's law, the time of a call is proportional to the number of calls ahead of it.
+      this.#sumOfLimits += (concurrency * TARGET_PART) / part;
+    }
+  }
+
+  #adjust(nowMs: number): void {
+    const isSlow = this.#slowCount > this.#fastCount;
+    this.limit = isSlow
+      ? Math.max(MIN_CONCURRENCY, this.#sumOfLimits / this.#slowCount)
+      : this.limit * GROWTH;
+    this.#windowEndMs = nowMs + WINDOW_MS;
+    this.#fastCount = this.#slowCount = this.#sumOfLimits = 0;
+  }
+}
+
+/** The limits for one kind of call. An owner without running calls has no limit, and takes no memory. */
+export class ConcurrencyLimits {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #pipelines = new Map<string, Pipeline>();
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  /** Returns true if a call must be refused. A lane that runs less than its share of the limit never is. */
+  isFull({ owner, lane }: Flow): boolean {
+    const pipeline = this.#pipelines.get(owner);
+    if (pipeline === undefined || pipeline.count < pipeline.limit) return false;
+    return (pipeline.lanes.get(lane) ?? 0) >= Math.max(1, Math.floor(pipeline.limit / pipeline.lanes.size));
+  }
+
+  /**
+   * Counts a call that has `timeoutMs` left, which may be Infinity. The returned function must be called
+   * exactly once, when the call has ended.
+   */
+  start({ owner, lane }: Flow, timeoutMs: number): (hasSucceeded: boolean) => void {
+    const pipeline = this.#pipelines.get(owner) ?? new Pipeline();
+    if (pipeline.count === 0) this.#pipelines.set(owner, pipeline);
+    const { lanes } = pipeline;
+    const concurrency = ++pipeline.count;
+    const startedMs = this.#clock.monotonicMs();
+    lanes.set(lane, (lanes.get(lane) ?? 0) + 1);
+    return (hasSucceeded) => {
+      const left = lanes.get(lane)! - 1;
+      if (left === 0) lanes.delete(lane);
+      else lanes.set(lane, left);
+      if (--pipeline.count === 0) this.#pipelines.delete(owner);
+      if (!hasSucceeded) return;
+      const nowMs = this.#clock.monotonicMs();
+      pipeline.addSuccess(nowMs, concurrency, (nowMs - startedMs) / timeoutMs);
+    };
+  }
+}

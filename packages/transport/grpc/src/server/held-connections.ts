@@ -1,0 +1,101 @@
+// Limits the time that a node spends on refusing calls. Even a bare HTTP/2 stream costs tens of microseconds,
+// so enough refusals would fill every turn of the event loop, and leave no time for the accepted calls.
+//
+// Contract: beyond `REFUSALS_PER_TURN`, some of the refused connections may open no streams for a while.
+// Their calls wait in the client, where they cost the node nothing, and their open streams continue. Lowering
+// the limit of all connections a little would not do: every call would then use up its deadline in the
+// client's queue. For the same reason, one connection is always left open.
+
+import type { Clock, Timer } from '@tidemark/core';
+
+/** These refusals take about as long as the scheduler's part of a turn. */
+export const REFUSALS_PER_TURN = 200;
+/** The refusals above the limit may add up to this number, so that one long turn holds no connection. */
+export const BURST_REFUSALS = 1_000;
+/**
+ * While the overload lasts, connections take turns at this interval. It must be several times a usual
+ * deadline, because a released connection sends all calls that have not expired yet.
+ */
+export const HOLD_MS = 10_000;
+/** Connections are released a few at a time, so that their waiting calls do not arrive in one turn. */
+const RELEASE_PART = 1 / 100;
+const RELEASE_MS = { overloaded: 100, calm: 20 };
+
+export interface HeldSession {
+  readonly destroyed: boolean;
+  settings(settings: { readonly maxConcurrentStreams: number }): void;
+}
+
+export class HeldConnections {
+  readonly #clock: Clock;
+  readonly #maxStreams: number;
+  /** The refusals of this turn. */
+  readonly #refusals = new Map<HeldSession, number>();
+  /** When each connection was held, oldest first. */
+  readonly #held = new Map<HeldSession, number>();
+  readonly #releasedMs = new WeakMap<HeldSession, number>();
+  #excess = 0;
+  #lastRefusalMs = -Infinity;
+  #timer: Timer | undefined;
+
+  /** `maxStreams` is the usual limit for the concurrent streams of a connection. */
+  constructor(clock: Clock, maxStreams: number) {
+    this.#clock = clock;
+    this.#maxStreams = maxStreams;
+  }
+
+  onRefused(session: HeldSession): void {
+    if (this.#refusals.size === 0) this.#clock.setTimer(0, () => this.#endTurn());
+    this.#refusals.set(session, (this.#refusals.get(session) ?? 0) + 1);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #endTurn(): void {
+    const refusals = [...this.#refusals].filter(
+      ([session]) => !session.destroyed && !this.#held.has(session),
+    );
+    const count = refusals.reduce((sum, [, each]) => sum + each, 0);
+    this.#refusals.clear();
+    if (this.#isCalm) this.#excess = 0;
+    this.#lastRefusalMs = this.#clock.monotonicMs();
+    this.#excess = Math.max(0, this.#excess + count - REFUSALS_PER_TURN);
+    if (this.#excess <= BURST_REFUSALS) return;
+    this.#excess = 0;
+    const releasedMs = (session: HeldSession): number => this.#releasedMs.get(session) ?? 0;
+    const heavy = refusals
+      .filter(([, each]) => 2 * each >= count / refusals.length)
+      .sort(([one], [other]) => releasedMs(one) - releasedMs(other));
+    // Fewer refusals also make the turns shorter, so halving their number has more than twice the effect.
+    let left = count;
+    for (const [session, each] of heavy.slice(0, -1)) {
+      if (left <= Math.max(REFUSALS_PER_TURN, count / 2)) break;
+      left -= each;
+      session.settings({ maxConcurrentStreams: 0 });
+      this.#held.set(session, this.#lastRefusalMs);
+    }
+    if (this.#timer === undefined) this.#release();
+  }
+
+  get #isCalm(): boolean {
+    return this.#clock.monotonicMs() - this.#lastRefusalMs > 2 * RELEASE_MS.overloaded;
+  }
+
+  #release(): void {
+    const nowMs = this.#clock.monotonicMs();
+    const isCalm = this.#isCalm;
+    let left = Math.ceil(this.#held.size * RELEASE_PART);
+    for (const [session, heldMs] of this.#held) {
+      if (left === 0 || (!isCalm && nowMs - heldMs < HOLD_MS)) break;
+      this.#held.delete(session);
+      if (session.destroyed) continue;
+      left -= 1;
+      this.#releasedMs.set(session, nowMs);
+      session.settings({ maxConcurrentStreams: this.#maxStreams });
+    }
+    const delayMs = isCalm ? RELEASE_MS.calm : RELEASE_MS.overloaded;
+    this.#timer = this.#held.size === 0 ? undefined : this.#clock.setTimer(delayMs, () => this.#release());
+  }
+}

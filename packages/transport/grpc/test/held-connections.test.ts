@@ -1,0 +1,80 @@
+import { expect } from 'chai';
+import { SimClock } from '@tidemark/simulation';
+import {
+  BURST_REFUSALS,
+  HeldConnections,
+  HOLD_MS,
+  REFUSALS_PER_TURN,
+} from '../src/server/held-connections.ts';
+
+const TURN_MS = 50;
+
+class Session {
+  readonly destroyed = false;
+  maxStreams = 1_000;
+  openTurns = 0;
+
+  settings({ maxConcurrentStreams }: { readonly maxConcurrentStreams: number }): void {
+    this.maxStreams = maxConcurrentStreams;
+  }
+}
+
+describe('connections whose calls are refused', () => {
+  let clock: SimClock;
+  let held: HeldConnections;
+
+  beforeEach(() => {
+    clock = new SimClock();
+    held = new HeldConnections(clock, 1_000);
+  });
+
+  const sessions = (length: number): Session[] => Array.from({ length }, () => new Session());
+  const open = (all: readonly Session[]): Session[] => all.filter(({ maxStreams }) => maxStreams > 0);
+
+  async function turns(count: number, all: readonly Session[], refusals: (session: Session) => number) {
+    for (let turn = 0; turn < count; turn++) {
+      for (const session of open(all)) {
+        session.openTurns += 1;
+        for (let at = 0; at < refusals(session); at++) held.onRefused(session);
+      }
+      await clock.advance(TURN_MS);
+    }
+  }
+
+  it('stay open while the refusals are affordable, and after one long turn', async () => {
+    const all = sessions(10);
+    await turns(20, all, () => REFUSALS_PER_TURN / 10);
+    await turns(1, all, () => BURST_REFUSALS / 10);
+    await turns(20, all, () => REFUSALS_PER_TURN / 20);
+    expect(all.map(({ openTurns }) => openTurns)).to.deep.equal(all.map(() => 41));
+  });
+
+  it('are held in turns until the refusals are affordable, except for a light one', async () => {
+    const [light, ...heavy] = sessions(21) as [Session, ...Session[]];
+    const refusals = (session: Session): number => (session === light ? 1 : REFUSALS_PER_TURN / 5);
+    await turns(20, [light, ...heavy], refusals);
+    expect(open(heavy).length).to.be.within(3, 5);
+    const count = (6 * HOLD_MS) / TURN_MS;
+    await turns(count, [light, ...heavy], refusals);
+    const openTurns = heavy.map((each) => each.openTurns);
+    expect(Math.min(...openTurns)).to.be.above(count / 10);
+    expect(Math.max(...openTurns)).to.be.below(count / 2);
+    expect(light.openTurns).to.equal(count + 20);
+  });
+
+  it('are released one after the other, soon after the overload has ended', async () => {
+    const all = sessions(20);
+    await turns(20, all, () => REFUSALS_PER_TURN);
+    expect(open(all)).to.have.length(1);
+    await clock.advance(350);
+    expect(open(all).length).to.be.within(2, 15);
+    await clock.advance(400);
+    expect(open(all)).to.have.length(20);
+  });
+
+  it('are never held if there is only one', async () => {
+    const all = sessions(1);
+    await turns(20, all, () => BURST_REFUSALS);
+    expect(all[0]!.openTurns).to.equal(20);
+  });
+});
