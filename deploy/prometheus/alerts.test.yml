@@ -230,6 +230,10 @@ tests:
         values: '100x30'
       - series: 'tidemark_stream_memory_limit_bytes{instance="b"}'
         values: '100x30'
+      - series: 'tidemark_overloaded{instance="a"}'
+        values: '0x20 1x9'
+      - series: 'tidemark_overloaded{instance="b"}'
+        values: '0x28 1 1'
       - series: 'tidemark_authority_expiry_timestamp_seconds{instance="a"}'
         values: '1729800x30'
       - series: 'tidemark_authority_expiry_timestamp_seconds{instance="b"}'
@@ -312,6 +316,13 @@ tests:
             exp_annotations:
               summary: 'a has almost no memory left for gRPC streams'
               description: 'Close unused streams, add brokers, or raise record.streams.max.bytes (docs/operations/memory.md).'
+      - eval_time: 30m
+        alertname: TidemarkOverloaded
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'a is overloaded'
+              description: 'It refuses or delays calls. `tidemark cluster health` and tidemark_overload_share name the clients that cause it. See docs/operations/overload.md.'
       - eval_time: 30m
         alertname: TidemarkAuthorityExpires
         exp_alerts:

@@ -202,6 +202,14 @@ groups:
         annotations:
           summary: 'the disk of {{ $labels.instance }} takes over half a second for an fsync'
           description: 'Every acks=all waits for it.'
+      # The gauge stays at 1 for up to a minute, so a single burst does not raise this alert.
+      - alert: TidemarkOverloaded
+        expr: 'tidemark_overloaded == 1'
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is overloaded'
+          description: 'It refuses or delays calls. `tidemark cluster health` and tidemark_overload_share name the clients that cause it. See docs/operations/overload.md.'
       - alert: TidemarkEventLoopDelay
         expr: 'tidemark_event_loop_delay_seconds{percentile="p99"} > 0.2'
         for: 5m

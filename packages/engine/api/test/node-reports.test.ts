@@ -25,6 +25,7 @@ function health(report: (id: number) => Partial<NodeReport>, more: Partial<Healt
       maxConnections: 100,
       settings: [],
       slowFollowers: [],
+      overload: undefined,
       hasRefusedCallers: false,
       oversizedLogs: [],
       freeDiskBytes: undefined,
@@ -167,6 +168,19 @@ describe('the health that nodes report', () => {
     expect(health((id) => (id === 2 ? { freeDiskBytes: 0 } : {}))).to.match(/^critical: .*disk.*node 2$/);
     expect(health((id) => listener({ connectionCount: 97 + id }))).to.match(
       /max.connections is reached: KAFKA of node 3 has 100$/,
+    );
+  });
+});
+
+describe('the health of an overloaded node', () => {
+  it('names the clients that cause the overload', () => {
+    const owners = [
+      { owner: 'User:shop', percent: 97 },
+      { owner: '10.0.0.7', percent: 3 },
+    ];
+    const overload = { refusedCount: 21_621, maxWaitMs: 412, owners };
+    expect(health((id) => (id === 1 ? { overload } : {}))).to.equal(
+      'warning: node 1 was overloaded in the last minute: it refused 21621 calls, and others waited for up to 412 ms; the load came from User:shop (97 %), 10.0.0.7 (3 %)',
     );
   });
 });

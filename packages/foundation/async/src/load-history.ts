@@ -5,20 +5,25 @@ const PERIOD_MS = 30_000;
 /** Further owners of a period are counted together under the empty name. */
 const MAX_OWNERS = 1_000;
 
-export interface OwnerLoad {
-  readonly owner: string;
-  /** Time of the event loop that the owner's work has used after waiting for it. */
-  usedMs: number;
-  refusedCount: number;
-}
+/** A node counts as overloaded if work has waited for this long, or if it has refused a call. */
+const OVERLOAD_WAIT_MS = 1_000;
 
 export interface RecentLoad {
-  /** Calls that were refused. */
+  readonly isOverloaded: boolean;
   readonly refusedCount: number;
   /** The longest time for which work has waited before it started. */
   readonly maxWaitMs: number;
-  /** The owners whose work has waited or was refused, those with the most used time first. */
-  readonly owners: readonly Readonly<OwnerLoad>[];
+  /**
+   * The owners whose work has waited or was refused, the heaviest first. `share` is the owner's part of the
+   * refusals, or, if there were none, of the time that waiting work has used.
+   */
+  readonly owners: readonly { readonly owner: string; readonly share: number }[];
+}
+
+interface OwnerLoad {
+  readonly owner: string;
+  usedMs: number;
+  refusedCount: number;
 }
 
 class Period {
@@ -55,17 +60,28 @@ export class LoadHistory {
   recent(nowMs: number): RecentLoad {
     const periods = [this.#periodAt(nowMs), this.#previous];
     const sum = new Period();
-    let refusedCount = 0;
+    let [refusedCount, usedMs] = [0, 0];
     for (const load of periods.flatMap(({ owners }) => [...owners.values()])) {
+      refusedCount += load.refusedCount;
+      usedMs += load.usedMs;
+      // The empty name stands for work that the node does for many owners, and explains nothing.
+      if (load.owner === '') continue;
       const total = sum.of(load.owner);
       total.usedMs += load.usedMs;
       total.refusedCount += load.refusedCount;
-      refusedCount += load.refusedCount;
     }
+    const maxWaitMs = Math.max(...periods.map((period) => period.maxWaitMs));
+    const shareOf = (load: OwnerLoad): number =>
+      refusedCount > 0 ? load.refusedCount / refusedCount : load.usedMs / usedMs;
+    const owners = [...sum.owners.values()]
+      .map((load) => ({ owner: load.owner, share: shareOf(load) }))
+      .filter(({ share }) => share > 0)
+      .sort((one, other) => other.share - one.share);
     return {
+      isOverloaded: refusedCount > 0 || maxWaitMs > OVERLOAD_WAIT_MS,
       refusedCount,
-      maxWaitMs: Math.max(...periods.map(({ maxWaitMs }) => maxWaitMs)),
-      owners: [...sum.owners.values()].sort((a, b) => b.usedMs - a.usedMs),
+      maxWaitMs,
+      owners,
     };
   }
 

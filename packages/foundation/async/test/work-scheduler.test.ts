@@ -126,12 +126,12 @@ describe('the work scheduler', () => {
     expect(waits.length).to.be.above(19_000);
     expect(Math.max(...waits)).to.be.below(700);
     expect([lateRefusals, refused.length]).to.deep.equal([0, 0]);
-    const { owners, refusedCount } = scheduler.recentLoad;
-    expect(owners.map(({ owner }) => owner)).to.deep.equal(['heavy', 'light']);
-    expect([refusedCount, owners[0]!.refusedCount]).to.deep.equal([
-      scheduler.totals.refusedCount,
+    const { refusedCount } = scheduler.totals;
+    expect(scheduler.recentLoad).to.deep.include({
+      isOverloaded: true,
       refusedCount,
-    ]);
+      owners: [{ owner: 'heavy', share: 1 }],
+    });
     expect(refusedCount).to.be.closeTo(80_000, 1_500);
   });
 
@@ -168,12 +168,24 @@ describe('the work scheduler', () => {
     expect(started).to.have.length(8);
   });
 
-  it('forgets an overload after a minute', () => {
-    call(HEAVY, TURN_MS);
-    call(HEAVY, 5);
+  it('reports long waits as an overload for up to a minute, with the owners that have used the time', () => {
+    scheduler.enqueue(HEAVY, 'new', work('heavy', 3_000));
+    turn();
+    expect(scheduler.recentLoad.isOverloaded).to.equal(false);
+    scheduler.enqueue(HEAVY, 'new', work('heavy', 3_000));
+    scheduler.enqueue(LIGHT, 'new', work('light', 2_000));
     drain();
-    expect(scheduler.recentLoad.owners).to.deep.equal([{ owner: 'heavy', usedMs: 5, refusedCount: 0 }]);
+    const owners = [
+      { owner: 'heavy', share: 0.75 },
+      { owner: 'light', share: 0.25 },
+    ];
+    expect(scheduler.recentLoad).to.deep.include({ isOverloaded: true, owners });
     nowMs += 60_000;
-    expect(scheduler.recentLoad).to.deep.equal({ refusedCount: 0, maxWaitMs: 0, owners: [] });
+    expect(scheduler.recentLoad).to.deep.equal({
+      isOverloaded: false,
+      refusedCount: 0,
+      maxWaitMs: 0,
+      owners: [],
+    });
   });
 });

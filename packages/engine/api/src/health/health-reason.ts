@@ -10,6 +10,7 @@ import type { ClusterSurvey } from './node-report.ts';
 
 export type HealthProblem =
   | 'hanging-disks'
+  | 'overloaded-nodes'
   | 'refused-callers'
   | 'no-controller'
   | 'offline-partitions'

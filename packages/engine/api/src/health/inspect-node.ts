@@ -1,6 +1,6 @@
 // Creates the report of this node. All checks run at the same time, and each ends within the requested time.
 
-import { withTimeout } from '@tidemark/async';
+import { withTimeout, type RecentLoad } from '@tidemark/async';
 import { brokerConfigWith } from '@tidemark/config';
 import type { NodeContext } from '../node-context.ts';
 import { probedEndpoints, proberIds } from './advertised-addresses.ts';
@@ -9,6 +9,7 @@ import type { NodeReport, ProbeResult } from './node-report.ts';
 import { sharedSettings } from './shared-settings.ts';
 import { findSlowFollowers } from './slow-followers.ts';
 
+const MAX_OWNERS = 3;
 const NO_RESPONSE: ProbeResult = { outcome: 'failed', cause: 'no response', remoteAddress: '' };
 
 export async function inspectNode(context: NodeContext, request: ReportRequest): Promise<NodeReport> {
@@ -32,10 +33,19 @@ export async function inspectNode(context: NodeContext, request: ReportRequest):
     maxConnections: Math.min(config.get('max.connections'), Number.MAX_SAFE_INTEGER),
     settings: sharedSettings(config),
     slowFollowers,
+    overload: overloadOf(context.scheduler.recentLoad),
     hasRefusedCallers: streamMemory.hasRefusedRecently,
     oversizedLogs: context.replicas?.thinning.oversized ?? [],
     freeDiskBytes,
   };
+}
+
+function overloadOf({ isOverloaded, refusedCount, maxWaitMs, owners }: RecentLoad): NodeReport['overload'] {
+  if (!isOverloaded) return undefined;
+  const heaviest = owners
+    .slice(0, MAX_OWNERS)
+    .map(({ owner, share }) => ({ owner, percent: Math.round(100 * share) }));
+  return { refusedCount, maxWaitMs: Math.round(maxWaitMs), owners: heaviest };
 }
 
 const waitMsFor = (nodeId: number, { running, waitMs }: ReportRequest): number =>

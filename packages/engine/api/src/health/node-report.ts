@@ -65,6 +65,14 @@ export const nodeReportCodec = struct({
   maxConnections: wholeNumber,
   settings: listOf(struct({ name: text, value: text })),
   slowFollowers: listOf(slowFollowerCodec),
+  /** Missing unless the node was overloaded within the last minute. The heaviest owners come first. */
+  overload: optional(
+    struct({
+      refusedCount: wholeNumber,
+      maxWaitMs: wholeNumber,
+      owners: listOf(struct({ owner: text, percent: wholeNumber })),
+    }),
+  ),
   hasRefusedCallers: flag,
   /**
    * The largest logs that are kept beyond their retention limits, among the partitions that the node leads.

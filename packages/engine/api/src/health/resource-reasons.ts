@@ -14,6 +14,7 @@ export function resourceReasons(inputs: HealthInputs): HealthReason[] {
     ...diskReasons(inputs),
     ...spaceReasons(inputs),
     ...retentionReasons(inputs),
+    ...overloadReasons(inputs),
     ...memoryReasons(inputs),
     ...connectionReasons(inputs),
   ];
@@ -33,6 +34,24 @@ function diskReasons({ image, quorum, hanging = [] }: HealthInputs): HealthReaso
       command: 'tidemark cluster info',
     },
   ];
+}
+
+function overloadReasons({ reports = [] }: HealthInputs): HealthReason[] {
+  return reports.flatMap(({ nodeId, overload }) => {
+    if (overload === undefined) return [];
+    const { refusedCount, maxWaitMs, owners } = overload;
+    const causes = owners.map(({ owner, percent }) => `${owner} (${percent} %)`).join(', ');
+    return {
+      severity: 'warning',
+      what: 'overloaded-nodes',
+      detail:
+        `node ${nodeId} was overloaded in the last minute: it refused ${counted(refusedCount, 'call')}, and others waited ` +
+        `for up to ${maxWaitMs} ms${causes === '' ? '' : `; the load came from ${causes}`}`,
+      remedy:
+        'let these clients send larger batches or use all brokers, or add brokers (docs/operations/overload.md)',
+      command: 'tidemark connection list',
+    };
+  });
 }
 
 function memoryReasons({ reports = [] }: HealthInputs): HealthReason[] {

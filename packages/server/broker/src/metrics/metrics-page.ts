@@ -14,6 +14,7 @@ import { addGroupGauges } from './group-gauges.ts';
 import { MeteredObjectStore } from './metered-object-store.ts';
 import { addNamespaceGauges } from './namespace-gauges.ts';
 import { addNodeGauges, type NodeGaugeSources } from './node-gauges.ts';
+import { writeOverloadMetrics } from './overload-metrics.ts';
 import { writePartitionMetrics } from './partition-metrics.ts';
 import { writePeerMetrics } from './peer-metrics.ts';
 import { PrometheusWriter } from './prometheus-writer.ts';
@@ -84,6 +85,7 @@ export class MetricsPage {
     MeteredObjectStore.write(page, this.#sources.objectStore);
     writeTieringMetrics(page, context);
     writePeerMetrics(page, network);
+    writeOverloadMetrics(page, context.scheduler);
     writeUnroutableMetrics(page, context);
     await writePartitionMetrics(page, context);
     await writeConsumerGroupMetrics(page, context);
