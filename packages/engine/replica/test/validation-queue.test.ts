@@ -1,10 +1,11 @@
-// Produce with compressed batches that are too large or too many for one turn of the event loop.
+// Produce with batches that are too large or too many for one turn of the event loop.
 
 import { expect } from 'chai';
 import { failure } from '@tidemark/core';
 import {
   BatchBuilder,
   readBatchHeader,
+  RECORD_ID_HEADER,
   rewriteMaxTimestamp,
   type BuildOptions,
   type RecordHeader,
@@ -30,7 +31,7 @@ function start(node: ReplicaNode, topic: string, bytes: Uint8Array, more: Partia
   return node.producePath.produce({ acks: 'all', timeoutMs: 30_000, partitions, ...more });
 }
 
-describe('the validation of compressed batches', () => {
+describe('the validation of costly batches', () => {
   let node: ReplicaNode;
   let worker: SimBatchWorker;
   let appended: string[];
@@ -48,6 +49,19 @@ describe('the validation of compressed batches', () => {
     for (const topic of ['a', 'b']) await node.createTopic(topic);
   });
   afterEach(() => node.close());
+
+  it('appends uncompressed batches with many record IDs in separate turns, and in order', async () => {
+    const withIds = (prefix: string): Uint8Array => {
+      const builder = new BatchBuilder({ capacityBytes: 64 });
+      for (let count = 0; count < 4_096; count++)
+        builder.append(NOW, null, null, [{ key: RECORD_ID_HEADER, value: Buffer.from(`${prefix}${count}`) }]);
+      return builder.build().slice();
+    };
+    const sent = [send('a', withIds('a')), send('b', withIds('b')), send('b', batch(['last']))];
+    expect(appended).deep.equal(['a']);
+    const outcomes = await node.clock.settle(Promise.all(sent));
+    expect(outcomes.map(({ receipt }) => receipt?.baseOffset)).deep.equal([0, 0, 4_096]);
+  });
 
   for (const isIdempotent of [false, true]) {
     it(`keeps the order of a partition and does not delay others (idempotent: ${isIdempotent})`, async () => {

@@ -42,7 +42,7 @@ export interface StageOptions extends ProduceFeatures, RulesOptions {
   readonly clock: Clock;
   readonly image: () => MetadataImage;
   /**
-   * Validates compressed batches without blocking the event loop. If undefined, all batches are validated
+   * Validates costly batches without blocking the event loop. If undefined, all batches are validated
    * synchronously.
    */
   readonly validations: ValidationQueue | undefined;

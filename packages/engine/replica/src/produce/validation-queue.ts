@@ -1,5 +1,7 @@
-// Validates compressed batches without blocking the event loop: small ones within a budget per turn, the
-// others on the `BatchWorker`. Contract: the result is that of `validateBatches`. The requests of a partition
+// Validates costly batches without blocking the event loop: large compressed ones on the `BatchWorker`, the
+// others within a budget per turn, which also paces the stages that follow.
+//
+// Contract: the result is that of `validateBatches`. The requests of a partition
 // finish in call order. Waiting requests hold no copies, and stay charged to `queued.max.request.bytes`.
 
 import type { Clock } from '@tidemark/core';
@@ -7,6 +9,7 @@ import { EventLoopBudget, type BatchWorker } from '@tidemark/log';
 import {
   BATCH_HEADER_BYTES,
   batchCompression,
+  batchRecordCount,
   batchSizeBytes,
   BatchValidation,
   type RejectedBatches,
@@ -18,7 +21,19 @@ import type { Partition } from '../partition.ts';
 
 export type ValidationResult = ValidatedBatches | RejectedBatches;
 
+/** A request with up to this many uncompressed records and partitions is too quick to be worth pacing. */
+const MAX_UNPACED_RECORDS = 4_000;
+const MAX_UNPACED_PARTITIONS = 256;
+/**
+ * What the later stages cost, as parts of `BatchWorker.inlineBytes`. A turn then has about 512 batches, or
+ * 4,096 records of the kind that those stages have to read and rewrite.
+ */
+const BATCH_COST = 1 / 128;
+const REWRITTEN_RECORD_COST = 1 / 1_024;
+
 export interface ValidationRequest {
+  /** The number of partitions in the produce request. */
+  readonly partitionCount: number;
   readonly partition: Partition;
   readonly bytes: Uint8Array;
   readonly rules: ValidationRules;
@@ -40,15 +55,19 @@ export class ValidationQueue {
   }
 
   /**
-   * Returns whether a request must go through this queue, because it has a compressed batch or an earlier
-   * request of the partition is waiting. If not, the caller can validate and append the batches now.
+   * Returns whether a request must go through this queue, because it has a compressed batch, many records or
+   * many partitions, or an earlier request of the partition is waiting. If not, the caller can validate and append the batches now.
    */
-  isNeeded(partition: Partition, bytes: Uint8Array): boolean {
+  isNeeded(partition: Partition, bytes: Uint8Array, partitionCount: number): boolean {
+    let recordCount = 0;
     for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length;) {
       if (batchCompression(bytes, at) !== 'none') return true;
+      recordCount += batchRecordCount(bytes, at);
       at += Math.max(BATCH_HEADER_BYTES, batchSizeBytes(bytes, at));
     }
-    return this.#last.has(partition);
+    const isLarge =
+      recordCount * partitionCount > MAX_UNPACED_RECORDS || partitionCount > MAX_UNPACED_PARTITIONS;
+    return isLarge || this.#last.has(partition);
   }
 
   /**
@@ -72,14 +91,16 @@ export class ValidationQueue {
   }
 
   /** Checks batches while the budget lasts. Stops at a batch that the worker must check, and returns it. */
-  #checkInline({ bytes, rules }: ValidationRequest, validation: BatchValidation): ValidatedBatch | undefined {
+  #checkInline(request: ValidationRequest, validation: BatchValidation): ValidatedBatch | undefined {
+    const { bytes, rules } = request;
     while (validation.result === undefined && this.#budget.pause === undefined) {
       const startedMs = this.#clock.monotonicMs();
       const batch = validation.next();
       const records =
         batch && this.#budget.inflate(bytesOf(batch, bytes), rules.codecs, rules.maxInflatedBytes);
       if (batch !== undefined && records !== undefined) validation.checkRecords(batch, records);
-      this.#budget.spend(startedMs);
+      const cost = batch === undefined ? 0 : laterCost(request, batch);
+      this.#budget.spend(startedMs, cost * this.#worker.inlineBytes);
       if (records === undefined) return batch;
     }
     return undefined;
@@ -123,6 +144,14 @@ export class ValidationQueue {
     }
     validation.finish(result.header, result.fault);
   }
+}
+
+function laterCost({ partitionCount }: ValidationRequest, batch: ValidatedBatch): number {
+  const isRewritten = batch.hasRecordId === true || batch.hasJobId === true || batch.hasMarkedHeader === true;
+  return (
+    (partitionCount > MAX_UNPACED_PARTITIONS ? BATCH_COST : 0) +
+    (isRewritten ? batch.recordCount * REWRITTEN_RECORD_COST : 0)
+  );
 }
 
 function bytesOf({ at, sizeBytes }: ValidatedBatch, bytes: Uint8Array): Uint8Array {

@@ -2,6 +2,7 @@
 // several objects for each of their fields.
 
 import type {
+  CommitTransactionResponse,
   ProduceRecordsResponse,
   ProduceRecordStreamResponse,
   RecordReceipt,
@@ -11,9 +12,9 @@ import { recordService } from '../definitions.ts';
 import { MessageWriter } from '../protobuf-wire.ts';
 import { writeError } from './produce-codec.ts';
 
-function writeReceipts(writer: MessageWriter, receipts: readonly RecordReceipt[] = []): void {
+function writeReceipts(writer: MessageWriter, receipts: readonly RecordReceipt[] = [], field = 1): void {
   for (const { error, partition = 0, offset = 0, duplicate = false } of receipts) {
-    writer.begin(1);
+    writer.begin(field);
     if (error != null) writeError(writer, 1, error as ResponseError);
     writer.int(2, partition);
     writer.int(3, offset);
@@ -25,6 +26,16 @@ function writeReceipts(writer: MessageWriter, receipts: readonly RecordReceipt[]
 export function encodeProduceRecordsResponse({ receipts }: ProduceRecordsResponse): Buffer {
   const writer = new MessageWriter();
   writeReceipts(writer, receipts);
+  return writer.finish().toBuffer();
+}
+
+export function encodeCommitTransactionResponse({
+  duplicate = false,
+  receipts,
+}: CommitTransactionResponse): Buffer {
+  const writer = new MessageWriter();
+  writer.bool(1, duplicate);
+  writeReceipts(writer, receipts, 2);
   return writer.finish().toBuffer();
 }
 

@@ -16,7 +16,11 @@ import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 import { newItemBudget, readAcks, readHeader, chargeItemBudget, type ItemBudget } from './produce-codec.ts';
-import { encodeProduceRecordsResponse, encodeProduceRecordStreamResponse } from './receipts-codec.ts';
+import {
+  encodeCommitTransactionResponse,
+  encodeProduceRecordsResponse,
+  encodeProduceRecordStreamResponse,
+} from './receipts-codec.ts';
 import { withEncodedResponses } from './received-records-codec.ts';
 
 /** The size limit of a transaction. Other requests with records are limited by the listener. */
@@ -164,6 +168,10 @@ const decoders = {
 export function serverRecordService(entries?: DecodeLimits['entries']): ServiceDefinition {
   const service: Record<string, object> = {
     ...recordService,
+    CommitTransaction: {
+      ...recordService.CommitTransaction,
+      responseSerialize: encodeCommitTransactionResponse,
+    },
     ProduceRecords: { ...recordService.ProduceRecords, responseSerialize: encodeProduceRecordsResponse },
     ProduceRecordStream: {
       ...recordService.ProduceRecordStream,

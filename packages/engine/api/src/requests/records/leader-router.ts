@@ -6,6 +6,7 @@ import { hostAndPort } from '@tidemark/config';
 import type { MetadataImage, PartitionImage } from '@tidemark/controller';
 import { failure, isFailure, type BrokerId, type Failure, type Timer, type TopicId } from '@tidemark/core';
 import type { ForwardedBatchOutput } from '@tidemark/messages';
+import { batchRecordCount } from '@tidemark/record';
 import type { BrokerContext } from '../../node-context.ts';
 import { clientEndpoint } from '../cluster/metadata-responses.ts';
 import { appendForwarded } from './forward-produce.ts';
@@ -23,12 +24,22 @@ export type RoutedBatch = Omit<ForwardedBatchOutput, 'correlationId' | 'leaderEp
 const BUSY_WRITES = 8;
 const BUSY_INTERVAL_MS = 5;
 
+/**
+ * A flush ends after this many records, and no batch has more. A record with an ID or a delay takes about 6 µs
+ * to pack and append, so one call with 100,000 of them would otherwise block the event loop for 600 ms.
+ */
+export const RECORDS_PER_TURN = 4_096;
+/** The fixed cost of a batch, in records. */
+const MIN_BATCH_RECORDS = 8;
+
 export class LeaderRouter {
   readonly #context: BrokerContext;
   readonly #open: OpenForwardStream;
   readonly #maxRequestBytes: number;
   readonly #links = new Map<BrokerId, LeaderLink>();
   #senders: (() => void)[] = [];
+  /** The records that this flush has sent. */
+  #flushedRecords = 0;
   #nextCorrelationId = 0;
   #turn = 0;
   #flushedMs = 0;
@@ -99,6 +110,7 @@ export class LeaderRouter {
       const text = `the record needs ${bytes} bytes, above socket.request.max.bytes (${this.#maxRequestBytes}); send a smaller one`;
       return failure('MESSAGE_TOO_LARGE', text);
     }
+    this.#flushedRecords += Math.max(MIN_BATCH_RECORDS, batchRecordCount(batch.batch));
     if (partition.leader === self) {
       void appendForwarded(this.#context, forwarded).then(onResult);
       return undefined;
@@ -120,7 +132,14 @@ export class LeaderRouter {
     this.#senders = [];
     this.#turn += 1;
     this.#flushedMs = this.#context.clock.monotonicMs();
-    for (const sender of senders) sender();
+    this.#flushedRecords = 0;
+    let at = 0;
+    while (at < senders.length && this.#flushedRecords < RECORDS_PER_TURN) senders[at++]!();
+    if (at < senders.length) {
+      // The remaining senders stay ahead of those that were scheduled meanwhile, which have set a timer.
+      if (this.#senders.length === 0) this.#context.clock.setTimer(0, this.#flush);
+      this.#senders = senders.slice(at).concat(this.#senders);
+    }
     for (const link of this.#links.values()) link.flush();
   };
 

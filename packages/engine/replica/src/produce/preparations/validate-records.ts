@@ -1,4 +1,4 @@
-// Validates the batches once, with the settings that the topic has when they arrive. Large compressed batches
+// Validates the batches once, with the settings that the topic has when they arrive. Costly batches
 // wait for the `ValidationQueue`, and all later requests of the partition wait behind them.
 
 import type { Failure } from '@tidemark/core';
@@ -16,9 +16,10 @@ export function validateRecords(
       const { partition, request } = append;
       const { bytes } = append.entry;
       const rules = rulesFor(options, append, bytes);
+      const partitionCount = request.partitions.length;
       const result =
-        validations?.isNeeded(partition, bytes) === true
-          ? validations.validate({ partition, bytes, rules, chargeTime: request.chargeTime })
+        validations?.isNeeded(partition, bytes, partitionCount) === true
+          ? validations.validate({ partition, partitionCount, bytes, rules, chargeTime: request.chargeTime })
           : validateBatches(bytes, rules);
       return result instanceof Promise ? result : accept(append, bytes, result);
     },
