@@ -1,9 +1,11 @@
 // ConsumeRecords through three brokers on simulated time: what a consumer is told, and how it resumes.
 import { expect } from 'chai';
+import { PartitionFeed } from '../../../../packages/server/gateway/src/records/partition-feed.ts';
 import type { ResumingConsumer, ResumingReader } from '../../src/clients/resuming-readers.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
 import { group, numbers, ReadingScenario, topic, withTopic } from './reading-scenario.ts';
 
+const PARTITION_COUNT = 200;
 const LATEST = { start: { latest: {} } };
 
 describe('ConsumeRecords', () => {
@@ -180,6 +182,22 @@ describe('ConsumeRecords', () => {
         }),
       );
     }
+
+    it(
+      'does not look at all partitions for each partition that it starts',
+      withTopic(PARTITION_COUNT, async (s) => {
+        const { prototype } = PartitionFeed;
+        const { takeGap } = prototype; // oxlint-disable-line typescript/unbound-method -- called with its object
+        let visitCount = 0;
+        prototype.takeGap = function (this: PartitionFeed) {
+          visitCount += 1;
+          return takeGap.call(this);
+        };
+        const consumer = s.consume();
+        await s.until(() => consumer.told('caughtUp').length).finally(() => (prototype.takeGap = takeGap));
+        expect(visitCount / PARTITION_COUNT).to.be.within(1, 20);
+      }),
+    );
 
     it(
       'tells of a deleted topic, and does not apply its IDs to the next one',

@@ -73,6 +73,12 @@ const IDLE_HOLD_MS = 500;
  */
 const TURN_MS = 3_000;
 
+/**
+ * A run looks at every partition, and every partition can wake the feed. So a feed with more partitions than
+ * this runs only once in each turn of the event loop.
+ */
+const MAX_EAGER_PARTITIONS = 64;
+
 export class RecordFeed {
   readonly #client: ReadingClient;
   readonly #outbox: RecordOutbox;
@@ -160,19 +166,22 @@ export class RecordFeed {
     void client.supervise(client.retryUntilClosed(attempt, (error) => this.#outbox.warn(error)));
   }
 
-  /** Schedules a microtask that sends as many records as possible. Repeated calls are coalesced. */
+  /** Soon sends as many records as possible. Repeated calls are coalesced. */
   wake(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    queueMicrotask(() => {
-      this.#isScheduled = false;
-      try {
-        if (!this.#isClosed) this.#run();
-      } catch (thrown) {
-        this.#client.fail(thrown);
-      }
-    });
+    if (this.#partitions.size <= MAX_EAGER_PARTITIONS) queueMicrotask(this.#onWake);
+    else this.#client.context.clock.setTimer(0, this.#onWake);
   }
+
+  readonly #onWake = (): void => {
+    this.#isScheduled = false;
+    try {
+      if (!this.#isClosed) this.#run();
+    } catch (thrown) {
+      this.#client.fail(thrown);
+    }
+  };
 
   /**
    * Tells the feed that the client may be able to take more records. Records that were waiting for the client
