@@ -30,7 +30,22 @@ export interface ResolvedOffset extends OffsetPartition {
 
 export type ResolvedOffsets = { readonly ok: true; readonly offsets: readonly ResolvedOffset[] } | Failure;
 
-const NO_OFFSET = { committed: undefined, isPending: false, startsAtBeginning: false } as const;
+/** Names each field, because V8 takes microseconds for a spread, and a request can have 100,000 offsets. */
+const resolved = (
+  topic: TopicImage,
+  { partition }: OffsetPartition,
+  committed: CommittedOffset | undefined,
+  isPending: boolean,
+  startsAtBeginning = false,
+): ResolvedOffset => ({
+  topic: topic.name,
+  topicId: topic.id,
+  partition,
+  committed,
+  isPending,
+  startsAtBeginning,
+  rejection: undefined,
+});
 
 /**
  * Returns `topicPartition` with both the name and the ID of its topic, or an error if the partition does not
@@ -72,27 +87,38 @@ export function resolveCommittedOffsets(
     // know the topic.
     if (isFailure(topic)) {
       const rejection = topicPartition.topicId === undefined ? undefined : topic;
-      return { ...topicPartition, ...NO_OFFSET, rejection };
+      return {
+        committed: undefined,
+        isPending: false,
+        startsAtBeginning: false,
+        rejection,
+        ...topicPartition,
+      };
     }
     const { committed, isPending, isRecreated } = fetched.offsets[index]!;
     const matches = committed !== undefined && offsetMatchesTopicId(committed, topic.id);
-    const at = { topic: topic.name, topicId: topic.id, partition: topicPartition.partition };
-    if (matches) return { ...at, committed, isPending, startsAtBeginning: false, rejection: undefined };
-    return { ...at, committed: undefined, isPending, startsAtBeginning: isRecreated, rejection: undefined };
+    return resolved(
+      topic,
+      topicPartition,
+      matches ? committed : undefined,
+      isPending,
+      !matches && isRecreated,
+    );
   });
   return { ok: true, offsets };
 }
 
 function allOffsets(image: MetadataImage, fetched: FetchedOffsets): ResolvedOffsets {
   if (!fetched.ok) return fetched;
-  const offsets = fetched.offsets.flatMap(({ topic, partition, committed, isPending }): ResolvedOffset[] => {
-    const id = image.topicByName(topic)?.id;
-    const matches = committed !== undefined && offsetMatchesTopicId(committed, id);
-    if (id === undefined || !(matches || isPending)) return [];
-    const at = { topic, partition, topicId: id };
-    const offset = matches ? committed : undefined;
-    return [{ ...at, committed: offset, isPending, startsAtBeginning: false, rejection: undefined }];
-  });
+  const offsets: ResolvedOffset[] = [];
+  for (const offset of fetched.offsets) {
+    const { committed, isPending } = offset;
+    const topic = image.topicByName(offset.topic);
+    if (topic === undefined) continue;
+    const matches = committed !== undefined && offsetMatchesTopicId(committed, topic.id);
+    if (matches || isPending)
+      offsets.push(resolved(topic, offset, matches ? committed : undefined, isPending));
+  }
   return { ok: true, offsets };
 }
 

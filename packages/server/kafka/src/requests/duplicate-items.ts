@@ -46,5 +46,5 @@ export function dedupeItems<Item>(
       order.push(items.push(item) - 1);
     } else if (order.length - items.length < MAX_REPEATS) order.push(known);
   }
-  return { items, repeat: (results) => order.flatMap((at) => results.slice(at, at + 1)) };
+  return { items, repeat: (results) => order.filter((at) => at < results.length).map((at) => results[at]!) };
 }

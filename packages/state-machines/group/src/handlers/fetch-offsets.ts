@@ -25,17 +25,18 @@ export function lookUpOffsets(
   pending: ReadonlySet<string>,
   partitions: readonly OffsetPartition[] | undefined,
 ): readonly FetchedOffset[] {
-  const offsetAt = (key: string) => ({ committed: committed.get(key), isPending: pending.has(key) });
+  const offsetAt = (
+    key: string,
+    { topic, partition }: TopicPartition,
+    isRecreated: boolean,
+  ): FetchedOffset => ({
+    topic,
+    partition,
+    committed: committed.get(key),
+    isPending: pending.has(key),
+    isRecreated,
+  });
   return partitions === undefined
-    ? [...new Set([...committed.keys(), ...pending])].map((key) => ({
-        ...parseOffsetKey(key),
-        ...offsetAt(key),
-        isRecreated: false,
-      }))
-    : partitions.map((topicPartition) => ({
-        topic: topicPartition.topic,
-        partition: topicPartition.partition,
-        ...offsetAt(offsetKey(topicPartition)),
-        isRecreated: hasReadDeletedTopic(committed, topicPartition),
-      }));
+    ? [...new Set([...committed.keys(), ...pending])].map((key) => offsetAt(key, parseOffsetKey(key), false))
+    : partitions.map((each) => offsetAt(offsetKey(each), each, hasReadDeletedTopic(committed, each)));
 }

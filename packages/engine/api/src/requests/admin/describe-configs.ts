@@ -66,8 +66,12 @@ const valueResponse = ({ name, value, source, descriptor }: Entry) => ({
 
 function entryResponse(entry: Entry, synonyms: readonly Entry[]): ConfigEntry {
   const { descriptor } = entry;
+  const { name, value, source, dynamicDefault } = valueResponse(entry);
   return {
-    ...valueResponse(entry),
+    name,
+    value,
+    source,
+    dynamicDefault,
     readOnly: !descriptor.dynamic,
     sensitive: descriptor.sensitive,
     type: descriptor.type,

@@ -41,5 +41,5 @@ export function toFetchPartitionResponse(
   if (preferredReadReplica !== undefined) return { ...response, preferredReadReplica };
   if (failed === undefined) return response;
   const currentLeader = outcome?.leaderHint;
-  return { ...response, error: failureDetail(failed), ...(currentLeader && { currentLeader }) };
+  return Object.assign(response, { error: failureDetail(failed) }, currentLeader && { currentLeader });
 }

@@ -152,11 +152,11 @@ function groupResponse(group: Group, { error, offsets = [] }: FetchOffsetsRespon
     // As in Kafka, topics with an error follow the others.
     [...found.filter((each) => each.error == null), ...found.filter((each) => each.error != null)],
     ({ topic = '', topicId = '' }) => (version >= 10 ? topicId : topic),
-    ({ partition = 0, offset = -1, leaderEpoch = -1, metadata = '', error, ...rest }) => ({
+    ({ partition = 0, offset = -1, leaderEpoch = -1, metadata = '', error, startsAtBeginning }) => ({
       partitionIndex: partition,
       // Reporting a committed offset of 0 is the only way in which the Kafka protocol can make a group start
       // at the beginning.
-      committedOffset: rest.startsAtBeginning === true ? 0 : offset,
+      committedOffset: startsAtBeginning === true ? 0 : offset,
       committedLeaderEpoch: leaderEpoch,
       metadata,
       errorCode: codeOf(error),
