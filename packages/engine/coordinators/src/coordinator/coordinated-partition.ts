@@ -189,14 +189,16 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     next: (time: ShardTime, maxRecords: number) => ShardOutput<T>,
     maxRecordsPerWrite: number,
   ): Promise<boolean> {
-    const { limits, onError } = this.options;
+    const { background, clock, limits, onError } = this.options;
     let maxRecords = maxRecordsPerWrite;
     for (;;) {
+      while (background.pause !== undefined) await background.pause;
       if (this.rejection() !== undefined) return false;
       if (this.uncommittedBytes >= limits.maxUncommittedBytes) {
         await this.sleeper.sleep(limits.retryMs);
         continue;
       }
+      const startedMs = clock.monotonicMs();
       let outcome = 'failed' as ShardInputResult;
       this.#eventLoop.input(
         (time) => next(time, maxRecords),
@@ -204,6 +206,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
           outcome = came;
         },
       );
+      background.spend(startedMs);
       if (outcome === 'tooLarge' && maxRecords > 1) maxRecords = Math.floor(maxRecords / 2);
       else if (outcome === 'tooLarge') {
         const cause = failure('MESSAGE_TOO_LARGE', 'a single record is too large for a batch');

@@ -1,6 +1,7 @@
 // What a coordinator needs from its broker, and its limits.
 
 import type { Clock, Failure } from '@tidemark/core';
+import type { EventLoopBudget } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
 import type { Partition, LeadingReplica } from '@tidemark/replica';
 
@@ -44,6 +45,8 @@ export interface CoordinatedPartitionOptions extends CoordinatorOptions {
    * own.
    */
   readonly waiting: { bytes: number };
+  /** Limits the time for which all partitions of the coordinator write in the background in one turn. */
+  readonly background: EventLoopBudget;
 }
 
 const MIB = 1024 * 1024;

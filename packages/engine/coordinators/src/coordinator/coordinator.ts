@@ -14,6 +14,7 @@ import {
   type ShardTypes,
   type TopicName,
 } from '@tidemark/core';
+import { EventLoopBudget } from '@tidemark/log';
 import type { Partition, LeadershipListener, LeadingReplica } from '@tidemark/replica';
 import type { CoordinatedPartition, CoordinatorState, WithoutRequestId } from './coordinated-partition.ts';
 import type { CoordinatedPartitionOptions, CoordinatorOptions } from './coordinator-options.ts';
@@ -50,11 +51,13 @@ export class Coordinator<
   /** Map from partition index to the coordinator state of each partition that this broker currently leads. */
   readonly #led = new Map<number, { readonly leading: LeadingReplica; readonly served: P }>();
   readonly #waiting = { bytes: 0 };
+  readonly #background: EventLoopBudget;
   #unfollow: (() => void) | undefined;
   #isClosed = false;
 
   constructor(config: CoordinatorConfig<P>) {
     this.#config = config;
+    this.#background = new EventLoopBudget(config.clock, Infinity);
   }
 
   /** Subscribes to the leadership changes of `source`, a `ReplicaManager`. */
@@ -67,7 +70,13 @@ export class Coordinator<
     // Do not load a partition that a cluster restore is still filling. The restore ends with a new leader
     // epoch, for which this method is called again.
     if (this.#config.image().clusterRestore?.isRunning === true) return;
-    const served = this.#config.open({ ...this.#config, partition, leading, waiting: this.#waiting });
+    const served = this.#config.open({
+      ...this.#config,
+      partition,
+      leading,
+      waiting: this.#waiting,
+      background: this.#background,
+    });
     this.#led.set(partition.index, { leading, served });
     served.begin();
   }
