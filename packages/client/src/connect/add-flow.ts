@@ -137,7 +137,7 @@ function serializeFlow(clients: SharedClients, root: Flow, format: FormatOptions
       clients.provisioner.admin.queues.flows.addParents(parents.map(toParent), producer, sourceQueue),
   };
   const serializeJob = queueResolver(clients, format);
-  const levels = groupByDepth(root, (...job) => ({ ...serializeJob(...job), flow: buffered }));
+  const levels = groupByDepth(root, (...job) => Object.assign(serializeJob(...job), { flow: buffered }));
   return levels.flat().map(({ write }) => write);
 }
 

@@ -12,6 +12,7 @@ import type { Authorizer } from './access/authorizer.ts';
 import type { ClientConnections } from './connections/client-connections.ts';
 import type { ClusterSurvey, ListenerInspector } from './health/node-report.ts';
 import type { StreamMemory } from './memory/stream-memory.ts';
+import type { ImageFollowers } from './image-followers.ts';
 import type { ActivityHistory, RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { PublicCalls } from './public/public-calls.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
@@ -36,6 +37,8 @@ export interface NodeContext {
   /** Starts the work of clients. Handlers use it to spread long work over turns of the event loop. */
   readonly scheduler: WorkScheduler;
   readonly metadata: MetadataNode;
+  /** Streams follow the metadata through this instead of `metadata.onImage`, which calls all listeners at once. */
+  readonly imageFollowers: ImageFollowers;
   /** Undefined on a node without the broker role. */
   readonly replicas: ReplicaManager | undefined;
   /** Undefined if the disk is not watched. */

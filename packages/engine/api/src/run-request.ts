@@ -12,12 +12,16 @@ import { FREE_KEEP_ALIVE_MS, throttleRequest } from './quotas/throttle.ts';
 import type { ApiCall, ForwardingFields, RequestDefinition } from './request.ts';
 import { quorumError } from './requests/quorum/controller-hint.ts';
 import { requestTimeoutOf } from './requests/request-timeout.ts';
+import { longWork } from './scheduling.ts';
 
 /**
  * Prices up to this one do not count towards `NodeMemory.handlers`, so that they pass while large requests
  * wait.
  */
 const MAX_SMALL_PRICE_BYTES = 64 * 1024;
+
+/** A request with this price has about a thousand entries, or a response that can be as large. */
+const MIN_LONG_PRICE_BYTES = 1024 * 1024;
 
 /** Called once for each request that an ACL has denied, completely or in part. */
 export type OnDenied = (name: string, caller: Caller) => void;
@@ -44,7 +48,8 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   call.memory.hold();
   try {
     if (!price.tryCharge(bytes)) await waitForPrice(context, price, name, bytes);
-    const response = await respond(context, definition, request, call, onDenied);
+    const run = bytes < MIN_LONG_PRICE_BYTES ? respond : respondInTurns;
+    const response = await run(context, definition, request, call, onDenied);
     failed = hasError(response);
     return response;
   } finally {
@@ -76,6 +81,19 @@ async function waitForPrice(
     `${name} has ended while it waited for memory; try again later`,
   );
 }
+
+/** Lets other work run between the decoding of a large request, its handler and the encoding of its response. */
+const respondInTurns: typeof respond = async (context, definition, request, call, onDenied) => {
+  const work = longWork(context, call.caller);
+  await work.pause();
+  const response = await respond(context, definition, request, call, onDenied);
+  const wait = call.isClosed ? undefined : work.pause();
+  if (wait === undefined) return response;
+  await wait;
+  // The end of a call releases the buffers of its response.
+  if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
+  return response;
+};
 
 async function respond<Context extends NodeContext, Request, Response extends object>(
   context: Context,

@@ -1,6 +1,6 @@
 // How the work of a client is presented to the node's `WorkScheduler`, in every protocol.
 
-import type { Flow } from '@tidemark/async';
+import { LongWork, type Flow, type WorkScheduler } from '@tidemark/async';
 import { ownerOf, type Caller } from './access/caller.ts';
 
 /** Requests and streams that keep or finish what a client holds, by their names in either protocol. */
@@ -33,3 +33,7 @@ export const flowOf = (caller: Caller): Flow => ({
   owner: ownerOf(caller),
   lane: caller.connection ?? caller.clientId,
 });
+
+/** Returns the means to spread the work for one request of `caller` over turns of the event loop. */
+export const longWork = ({ scheduler }: { readonly scheduler: WorkScheduler }, caller: Caller): LongWork =>
+  new LongWork(scheduler, flowOf(caller));

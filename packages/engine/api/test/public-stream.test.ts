@@ -70,7 +70,7 @@ describe('a public stream', () => {
       },
     };
     streamMemory = new StreamMemory(clock, 7 * STREAM_BYTES, () => undefined);
-    publicCalls = new PublicCalls(clock, replicas);
+    publicCalls = new PublicCalls(clock, scheduler, replicas);
   });
 
   function open(drained = Promise.resolve()) {

@@ -16,6 +16,7 @@ import {
   serveSurveys,
   surveyCluster,
   StreamMemory,
+  ImageFollowers,
   PublicCalls,
   RecordWriters,
   TrafficMeter,
@@ -157,7 +158,9 @@ function contextOf(
     maxThrottledBytes(config),
   );
   const connections = new ClientConnections(self, clock, () => metadata.image.access);
+  const imageFollowers = new ImageFollowers(process.scheduler, process.onFatal);
   metadata.onImage(({ access }, previous) => {
+    imageFollowers.imageChanged();
     connections.closeLocked(previous.access);
     if (access.quotas !== previous.access.quotas || access.namespaces !== previous.access.namespaces)
       quotas.changed();
@@ -172,6 +175,7 @@ function contextOf(
     self,
     clusterId,
     metadata,
+    imageFollowers,
     closing,
     disk: node.disk,
     gateway,
@@ -186,7 +190,7 @@ function contextOf(
     quotas,
     traffic: new TrafficMeter(clock),
     connections,
-    publicCalls: new PublicCalls(clock, broker?.replicas),
+    publicCalls: new PublicCalls(clock, process.scheduler, broker?.replicas),
     canonicalAddress,
     version: VERSION,
     listenerName: 'CLIENT',

@@ -45,6 +45,7 @@ describe('WatchMetadata on a broker that loses contact with the controller', () 
     const outcomes: boolean[] = [];
     const context = {
       replicas,
+      scheduler: { mayStart: () => true },
       memory: new NodeMemory({} as never, { heapBytes: Infinity, bufferBytes: Infinity }),
       closing: new AbortController().signal,
       metrics: {

@@ -2,7 +2,7 @@
 // Clients of that API know only one address, so they try another broker only after they receive an error
 // status.
 
-import { settledWithin } from '@tidemark/async';
+import { LongWork, settledWithin, type WorkScheduler } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ReplicaManager } from '@tidemark/replica';
 import { ConsumerStreams } from './consumer-streams.ts';
@@ -28,15 +28,17 @@ type Isolation = Pick<ReplicaManager, 'isIsolated' | 'onIsolated'>;
 export class PublicCalls {
   readonly consumers = new ConsumerStreams();
   readonly #clock: Clock;
+  readonly #scheduler: WorkScheduler;
   readonly #replicas: Isolation | undefined;
   readonly #streams = new Set<OpenStream>();
   #isClosed = false;
 
   /** `replicas` is undefined on a node without the broker role. */
-  constructor(clock: Clock, replicas: Isolation | undefined) {
+  constructor(clock: Clock, scheduler: WorkScheduler, replicas: Isolation | undefined) {
     this.#clock = clock;
+    this.#scheduler = scheduler;
     this.#replicas = replicas;
-    replicas?.onIsolated(() => this.#failAll(isolatedError()));
+    replicas?.onIsolated(() => void this.#failAll(isolatedError()));
   }
 
   get streamCount(): number {
@@ -64,12 +66,23 @@ export class PublicCalls {
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
     const error = shuttingDownError();
-    const ending = [...this.#streams].map((stream) => stream.drain().then(() => stream.fail(error)));
+    const ending = await this.#mapStreams((stream) => stream.drain().then(() => stream.fail(error)));
     await settledWithin(this.#clock, ending, timeoutMs);
-    this.#failAll(error);
+    await this.#failAll(error);
   }
 
-  #failAll(error: TidemarkError): void {
-    for (const stream of [...this.#streams]) stream.fail(error);
+  async #failAll(error: TidemarkError): Promise<void> {
+    await this.#mapStreams((stream) => stream.fail(error));
+  }
+
+  /** Visits the streams that are open now, unless they end before it is their turn. */
+  async #mapStreams<T>(visit: (stream: OpenStream) => T): Promise<T[]> {
+    const results: T[] = [];
+    const work = new LongWork(this.#scheduler, { owner: '', lane: this });
+    await work.forEach(
+      [...this.#streams],
+      (stream) => this.#streams.has(stream) && results.push(visit(stream)),
+    );
+    return results;
   }
 }

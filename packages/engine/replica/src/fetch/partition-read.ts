@@ -64,7 +64,7 @@ export function redirectOutcome(named: PartitionAddress, preferredReadReplica: B
 }
 
 export function fetchFailure(named: PartitionAddress, failed: Failure, partition?: Partition): FetchOutcome {
-  const outcome = { ...unreadOutcome(named, partition), failure: failed };
+  const outcome = Object.assign(unreadOutcome(named, partition), { failure: failed });
   const moved = failed.error === 'NOT_LEADER_OR_FOLLOWER' || failed.error === 'FENCED_LEADER_EPOCH';
   const leaderHint = moved ? partition?.leaderHint : undefined;
   return leaderHint === undefined ? outcome : { ...outcome, leaderHint };

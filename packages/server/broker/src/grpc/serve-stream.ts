@@ -1,7 +1,13 @@
 // Runs the handler of a stream, whatever its transport: counts the stream, and ends it when the node shuts
 // down.
 
-import { shuttingDownError, type MessageStream, type OnDenied, type StreamDefinition } from '@tidemark/api';
+import {
+  flowOf,
+  shuttingDownError,
+  type MessageStream,
+  type OnDenied,
+  type StreamDefinition,
+} from '@tidemark/api';
 import type { ProcessContext } from './grpc-context.ts';
 
 /** Returns the function that the transport must call when the stream has ended. Further calls do nothing. */
@@ -30,12 +36,18 @@ export function serveStream<Context extends ProcessContext, Received, Sent>(
   metrics.streams += 1;
   endings.add(end);
   if (context.closing.aborted && !stream.isClosed) end();
-  return () => {
-    if (!endings.delete(end)) return;
-    metrics.streams -= 1;
+  const close = (): void => {
     handler.close?.();
     memory.close();
     memory.unhold();
+  };
+  return () => {
+    if (!endings.delete(end)) return;
+    metrics.streams -= 1;
+    // Thousands of streams end together when their connection breaks or their clients fall silent.
+    const flow = flowOf(stream.caller);
+    if (context.scheduler.mayStart(flow, 'urgent')) close();
+    else context.scheduler.enqueue(flow, 'urgent', close);
   };
 }
 

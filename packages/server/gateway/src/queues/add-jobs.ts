@@ -3,6 +3,7 @@
 import {
   allowAuthenticated,
   defineRequest,
+  longWork,
   recordsCost,
   shuttingDownError,
   type ApiCall,
@@ -39,8 +40,9 @@ export const addJobs = defineRequest({
       errors.push(context.queueGateway.isClosed ? shuttingDownError() : thrown);
       return { error: errorDetailFromThrown(errors.at(-1)!) };
     };
-    const results = await addWithin(context, call, { queue, bytes: jobsBytes(jobs) }, (opened) =>
-      Promise.all(jobs.map((job) => add(opened, job, call).catch(failed))),
+    const work = longWork(context, call.caller);
+    const results = await addWithin(context, call, { queue, bytes: jobsBytes(jobs) }, async (opened) =>
+      Promise.all(await work.map(jobs, (job) => add(opened, job, call).catch(failed))),
     );
     // If every job failed, the whole call fails. Prefer an error that means "outcome unknown", because any
     // other status would promise the caller that no job was stored.

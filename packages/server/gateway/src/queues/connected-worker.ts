@@ -145,7 +145,7 @@ export class ConnectedWorker {
     };
     check();
     if (this.#isEnding) return;
-    this.#stopWatching = context.metadata.onImage(check);
+    this.#stopWatching = context.imageFollowers.add(check);
     caller.connection?.addGroup(queue.name);
     void this.#outbox.send(() => ({ started: { resumeToken: identity.token(queueId!) } }));
     const { memberId, resumption } = identity;

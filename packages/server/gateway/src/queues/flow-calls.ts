@@ -1,6 +1,7 @@
 // QueueService.AddFlow and GetChildren.
 
-import { allowAuthenticated, defineRequest, perItem, type ApiCall } from '@tidemark/api';
+import { allowAuthenticated, defineRequest, longWork, perItem, type ApiCall } from '@tidemark/api';
+import type { LongWork } from '@tidemark/async';
 import type { Flow } from '@tidemark/client';
 import { addFlowWith, childrenOf } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
@@ -44,7 +45,7 @@ export const addFlow = defineRequest({
     request: AddFlowRequestOutput,
     call: ApiCall,
   ): Promise<AddFlowResponse> {
-    const flow = toFlow(request.jobs);
+    const flow = await toFlow(request.jobs, longWork(context, call.caller));
     const size = { queue: request.jobs[0]!.queue, bytes: requestBytes(request) };
     const { id, isDuplicate = false } = await addWithin(context, call, size, (_, tidemark) =>
       addFlowWith(tidemark, flow, AS_BYTES as never),
@@ -83,11 +84,11 @@ export const getChildren = defineQueueCall(
  * Builds the tree of a flow from the flat job list of a request, and returns the root. Throws INVALID_REQUEST
  * if the list is not a valid tree or uses an option that flows do not support.
  */
-function toFlow(jobs: readonly FlowJobOutput[]): Flow {
+async function toFlow(jobs: readonly FlowJobOutput[], work: LongWork): Promise<Flow> {
   if (jobs.length === 0) throw new TidemarkError('INVALID_REQUEST', 'the flow has no jobs');
   if (jobs[0]!.optional) throw invalidRequest('jobs[0] is the root, which has no parent; remove `optional`');
   const flows: (Flow & { readonly children: Flow[] })[] = [];
-  for (const [at, { queue, job, parent, optional, failParentOnFailure }] of jobs.entries()) {
+  await work.forEach(jobs.entries(), ([at, { queue, job, parent, optional, failParentOnFailure }]) => {
     if (job === null || parent < 0 || parent >= Math.max(1, at)) {
       const text = `jobs[${at}] needs a \`job\`, and its \`parent\` must be the index of an earlier one; the first job is the root`;
       throw new TidemarkError('INVALID_REQUEST', text);
@@ -95,16 +96,10 @@ function toFlow(jobs: readonly FlowJobOutput[]): Flow {
     const { debounce, ...options } = toAddOptions(job);
     if (debounce !== undefined)
       throw new TidemarkError('INVALID_REQUEST', 'the jobs of a flow cannot be debounced');
-    const flow = {
-      ...options,
-      queue,
-      data: job.data.length === 0 ? undefined : job.data,
-      optional,
-      failParentOnFailure,
-      children: [],
-    };
+    const data = job.data.length === 0 ? undefined : job.data;
+    const flow = { queue, data, optional, failParentOnFailure, children: [], ...options };
     if (at > 0) flows[parent]!.children.push(flow);
     flows.push(flow);
-  }
+  });
   return flows[0]!;
 }

@@ -26,7 +26,14 @@ export interface QueueServiceContext
     GatewayContext,
     Pick<
       NodeContext,
-      'authorizer' | 'clusterId' | 'config' | 'metadata' | 'metrics' | 'publicCalls' | 'scheduler'
+      | 'authorizer'
+      | 'clusterId'
+      | 'config'
+      | 'imageFollowers'
+      | 'metadata'
+      | 'metrics'
+      | 'publicCalls'
+      | 'scheduler'
     > {
   readonly queueGateway: QueueGateway;
 }

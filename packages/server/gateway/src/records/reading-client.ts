@@ -105,11 +105,13 @@ export class ReadingClient {
     this.#release = release;
     this.#onFailed = onFailed;
     this.#image = context.metadata.image;
-    // Handle a new metadata image in a microtask, so that the other components of the node have applied the
-    // image first.
-    this.#stopWatching = context.metadata.onImage(
-      () => void this.supervise(Promise.resolve().then(() => this.#onImage())),
-    );
+    this.#stopWatching = context.imageFollowers.add(() => {
+      try {
+        this.#onImage();
+      } catch (thrown) {
+        this.fail(thrown);
+      }
+    });
   }
 
   /** This signal aborts when the client is closed. */

@@ -16,7 +16,7 @@ export interface SharingPolicy {
 }
 
 export function sharingPolicy(context: BrokerContext, caller: Caller): SharingPolicy {
-  const { authorizer, metadata, replicas } = context;
+  const { authorizer, imageFollowers, replicas } = context;
   const quotas = context.quotas.of(caller);
   // Leave out the connection to avoid counting twice: its statistics are updated when the records are sent to
   // the client.
@@ -30,9 +30,7 @@ export function sharingPolicy(context: BrokerContext, caller: Caller): SharingPo
       !quotas.has('consumer_byte_rate') &&
       authorizer.allows(caller, 'read', 'topic', topic) &&
       (groupId === undefined || getsAllRecords(groupId)),
-    // Call the listener in a microtask, so that the other components of the node have applied the new
-    // metadata image first.
-    onChange: (listener) => metadata.onImage(() => queueMicrotask(listener)),
+    onChange: (listener) => imageFollowers.add(listener),
     count: (...delivered) => traffic.delivered(...delivered),
   };
 }

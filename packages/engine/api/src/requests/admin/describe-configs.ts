@@ -23,7 +23,8 @@ import {
 import { onConfigs } from '../../access/access-rule.ts';
 import { perEntry, type CostContext } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 import { checkTopicName } from '../partition-validation.ts';
 import { configSynonyms } from './config-synonyms.ts';
@@ -178,6 +179,7 @@ export const describeConfigs = defineRequest({
   async handle(
     context: NodeContext,
     request: DescribeConfigsRequestOutput,
+    call: ApiCall,
   ): Promise<DescribeConfigsResponse> {
     const stale = await waitForReadBarrier(context, { allowStale: request.allowStale, timeoutMs: 0 });
     if (stale !== undefined)
@@ -187,7 +189,7 @@ export const describeConfigs = defineRequest({
     // Rejects duplicates, because a resource takes a few bytes in the request and thousands in the response.
     const seen = new Set<string>();
     let groupCount = 0;
-    const results = request.resources.map((resource) => {
+    const results = await longWork(context, call.caller).map(request.resources, (resource) => {
       const named = `${resource.type}/${resource.name}`;
       if (seen.has(named)) {
         return {

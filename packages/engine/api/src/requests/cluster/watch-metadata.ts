@@ -11,6 +11,7 @@ import type { WatchMetadataRequestOutput, WatchMetadataResponse } from '@tidemar
 import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { NodeContext } from '../../node-context.ts';
+import { flowOf } from '../../scheduling.ts';
 import { metadataResponse } from './metadata-responses.ts';
 import { topicsWithNewMetadata } from './topic-metadata.ts';
 import { AllTopics, NamedTopics, type WatchedTopics } from './watched-topics.ts';
@@ -31,26 +32,35 @@ export const watchMetadata = defineStream({
     };
     /** Undefined until the client's first request arrives. */
     let watched: WatchedTopics | undefined;
+    let isOutdated = false;
     let sending = false;
     /** The brokers and the controller that were last sent, as JSON. */
     let shownNodes = '';
     let controllerId = -1;
-    const show = async (): Promise<void> => {
-      if (sending) return;
-      sending = true;
-      while (!stream.isClosed && watched !== undefined) {
-        const { topics, onlyChanges } = watched.take(context, stream.caller);
-        const metadata = metadataResponse(context, topics);
-        controllerId = controllerOf(context);
-        const nodes = JSON.stringify([controllerId, metadata.brokers]);
-        if (onlyChanges && topics.length === 0 && nodes === shownNodes) break;
-        shownNodes = nodes;
-        await stream.sent({ metadata, onlyChanges });
+    const show = async (topicsOfStream: WatchedTopics): Promise<void> => {
+      const { topics, onlyChanges } = topicsOfStream.take(context, stream.caller);
+      const metadata = metadataResponse(context, topics);
+      controllerId = controllerOf(context);
+      const nodes = JSON.stringify([controllerId, metadata.brokers]);
+      if (onlyChanges && topics.length === 0 && nodes === shownNodes) return;
+      shownNodes = nodes;
+      await stream.sent({ metadata, onlyChanges });
+    };
+    const showChanges = async (): Promise<void> => {
+      const flow = flowOf(stream.caller);
+      while (isOutdated) {
+        // One change of the cluster can concern thousands of watches.
+        if (!context.scheduler.mayStart(flow, 'begun')) await context.scheduler.later(flow);
+        isOutdated = false;
+        if (!stream.isClosed) await show(watched!);
       }
       sending = false;
     };
     const changed = (): void => {
-      show().catch((thrown: unknown) => stream.fail(thrown));
+      isOutdated = true;
+      if (sending) return;
+      sending = true;
+      showChanges().catch((thrown: unknown) => stream.fail(thrown));
     };
     const stop = context.metadata.onImage((image, previous) => {
       if (watched === undefined) return;

@@ -13,15 +13,16 @@ import { onGroups } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { submitToController } from '../controller-submit.ts';
 import { callGroupCoordinator, checkGroupIds, outcomeError, groupIdOf } from './group-requests.ts';
 import { releaseRetention, retainingTopics } from './retention-groups.ts';
 
 /**
  * Maximum number of concurrent deletions per request. The coordinator's queue is bounded, and must keep room
- * for the requests of group members.
+ * for the requests of group members. Starting the deletion of a group with 100 offsets takes 0.2 ms.
  */
-const MAX_IN_FLIGHT = 1_000;
+const MAX_IN_FLIGHT = 100;
 
 const OK = { ok: true } as const;
 
@@ -91,7 +92,9 @@ export const deleteGroups = defineRequest({
       return { groupId, error: outcomeError(failed ?? OK) };
     };
     const results: DeleteGroupResult[] = [];
+    const work = longWork(context, call.caller);
     for (let at = 0; at < groupIds.length; at += MAX_IN_FLIGHT) {
+      if (at > 0) await work.pause();
       results.push(...(await Promise.all(groupIds.slice(at, at + MAX_IN_FLIGHT).map(deleteGroup))));
     }
     return { results };

@@ -20,20 +20,23 @@ import {
 import { onGroups } from '../../access/access-rule.ts';
 import { listingOfState } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { checkGroupIds, groupIdOf } from './group-requests.ts';
 
 export const describeGroups = defineRequest({
   name: 'DescribeGroups',
   cost: listingOfState,
   allow: onGroups('groups', 'describe'),
-  handle(
-    { groups, replicas, clock }: BrokerContext,
+  async handle(
+    context: BrokerContext,
     { groupIds }: DescribeGroupsRequestOutput,
-  ): DescribeGroupsResponse {
+    call: ApiCall,
+  ): Promise<DescribeGroupsResponse> {
+    const { groups, replicas, clock } = context;
     const error = checkGroupIds(groupIds);
     return {
-      groups: groupIds.map((groupId): GroupDescription => {
+      groups: await longWork(context, call.caller).map(groupIds, (groupId): GroupDescription => {
         const described = error ?? groups.describe(groupIdOf(groupId));
         return described.ok
           ? {

@@ -15,6 +15,8 @@ import { checkedByHandler } from '../../access/access-rule.ts';
 import { recordsCost } from '../../cost.ts';
 import { timeLeftMs } from '../../public/call-deadline.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
+import { RECORDS_PER_TURN } from './leader-router.ts';
 import { partitionRecords, type PartitionRecords } from './new-records.ts';
 import type { PartitionWriter } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
@@ -46,6 +48,7 @@ export const produceRecords = defineRequest({
     call: ApiCall,
   ): Promise<ProduceRecordsResponse> {
     const acks = requestedAcks(request.acks);
+    if (request.records.length > RECORDS_PER_TURN) await longWork(context, call.caller).pause();
     let topic = findWritableTopic(context, call.caller, request);
     checkWrite(request);
     if (topic === undefined) {

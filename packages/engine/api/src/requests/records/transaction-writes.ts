@@ -6,6 +6,7 @@ import type { TopicImage } from '@tidemark/controller';
 import { errorName, TidemarkError } from '@tidemark/core';
 import type { NewRecordOutput, RecordReceipt, TopicRecordsOutput } from '@tidemark/messages';
 import type { ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { partitionRecords } from './new-records.ts';
 import { PartitionWriter } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
@@ -13,6 +14,9 @@ import type { PartitionProducer } from './producer-pool.ts';
 import type { RecordsContext } from './record-writers.ts';
 import { availablePartition, checkWrite, findWritableTopic, resolveWritableTopic } from './writable-topic.ts';
 import type { WriteMemory } from './write-memory.ts';
+
+/** Assigning this many records to partitions counts as one item of `LongWork`. */
+const RECORDS_PER_ITEM = 128;
 
 interface Destination {
   readonly topic: TopicImage;
@@ -47,7 +51,10 @@ export class TransactionWrites {
    * the index of the offending write.
    */
   async add(writes: readonly TopicRecordsOutput[]): Promise<void> {
+    const work = longWork(this.#context, this.#call.caller);
     for (const [at, write] of writes.entries()) {
+      const wait = work.step(1 + write.records.length / RECORDS_PER_ITEM);
+      if (wait !== undefined) await wait;
       try {
         // Empty writes are allowed here, so that a processing step that has filtered out all its records
         // needs no special case.

@@ -1,6 +1,6 @@
 // CreateTopics.
 
-import { requests } from '@tidemark/api';
+import { longWork, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { CreateTopicResult } from '@tidemark/messages';
@@ -108,18 +108,21 @@ export const createTopicsHandler = defineHandler(createTopics, {
     const results = checked.complete(created.results ?? [], ({ name }, error) => ({ name, error }));
     const described = call.version < 5 || validateOnly ? undefined : await configsIn(call, results);
     return {
-      topics: results.map(({ name = '', topicId = '', error, partitionCount, replicationFactor }) => {
-        const configs = described?.get(name);
-        return {
-          name,
-          topicId,
-          ...mutationError(error, call.version >= 6),
-          topicConfigErrorCode: errorCode(configs?.error),
-          numPartitions: partitionCount ?? -1,
-          replicationFactor: replicationFactor ?? -1,
-          configs: (configs?.entries ?? []).map((entry) => configEntry(TOPIC_RESOURCE, entry)),
-        };
-      }),
+      topics: await longWork(call.context, call.caller).map(
+        results,
+        ({ name = '', topicId = '', error, partitionCount, replicationFactor }) => {
+          const configs = described?.get(name);
+          return {
+            name,
+            topicId,
+            ...mutationError(error, call.version >= 6),
+            topicConfigErrorCode: errorCode(configs?.error),
+            numPartitions: partitionCount ?? -1,
+            replicationFactor: replicationFactor ?? -1,
+            configs: (configs?.entries ?? []).map((entry) => configEntry(TOPIC_RESOURCE, entry)),
+          };
+        },
+      ),
     };
   },
   errorResponse: ({ topics }, error, version) => ({

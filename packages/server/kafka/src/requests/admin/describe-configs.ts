@@ -1,6 +1,6 @@
 // DescribeConfigs.
 
-import { requests } from '@tidemark/api';
+import { longWork, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { defineHandler } from '../../server/handler.ts';
 import { defineApi } from '../../wire/api.ts';
@@ -56,7 +56,7 @@ const resourceKey = (resource: { resourceType: number; resourceName: string }): 
   `${resource.resourceType} ${resource.resourceName}`;
 
 export const describeConfigsHandler = defineHandler(describeConfigs, {
-  async handle({ run }, { resources, includeSynonyms, includeDocumentation }) {
+  async handle({ run, context, caller }, { resources, includeSynonyms, includeDocumentation }) {
     const wanted = dedupeKeepingLast(resources, resourceKey);
     const { results = [] } = await run(requests.describeConfigs, {
       resources: wanted.map(configResource),
@@ -69,7 +69,7 @@ export const describeConfigsHandler = defineHandler(describeConfigs, {
       JSON.stringify([resourceKey(each), each.configurationKeys]),
     );
     return {
-      results: mentions.repeat(mentions.items).map((resource) => {
+      results: await longWork(context, caller).map(mentions.repeat(mentions.items), (resource) => {
         const { error, entries = [] } = described.get(resourceKey(resource))!;
         const keys = new Set(resource.configurationKeys);
         // Kafka's tools also request the configs of client metrics. Tidemark has no client metrics, and
@@ -84,15 +84,14 @@ export const describeConfigsHandler = defineHandler(describeConfigs, {
           configs: entries
             .filter(({ name = '' }) => keys.size === 0 || keys.has(name))
             .map((entry) => {
-              const { documentation, ...shown } = configEntry(resource.resourceType, entry);
-              return {
-                ...shown,
+              const shown = configEntry(resource.resourceType, entry);
+              return Object.assign(shown, {
                 synonyms: (entry.synonyms ?? []).map((synonym) => {
                   const { name, value, configSource } = configEntry(resource.resourceType, synonym);
                   return { name, value: shown.isSensitive ? null : value, source: configSource };
                 }),
-                documentation: includeDocumentation ? documentation : null,
-              };
+                documentation: includeDocumentation ? shown.documentation : null,
+              });
             }),
         };
       }),

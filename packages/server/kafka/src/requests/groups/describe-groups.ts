@@ -1,6 +1,6 @@
 // DescribeGroups.
 
-import { requests } from '@tidemark/api';
+import { longWork, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { GroupDescription } from '@tidemark/messages';
@@ -79,17 +79,16 @@ export const describeGroupsHandler = defineHandler(describeGroups, {
   async handle({ run, version, context, caller }, request) {
     const wanted = dedupeItems(request.groups, String);
     const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
-    const described = wanted
-      .repeat(groups)
-      .map((group) => descriptionResponse(requireGroupType('classic')(group), version));
     return {
-      groups: described.map((group) => ({
-        ...group,
-        authorizedOperations:
-          request.includeAuthorizedOperations && group.errorCode === 0
-            ? authorizedOperations(context, caller, 'group', group.groupId)
-            : AUTHORIZED_OPERATIONS_OMITTED,
-      })),
+      groups: await longWork(context, caller).map(wanted.repeat(groups), (described) => {
+        const group = descriptionResponse(requireGroupType('classic')(described), version);
+        return Object.assign(group, {
+          authorizedOperations:
+            request.includeAuthorizedOperations && group.errorCode === 0
+              ? authorizedOperations(context, caller, 'group', group.groupId)
+              : AUTHORIZED_OPERATIONS_OMITTED,
+        });
+      }),
     };
   },
   errorResponse: ({ groups }, error, version) => ({

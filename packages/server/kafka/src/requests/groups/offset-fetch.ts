@@ -1,8 +1,7 @@
 // OffsetFetch. Since version 8, a request names several groups. Topics are identified by ID from version 10
 // on, before by name.
 
-import { checkDuplicates, requests } from '@tidemark/api';
-import { sleep } from '@tidemark/async';
+import { checkDuplicates, longWork, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { failureDetail, type CommittedOffset, type FetchOffsetsResponse } from '@tidemark/messages';
@@ -79,11 +78,10 @@ export const offsetFetch = defineApi({
 
 const { COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, TOPIC_AUTHORIZATION_FAILED } = errorTable;
 
-/**
- * The handler yields to the event loop after this many offsets, so that a large request does not delay other
- * requests.
- */
+/** The handler fetches at most about this many named offsets in one turn of the event loop. */
 const OFFSETS_PER_TURN = 10_000;
+/** This many offsets count as one item of `LongWork`. */
+const OFFSETS_PER_ITEM = 64;
 
 type Request = RequestOf<typeof offsetFetch>;
 
@@ -231,13 +229,7 @@ export const offsetFetchHandler = defineHandler(offsetFetch, {
       groups.map(({ groupId }) => groupId),
       'groups',
     );
-    let offsetsInTurn = 0;
-    const yieldAfter = async (offsets: number): Promise<void> => {
-      offsetsInTurn += 1 + offsets;
-      if (offsetsInTurn < OFFSETS_PER_TURN) return;
-      offsetsInTurn = 0;
-      await sleep(call.context.clock, 0);
-    };
+    const work = longWork(call.context, call.caller);
     for (const group of groups) {
       const parts: GroupResponse[] = [];
       for (const slice of slicesOf(group)) {
@@ -246,7 +238,7 @@ export const offsetFetchHandler = defineHandler(offsetFetch, {
             ? await fetchGroup(call, slice, request.requireStable)
             : { error: failureDetail(error) };
         parts.push(groupResponse(slice, fetched, call.version));
-        await yieldAfter(fetched.offsets?.length ?? 0);
+        await work.step(1 + (fetched.offsets?.length ?? 0) / OFFSETS_PER_ITEM);
       }
       responses.push(joined(parts));
     }

@@ -1,0 +1,118 @@
+// Work for thousands of streams or records is spread over turns of the event loop.
+
+import { expect } from 'chai';
+import { ImageFollowers, PublicCalls, type BrokerContext } from '@tidemark/api';
+import { TURN_MS, WorkScheduler } from '@tidemark/async';
+import type { Clock } from '@tidemark/core';
+import { BatchBuilder } from '@tidemark/record';
+import { LeaderRouter, RECORDS_PER_TURN } from '../src/requests/records/leader-router.ts';
+
+/** An event loop whose clock advances only with `work`. */
+class Loop {
+  readonly clock = {
+    monotonicMs: () => this.#nowMs,
+    setTimer: (delayMs: number, callback: () => void) => {
+      if (delayMs === 0) this.#nextTurn.push(callback);
+      return { cancel: () => undefined };
+    },
+  } as Clock;
+  readonly scheduler = new WorkScheduler(this.clock);
+  readonly #nextTurn: (() => void)[] = [];
+  #nowMs = 0;
+
+  work(ms: number): void {
+    this.#nowMs += ms;
+  }
+
+  /** Calls `start`, runs until the loop is idle, and returns the duration of the longest turn. */
+  async longestTurnMs(start: () => void): Promise<number> {
+    let longestMs = 0;
+    for (this.#nextTurn.push(start); this.#nextTurn.length > 0;) {
+      const startMs = this.#nowMs;
+      for (const callback of this.#nextTurn.splice(0)) {
+        callback();
+        await new Promise(setImmediate);
+      }
+      longestMs = Math.max(longestMs, this.#nowMs - startMs);
+    }
+    return longestMs;
+  }
+}
+
+const STREAM_COUNT = 2_000;
+const STREAM_MS = 0.125;
+
+describe('the turns of the event loop', () => {
+  it('stay short when the image changes, and every stream that is still open sees the last image', async () => {
+    const loop = new Loop();
+    const followers = new ImageFollowers(loop.scheduler, (cause) => expect.fail(String(cause)));
+    const seen: number[] = [];
+    let image = 1;
+    const stops = Array.from({ length: STREAM_COUNT }, (_, at) =>
+      followers.add(() => {
+        loop.work(STREAM_MS);
+        seen[at] = image;
+        if (at !== 1_000 || image > 1) return;
+        stops.at(-1)!();
+        image = 2;
+        followers.imageChanged();
+      }),
+    );
+    expect(await loop.longestTurnMs(() => followers.imageChanged())).to.be.below(2 * TURN_MS);
+    expect(seen).to.deep.equal(new Array(STREAM_COUNT - 1).fill(2));
+  });
+
+  it('stay short when a broker ends all its streams', async () => {
+    const loop = new Loop();
+    const calls = new PublicCalls(loop.clock, loop.scheduler, undefined);
+    for (let count = 0; count < STREAM_COUNT; count++) {
+      const stream = {
+        drain: () => Promise.resolve(loop.work(STREAM_MS)),
+        fail: () => calls.remove(stream),
+      };
+      calls.add(stream);
+    }
+    expect(await loop.longestTurnMs(() => void calls.close(1_000))).to.be.below(2 * TURN_MS);
+    expect(calls.streamCount).to.equal(0);
+  });
+
+  it('pack a limited number of records, and serve the writers in order', async () => {
+    const loop = new Loop();
+    const image = {
+      topicById: () => ({ partitions: [{ leader: 2, leaderEpoch: 0 }] }),
+      broker: () => undefined,
+    };
+    const context = {
+      self: 1,
+      clock: loop.clock,
+      config: { get: () => Infinity },
+      metadata: { image, onImage() {} },
+    };
+    const router = new LeaderRouter(context as unknown as BrokerContext, () =>
+      expect.fail('no link is needed'),
+    );
+    const builder = new BatchBuilder({ capacityBytes: 64 });
+    for (let count = 0; count < RECORDS_PER_TURN / 2; count++) builder.append(0, null, null, []);
+    const texts = {
+      principal: '',
+      host: '',
+      clientId: '',
+      traceparent: '',
+      topicId: '',
+      transactionalId: '',
+    };
+    const batch = { ...texts, acks: 'ACKS_ALL', partition: 0, batch: builder.build() } as const;
+    const served: string[] = [];
+    const schedule = (name: string, next?: string): void =>
+      router.schedule(() => {
+        served.push(`${router.turn}${name}`);
+        router.send({ ...batch }, () => undefined);
+        if (next !== undefined) schedule(next);
+      });
+    await loop.longestTurnMs(() => {
+      schedule('a', 'f');
+      for (const name of 'bcde') schedule(name);
+    });
+    expect(served).to.deep.equal(['1a', '1b', '2c', '2d', '3e', '3f']);
+  });
+});

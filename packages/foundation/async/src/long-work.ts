@@ -1,0 +1,56 @@
+// Spreads one piece of work over turns of the event loop, such as a request with thousands of entries.
+//
+// Contract: the work waits only after `ITEMS_PER_STEP` items, and only if the `WorkScheduler` needs the time
+// for something else. So short work stays synchronous. Any state can change during a wait.
+
+import type { Flow, WorkScheduler } from './work-scheduler.ts';
+
+/** The scheduler is asked after this many items, each of which should take less than half a millisecond. */
+export const ITEMS_PER_STEP = 32;
+
+export class LongWork {
+  readonly #scheduler: WorkScheduler;
+  readonly #flow: Flow;
+  #itemCount = 0;
+  #hasWaited = false;
+
+  constructor(scheduler: WorkScheduler, flow: Flow) {
+    this.#scheduler = scheduler;
+    this.#flow = flow;
+  }
+
+  /** Counts `count` items as done. Returns a promise if the work must wait before it continues. */
+  step(count = 1): Promise<void> | undefined {
+    this.#itemCount += count;
+    if (this.#itemCount <= ITEMS_PER_STEP) return undefined;
+    this.#itemCount = 0;
+    return this.pause();
+  }
+
+  /** Returns a promise if the work must wait before it continues, however few items it has done. */
+  pause(): Promise<void> | undefined {
+    const [scheduler, flow] = [this.#scheduler, this.#flow];
+    if (scheduler.mayStart(flow, 'begun')) return undefined;
+    if (this.#hasWaited) return scheduler.later(flow);
+    this.#hasWaited = true;
+    // The work may have begun in the callback of a socket. The scheduler's next round then follows at once,
+    // and only the one after that lets timers and other sockets go first.
+    return scheduler.later(flow).then(() => scheduler.later(flow));
+  }
+
+  /** Calls `visit` for each item, in order. An exception ends the work, and rejects the result. */
+  async forEach<T>(items: Iterable<T>, visit: (item: T) => void): Promise<void> {
+    for (const item of items) {
+      const wait = this.step();
+      if (wait !== undefined) await wait;
+      visit(item);
+    }
+  }
+
+  /** Like `Array.map`. */
+  async map<T, R>(items: readonly T[], convert: (item: T, index: number) => R): Promise<R[]> {
+    const results: R[] = [];
+    await this.forEach(items, (item) => results.push(convert(item, results.length)));
+    return results;
+  }
+}

@@ -1,0 +1,56 @@
+import { expect } from 'chai';
+import { ITEMS_PER_STEP, LongWork, TURN_MS, WorkScheduler } from '@tidemark/async';
+import type { Clock } from '@tidemark/core';
+
+describe('long work', () => {
+  let nowMs: number;
+  let nextTurn: (() => void)[];
+  let work: LongWork;
+
+  beforeEach(() => {
+    [nowMs, nextTurn] = [0, []];
+    const clock = { monotonicMs: () => nowMs } as Clock;
+    work = new LongWork(new WorkScheduler(clock, (callback) => nextTurn.push(callback)), {
+      owner: 'a',
+      lane: 1,
+    });
+  });
+
+  /** Runs the event loop until it is idle, and returns how long each turn took. */
+  async function turns(): Promise<number[]> {
+    const durationsMs = [nowMs];
+    while (nextTurn.length > 0) {
+      const startMs = nowMs;
+      for (const callback of nextTurn.splice(0)) {
+        callback();
+        await new Promise(setImmediate);
+      }
+      durationsMs.push(nowMs - startMs);
+    }
+    return durationsMs;
+  }
+
+  it('does a few items at once, however long they take', () => {
+    void work.forEach(new Array(ITEMS_PER_STEP), () => (nowMs += 1));
+    expect([nowMs, nextTurn.length]).to.deep.equal([ITEMS_PER_STEP, 0]);
+  });
+
+  it('spreads many items over short turns, and keeps their order', async () => {
+    const items = Array.from({ length: 5_000 }, (_, at) => at);
+    const results = work.map(items, (item, index) => {
+      nowMs += 0.125;
+      return item + index;
+    });
+    expect(Math.max(...(await turns()))).to.be.below(2 * TURN_MS);
+    expect(await results).to.deep.equal(items.map((item) => 2 * item));
+  });
+
+  it('stops at an exception', async () => {
+    const visited: number[] = [];
+    const failed = work.forEach([1, 2, 3], (item) => {
+      if (visited.push(item) === 2) throw new Error('failed');
+    });
+    expect(await failed.catch(String)).to.equal('Error: failed');
+    expect(visited).to.deep.equal([1, 2]);
+  });
+});
