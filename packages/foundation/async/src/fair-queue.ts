@@ -32,7 +32,7 @@ class Fifo<Item> {
 
 export class FairQueue<Item> {
   readonly key: unknown;
-  readonly parent: FairQueue<Item> | undefined;
+  readonly #parent: FairQueue<Item> | undefined;
   /** How long this branch is served before the next one gets its turn. */
   readonly #quantumMs: number;
   /** It is negative if the branch has used more than its turn. The branch then skips turns. */
@@ -45,7 +45,7 @@ export class FairQueue<Item> {
   #order: Fifo<FairQueue<Item>> | undefined;
 
   constructor(parent?: FairQueue<Item>, key?: unknown, quantumMs = 0) {
-    this.parent = parent;
+    this.#parent = parent;
     this.key = key;
     this.#quantumMs = quantumMs;
     this.#creditMs = quantumMs;
@@ -108,7 +108,7 @@ export class FairQueue<Item> {
   /** Counts the time that an item of this branch has used, here and in all branches above. */
   charge(usedMs: number): void {
     this.#creditMs -= usedMs;
-    this.parent?.charge(usedMs);
+    this.#parent?.charge(usedMs);
   }
 
   /** Forgets all branches of an empty queue, with their debts. */
@@ -119,6 +119,6 @@ export class FairQueue<Item> {
 
   #count(change: number): void {
     this.#length += change;
-    if (this.parent !== undefined) this.parent.#count(change);
+    if (this.#parent !== undefined) this.#parent.#count(change);
   }
 }

@@ -21,18 +21,22 @@ export const TURN_MS = 10;
  *
  * - `urgent` work keeps or finishes what a client holds: acknowledgements, commits, heartbeats and renewals.
  * - `begun` work continues a call that this node or another one has accepted.
+ * - `opening` work sets up a stream or a connection, which leads to much more work later.
  * - `new` work is everything else.
  */
-export type Priority = 'urgent' | 'begun' | 'new';
+export type Priority = 'urgent' | 'begun' | 'new' | 'opening';
 
 /** A larger request is never urgent. It costs too much time to let it overtake others. */
 export const MAX_URGENT_BYTES = 64 * 1024;
 
 /**
- * The shares of the priorities while all have work. They are not absolute, because then a flood of commits or
- * a few busy readers would lock out every new call.
+ * Time is divided among the groups, within a group among the owners, then among an owner's priorities, and
+ * last among its lanes. No priority is absolute, because then a flood of commits or a few busy readers would
+ * lock out every new call. Begun and new work share a group, so that the begun work of a heavy owner does not
+ * delay the new calls of a light one.
  */
-const PRIORITY_QUANTUM_MS: Readonly<Record<Priority, number>> = { urgent: 8, begun: 8, new: 1 };
+const GROUPS = { urgent: 'urgent', begun: 'calls', new: 'calls', opening: 'opening' } as const;
+const QUANTUM_MS = { urgent: 1, calls: 1, opening: 1 / 8, begun: 4, new: 1 / 2 } as const;
 const OWNER_QUANTUM_MS = 1;
 const LANE_QUANTUM_MS = 0.25;
 /** For how long a lane that has got its turn may go on with further work, which it then owes. */
@@ -48,6 +52,8 @@ const QUEUE_PART = 1 / 20;
 export const MAX_QUEUE_MS = 1_000;
 /** A call that has waited for this part of its timeout is not started, because it would hardly finish. */
 const WAIT_PART = 1 / 2;
+/** An owner with less waiting work is light. Its queue is old only if the whole node has been slow. */
+const MIN_REFUSED_QUEUE = 16;
 /** With this much waiting work, only flows that have none are admitted, however short the wait has been. */
 const MAX_WAITING = 4_096;
 
@@ -70,6 +76,8 @@ export interface RefusableCall {
 }
 
 interface Work {
+  readonly owner: string;
+  readonly priority: Priority;
   readonly sinceMs: number;
   readonly start: (waitedMs: number) => void;
 }
@@ -78,8 +86,9 @@ export class WorkScheduler {
   readonly #clock: Clock;
   readonly #defer: (callback: () => void) => void;
   readonly #history = new LoadHistory();
-  /** Its levels are the priority, the owner and the lane. */
+  /** Its levels are the group, the owner, the priority and the lane. */
   readonly #waiting = new FairQueue<Work>();
+  readonly #waitingCounts: Record<Priority, number> = { urgent: 0, begun: 0, new: 0, opening: 0 };
   /** When the first work of this turn started. It is undefined if there was none. */
   #turnStartMs: number | undefined;
   #isTurnRequested = false;
@@ -92,6 +101,7 @@ export class WorkScheduler {
   #stepsLeft = 0;
   /** The lane whose work is running, which includes its microtasks. */
   #running: FairQueue<Work> | undefined;
+  #runningOwner = '';
   #runningSinceMs = 0;
   #runningWaitedMs = 0;
   #refusedCount = 0;
@@ -134,7 +144,7 @@ export class WorkScheduler {
     // Work that has just got its turn often has a next step at once, such as the request after the headers.
     const running = this.#running;
     if (running !== undefined && running.key === lane && nowMs - this.#runningSinceMs < RUN_MS) return true;
-    return (this.#waiting.find(priority)?.length ?? 0) === 0 && this.#hasTime(nowMs);
+    return this.#waitingCounts[priority] === 0 && this.#hasTime(nowMs);
   }
 
   /**
@@ -143,11 +153,14 @@ export class WorkScheduler {
    * for example by not reading from the client meanwhile.
    */
   enqueue({ owner, lane }: Flow, priority: Priority, start: (waitedMs: number) => void): void {
+    const group = GROUPS[priority];
+    this.#waitingCounts[priority] += 1;
     this.#waiting
-      .branch(priority, PRIORITY_QUANTUM_MS[priority])
+      .branch(group, QUANTUM_MS[group])
       .branch(owner, OWNER_QUANTUM_MS)
+      .branch(priority, QUANTUM_MS[priority])
       .branch(lane, LANE_QUANTUM_MS)
-      .push({ sinceMs: this.#clock.monotonicMs(), start });
+      .push({ owner, priority, sinceMs: this.#clock.monotonicMs(), start });
     this.#requestSteps(this.#requestedSteps + 1);
   }
 
@@ -165,7 +178,9 @@ export class WorkScheduler {
       call.start(0);
       return;
     }
-    const oldest = this.#waiting.find(priority)?.find(flow.owner)?.find(flow.lane)?.first;
+    const own = this.#waiting.find(GROUPS[priority])?.find(flow.owner)?.find(priority);
+    const oldest =
+      own !== undefined && own.length >= MIN_REFUSED_QUEUE ? own.find(flow.lane)?.first : undefined;
     const maxAgeMs = Math.min(MAX_QUEUE_MS, call.timeoutMs * QUEUE_PART);
     const isFull =
       oldest !== undefined &&
@@ -234,7 +249,9 @@ export class WorkScheduler {
       return;
     }
     const lane = this.#waiting.next();
-    const { sinceMs, start } = lane.shift();
+    const { owner, priority, sinceMs, start } = lane.shift();
+    this.#waitingCounts[priority] -= 1;
+    this.#runningOwner = owner;
     this.#running = lane;
     this.#runningSinceMs = nowMs;
     this.#runningWaitedMs = nowMs - sinceMs;
@@ -249,6 +266,6 @@ export class WorkScheduler {
     lane.charge(usedMs);
     this.#startedCount += 1;
     this.#waitedMs += this.#runningWaitedMs;
-    this.#history.addWork(nowMs, lane.parent!.key as string, this.#runningWaitedMs, usedMs);
+    this.#history.addWork(nowMs, this.#runningOwner, this.#runningWaitedMs, usedMs);
   }
 }

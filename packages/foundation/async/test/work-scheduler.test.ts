@@ -105,7 +105,7 @@ describe('the work scheduler', () => {
     turn();
     expect(started.indexOf('urgent')).to.be.within(0, 1);
     while (started.length < 900) turn();
-    expect(count(started, 'new')).to.be.closeTo(100, 5);
+    expect(count(started, 'new')).to.be.closeTo(450, 5);
   });
 
   it('keeps its full rate at five times its capacity, refuses on arrival, and serves a light caller', () => {
@@ -147,7 +147,7 @@ describe('the work scheduler', () => {
 
   it('refuses a call without a deadline only behind an old or very long queue', () => {
     call(HEAVY, TURN_MS);
-    call(HEAVY, 0);
+    for (let at = 0; at < 16; at++) call(HEAVY, 0);
     nowMs += MAX_QUEUE_MS;
     call(HEAVY, 0);
     expect(refused).to.deep.equal([]);
@@ -157,6 +157,28 @@ describe('the work scheduler', () => {
     for (let at = 0; at < 10_000; at++) call(LIGHT, 0);
     call(flow('other'), 0);
     expect([scheduler.waitingCount, count(refused, 'other')]).to.deep.equal([4_097, 0]);
+  });
+
+  it('refuses no caller with a short queue, however slow the node has been', () => {
+    call(HEAVY, TURN_MS);
+    for (let at = 0; at < 16; at++, nowMs += 50) call(LIGHT, 0, 2_000);
+    drain();
+    expect([count(started, 'light'), refused]).to.deep.equal([16, []]);
+  });
+
+  it('does not delay the calls of a light owner for the begun work and the new streams of a heavy one', () => {
+    for (let lane = 0; lane < 50; lane++) {
+      keepBusy(flow('heavy', lane), 'begun', 1);
+      keepBusy(flow('heavy', lane), 'new', 20);
+      keepBusy(flow('heavy', lane), 'opening', 20, 'opening');
+    }
+    const waits: number[] = [];
+    while (nowMs < 10_000) {
+      scheduler.enqueue(LIGHT, 'new', (waitedMs) => waits.push(waitedMs));
+      turn();
+    }
+    expect(Math.max(...waits)).to.be.below(50);
+    expect(count(started, 'opening') * 20).to.be.closeTo(10_000 / 9, 50);
   });
 
   it('counts prepaid time against the turn', () => {

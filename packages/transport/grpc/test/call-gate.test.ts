@@ -123,8 +123,8 @@ describe('a listener whose node is busy', () => {
   it('refuses a call behind an old queue with a pushback, but not a commit or another client of a proxy', async () => {
     await start();
     await send('Single', ['first']);
-    const sent = [send('Single', ['waiting'])];
-    await until(() => scheduler.waitingCount === 1);
+    const sent = Array.from({ length: 16 }, () => send('Single', ['waiting']));
+    await until(() => scheduler.waitingCount === 16);
     nowMs += 1_001;
     const refusal = await send('Single', ['refused']);
     expect(refusal['grpc-status']).to.equal(`${status.RESOURCE_EXHAUSTED}`);
@@ -134,10 +134,10 @@ describe('a listener whose node is busy', () => {
     expect(Number(refusal['grpc-retry-pushback-ms'])).to.be.within(250, 1_000);
     expect(refusal).to.have.property('grpc-status-details-bin');
     sent.push(send('Commit', ['commit']), send('Single', ['other'], { 'x-forwarded-for': '10.0.0.7' }));
-    await until(() => scheduler.waitingCount === 3);
+    await until(() => scheduler.waitingCount === 18);
     while (turns.length > 0) await turn();
     await Promise.all(sent);
-    expect(seen).to.deep.equal(['first', 'waiting', 'commit', 'other']);
+    expect(seen.slice(0, 5)).to.deep.equal(['first', 'waiting', 'commit', 'other', 'waiting']);
   });
 
   it('counts the wait against the deadline, and starts no call that has lost half of it or was cancelled', async () => {
@@ -177,13 +177,13 @@ describe('a listener whose node is busy', () => {
   it('never refuses a call that another node has forwarded', async () => {
     await start({ forwardedFlow: () => ({ owner: 'a client', lane: '' }) });
     await send('Single', ['first']);
-    const sent = [send('Single', ['a'])];
-    await until(() => scheduler.waitingCount === 1);
+    const sent = Array.from({ length: 16 }, () => send('Single', ['a']));
+    await until(() => scheduler.waitingCount === 16);
     nowMs += 60_000;
     sent.push(send('Single', ['b']));
-    await until(() => scheduler.waitingCount === 2);
+    await until(() => scheduler.waitingCount === 17);
     while (turns.length > 0) await turn();
-    expect((await Promise.all(sent)).map((each) => each['grpc-status'])).to.deep.equal(['0', '0']);
+    expect((await Promise.all(sent)).map((each) => each['grpc-status'])).to.deep.equal(sent.map(() => '0'));
   });
 
   it('serves a call without a deadline if its timeout is beyond 24 days', async () => {

@@ -418,7 +418,7 @@ function tlsOptions(
   });
   const schedule: ListenerTls['schedule'] = (socket, handshake) => {
     const flow = { owner: normalizeIpAddress(socket.remoteAddress ?? ''), lane: socket };
-    scheduler.enqueue(flow, 'new', handshake);
+    scheduler.enqueue(flow, 'opening', handshake);
   };
   return {
     material,

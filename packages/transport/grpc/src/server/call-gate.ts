@@ -80,9 +80,9 @@ export class CallTurns {
     this.#isUrgent = isUrgent;
   }
 
-  /** `isOpening` is true for the first message of a stream, which starts the stream's work. */
-  priority(sizeBytes: number, isOpening: boolean): Priority {
-    if (this.#isUrgent && !isOpening && sizeBytes <= MAX_URGENT_BYTES) return 'urgent';
+  /** `isFirst` is true for the first message of a stream, which starts the stream's work. */
+  priority(sizeBytes: number, isFirst: boolean): Priority {
+    if (this.#isUrgent && !isFirst && sizeBytes <= MAX_URGENT_BYTES) return 'urgent';
     return this.#gate.isForwarded ? 'begun' : 'new';
   }
 
@@ -113,14 +113,35 @@ export class CallTurns {
   }
 }
 
+interface GatedMethod {
+  /** The priority with which a call starts. */
+  readonly priority: Priority;
+  readonly hasUrgentRequests: boolean;
+  /** Only public unary RPCs have limits. Other calls may be slow on purpose, like a long poll. */
+  readonly limits?: ConcurrencyLimits;
+}
+
+/** grpc-js rejects such a call when it has its turn. */
+const UNKNOWN_METHOD: GatedMethod = { priority: 'new', hasUrgentRequests: false };
+
+function gatedMethod(
+  { path, requestStream, responseStream }: ServiceDefinition[string],
+  hasUrgentRequests: boolean,
+  isForwarded: boolean,
+): GatedMethod {
+  const isStream = requestStream || responseStream;
+  if (hasUrgentRequests && !isStream) return { priority: 'urgent', hasUrgentRequests };
+  if (isForwarded) return { priority: 'begun', hasUrgentRequests };
+  if (!isPublicPath(path)) return { priority: 'new', hasUrgentRequests };
+  if (isStream) return { priority: 'opening', hasUrgentRequests };
+  return { priority: 'new', hasUrgentRequests, limits: new ConcurrencyLimits(nodeClock) };
+}
+
 export class CallGate {
   readonly scheduler: WorkScheduler;
   readonly #scheduling: CallScheduling;
   readonly #held: HeldConnections;
-  /** Map from the path of an urgent RPC to whether its client streams. */
-  readonly #urgent = new Map<string, boolean>();
-  /** The limits of the public unary RPCs, by path. Other calls may be slow on purpose, like a long poll. */
-  readonly #limits = new Map<string, ConcurrencyLimits>();
+  readonly #methods = new Map<string, GatedMethod>();
   readonly #connectionIds = new WeakMap<PeerConnection, number>();
   #connectionCount = 0;
   #refusalCount = 0;
@@ -129,12 +150,8 @@ export class CallGate {
     this.#held = held;
     this.scheduler = scheduling.scheduler;
     this.#scheduling = scheduling;
-    for (const [name, method] of services.flatMap((each) => Object.entries(each))) {
-      const { path, requestStream, responseStream } = method;
-      if (scheduling.isUrgent(name)) this.#urgent.set(path, requestStream);
-      if (isPublicPath(path) && !requestStream && !responseStream && !this.isForwarded)
-        this.#limits.set(path, new ConcurrencyLimits(nodeClock));
-    }
+    for (const [name, method] of services.flatMap((each) => Object.entries(each)))
+      this.#methods.set(method.path, gatedMethod(method, scheduling.isUrgent(name), this.isForwarded));
   }
 
   get isForwarded(): boolean {
@@ -148,13 +165,11 @@ export class CallGate {
     connection: PeerConnection,
     build: (turns: CallTurns) => void,
   ): void {
-    const path = headers[':path'] ?? '';
-    const isStream = this.#urgent.get(path);
+    const { priority, hasUrgentRequests, limits } =
+      this.#methods.get(headers[':path'] ?? '') ?? UNKNOWN_METHOD;
     const flow = this.#scheduling.forwardedFlow?.(headers) ?? this.#flowOf(connection, headers);
-    const turns = new CallTurns(this, flow, isStream !== undefined);
-    const priority = turns.priority(0, isStream === true);
+    const turns = new CallTurns(this, flow, hasUrgentRequests);
     const timeoutMs = takeTimeoutMs(headers);
-    const limits = this.#limits.get(path);
     // A stream that the client resets emits an error, which needs a listener.
     stream.on('error', ignore);
     const refuse = (): void => {

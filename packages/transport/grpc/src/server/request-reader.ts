@@ -135,7 +135,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   /** Whether the next request waits in the scheduler, or is being started by it. */
   #turn: 'none' | 'waiting' | 'granted' = 'none';
   /** No message of the stream has been passed on yet. */
-  #isOpening = true;
+  #isFirst = true;
   /**
    * True while the call's single request has not reached its handler. grpc-js holds the request until the
    * request stream ends, and authentication may hold it longer.
@@ -297,7 +297,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   #mayStart(sizeBytes: number): boolean {
     if (this.#turn === 'waiting' || this.#isDone) return false;
     const { turns, isSingle } = this.#options;
-    const priority = turns.priority(sizeBytes, this.#isOpening && !isSingle);
+    const priority = turns.priority(sizeBytes, this.#isFirst && !isSingle);
     const mayStart = this.#turn === 'granted' || turns.mayStart(priority);
     this.#turn = mayStart ? 'none' : 'waiting';
     if (mayStart) return true;
@@ -326,7 +326,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
       this.#singleLength = bytes.length;
     }
     this.#wanted -= 1;
-    this.#isOpening = false;
+    this.#isFirst = false;
     let message: unknown;
     try {
       message = isSingle ? new EncodedRequest(bytes, decode) : decode(bytes);
