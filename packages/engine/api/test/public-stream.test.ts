@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { ListeningClock } from '@tidemark/async';
 import {
   ANONYMOUS_CALLER,
   definePublicStream,
@@ -60,17 +61,17 @@ describe('a public stream', () => {
     clock = new SimClock();
     scheduler = new WorkScheduler(clock);
     const replicas = {
-      isIsolated: false,
-      onIsolated(listener: () => void) {
+      isCutOff: false,
+      onCutOff(listener: () => void) {
         isolate = () => {
-          replicas.isIsolated = true;
+          replicas.isCutOff = true;
           listener();
         };
         return () => undefined;
       },
     };
     streamMemory = new StreamMemory(clock, 7 * STREAM_BYTES, () => undefined);
-    publicCalls = new PublicCalls(clock, scheduler, replicas);
+    publicCalls = new PublicCalls(clock, new ListeningClock(clock), scheduler, replicas);
   });
 
   function open(drained = Promise.resolve()) {

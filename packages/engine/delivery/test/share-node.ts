@@ -1,6 +1,7 @@
 // A node with a partition that share groups consume, and a single partition of `__share_group_state`. Replica
 // 2 of the latter exists only in the metadata, so the test controls when changes are stored.
 
+import { ListeningClock } from '@tidemark/async';
 import { defaultCoordinatorLimits, ShareStateCoordinator, ShareStateClient } from '@tidemark/coordinators';
 import {
   failure,
@@ -126,6 +127,7 @@ export class ShareNode extends ReplicaNode {
       coordinator: this.#coordinator,
     });
     this.#partitions = new SharePartitions({
+      listening: new ListeningClock(this.clock),
       ...shared,
       replicas: this.replicas,
       states: this.#states,

@@ -2,6 +2,7 @@
 // same way on voters, observers and the leader: commands go to the active controller, and reads are served
 // from the local image.
 
+import { ListeningClock } from '@tidemark/async';
 import { dueTasks, type ControllerCommand, type MetadataImage, type ResponseTo } from '@tidemark/controller';
 import {
   type BrokerId,
@@ -58,6 +59,8 @@ import { VoterUpdater } from './raft/voter-updater.ts';
 
 export class MetadataNode {
   readonly self: ReplicaKey;
+  /** The clock for all timeouts with which this node blames another node or a client for its silence. */
+  readonly listening: ListeningClock;
   readonly #options: MetadataNodeOptions;
   readonly #directory: PeerDirectory;
   readonly #router: PeerRouter;
@@ -97,6 +100,7 @@ export class MetadataNode {
     this.#router = router;
     this.#parts = parts;
     const { clock, prng } = options;
+    const listening = (this.listening = new ListeningClock(clock));
     // A fatal error stops the replica first, so that it sends nothing more and pending requests are
     // abandoned.
     const onFatal = (cause: unknown): void => this.#quorum.fail(cause);
@@ -107,6 +111,7 @@ export class MetadataNode {
       diskSpace,
       channel: parts.fence,
       clock,
+      listening,
       listener: {
         committed: (entries) => this.#committed(entries),
         install: (snapshot) => this.#install(snapshot),
@@ -134,7 +139,7 @@ export class MetadataNode {
       controller: options.controller,
       quorum: this.#quorum,
       state: this.#state,
-      clock,
+      clock: listening,
       prng,
       maxWaitingCommands: options.maxWaitingCommands,
       sessionTimeoutMs: options.sessionTimeoutMs,
@@ -145,7 +150,7 @@ export class MetadataNode {
     });
     this.#periodicTasks = this.#dueTasksOf(onFatal);
     this.#brokerProbe = brokerProbeOf(
-      options,
+      { ...options, clock: listening },
       router.channel(peerChannels.brokerProbe),
       this.#active.sessions,
     );
@@ -214,6 +219,7 @@ export class MetadataNode {
     });
     const node = new MetadataNode(options, parts);
     opening.node = node;
+    node.listening.start(options.timing.heartbeatIntervalMs);
     parts.quorumBootstrap.formed(() => node.#quorum.voters);
     options.network.onRefused?.((peer) => node.#onConnectionRefused(peer));
     parts.fence.start(node.#quorum);
@@ -356,7 +362,7 @@ export class MetadataNode {
    * `forMs`.
    */
   brokerWithdrew(broker: BrokerId, forMs: number): void {
-    const nowMs = this.#options.clock.monotonicMs();
+    const nowMs = this.listening.monotonicMs();
     this.reachability.exclude(broker, nowMs + forMs);
     if (this.isActive && this.sessions.end(broker, nowMs)) this.#periodicTasks.runSoon();
   }
@@ -418,6 +424,7 @@ export class MetadataNode {
     this.#periodicTasks.deactivate();
     this.#brokerProbe.end();
     this.reachability.end();
+    this.listening.close();
     this.#isClosing = true;
     if (this.#diskSpace.isFull) this.#onDiskFull();
     // Waiting for the pending commands cannot hang: a leader without a majority resigns after the
@@ -504,6 +511,7 @@ export class MetadataNode {
     this.#hasFailed = true;
     this.#parts.claims.close();
     this.reachability.end();
+    this.listening.close();
     this.#updater?.close();
     this.#leader.close();
     this.#changes.close();
@@ -512,7 +520,7 @@ export class MetadataNode {
   }
 
   #dueTasksOf(onFatal: (cause: unknown) => void): PeriodicTasks {
-    const { config, clock, prng, onTaskFailed } = this.#options;
+    const { config, prng, onTaskFailed } = this.#options;
     return new PeriodicTasks({
       periodicTasks: dueTasks,
       config,
@@ -520,7 +528,7 @@ export class MetadataNode {
       image: () => this.#active.pendingImage,
       onImage: (listener) => this.#state.onImage(listener),
       submit: (command) => this.#active.submit(command),
-      clock,
+      clock: this.listening,
       prng,
       onFailure: (command, cause) => onTaskFailed?.(command, cause),
       onFatal,
@@ -531,6 +539,7 @@ export class MetadataNode {
     const { config, clock, sessionTimeoutMs, broker } = this.#options;
     const reachability = new Reachability({
       clock,
+      listening: this.listening,
       channel,
       timeoutMs: config.get('broker.unreachable.timeout.ms'),
       sessionTimeoutMs,
@@ -564,12 +573,12 @@ export class MetadataNode {
   }
 
   #activated(isActive: boolean): void {
-    const { clock, clusterId, onActive, onTaskFailed } = this.#options;
+    const { clusterId, onActive, onTaskFailed } = this.#options;
     if (!isActive) {
       this.#periodicTasks.deactivate();
       this.#brokerProbe.end();
     } else {
-      this.#periodicTasks.activate(clock.monotonicMs());
+      this.#periodicTasks.activate(this.listening.monotonicMs());
       this.#brokerProbe.begin();
       if (this.image.clusterId === '') {
         // A new cluster first commits its cluster id.
@@ -587,8 +596,8 @@ export class MetadataNode {
    * only records it, because it may become the next active controller after the current one is lost.
    */
   #onConnectionRefused(peer: NodeId): void {
-    const { clock, onRefused } = this.#options;
-    const nowMs = clock.monotonicMs();
+    const { onRefused } = this.#options;
+    const nowMs = this.listening.monotonicMs();
     this.#quorum.peerRefused(peer);
     const broker = peer as number as BrokerId;
     if (!this.#active.isActive) {
@@ -607,7 +616,7 @@ export class MetadataNode {
    * the image shows the broker as fenced.
    */
   #unreachable(broker: BrokerId): void {
-    if (!this.#active.sessions.end(broker, this.#options.clock.monotonicMs())) return;
+    if (!this.#active.sessions.end(broker, this.listening.monotonicMs())) return;
     this.#options.onUnreachable?.(broker);
     this.#periodicTasks.runSoon();
   }

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { ListeningClock } from '@tidemark/async';
 import { MetadataImage } from '@tidemark/controller';
 import { failure, TidemarkError, topicIdFromBytes, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import { BrokerLifecycle } from '@tidemark/quorum';
@@ -19,11 +20,12 @@ function world() {
   const fatal: unknown[] = [];
   const requested = { fence: false };
   /** Whether other nodes respond to this one. */
-  const others = { cutOffUntilMs: -Infinity, returned: (): void => undefined };
+  const others = { absentUntilMs: -Infinity, isCutOff: false, returned: (): void => undefined };
   const broker = (seed = 1, hostId?: string): BrokerLifecycle =>
     new BrokerLifecycle({
       metadata: controller,
       clock,
+      listening: new ListeningClock(clock),
       prng: new SimPrng(seed),
       identity: {
         clusterId: CLUSTER_ID,
@@ -41,8 +43,11 @@ function world() {
       retryBackoffMs: 20,
       wantsFence: () => requested.fence,
       reachability: {
-        get cutOffUntilMs() {
-          return others.cutOffUntilMs;
+        get absentUntilMs() {
+          return others.absentUntilMs;
+        },
+        get isCutOff() {
+          return others.isCutOff;
         },
         onReturn: (listener) => {
           others.returned = listener;
@@ -481,10 +486,13 @@ describe('a broker that may have been replaced', () => {
   it('is isolated when no other node responds, until the controller responds again', async () => {
     const { clock, broker, others } = await running();
     expect(broker.isIsolated).to.equal(false);
-    others.cutOffUntilMs = clock.monotonicMs();
+    others.absentUntilMs = clock.monotonicMs();
     expect(broker.isIsolated).to.equal(true);
+    expect(broker.isCutOff, 'it may only have been paused').to.equal(false);
+    others.isCutOff = true;
+    expect(broker.isCutOff).to.equal(true);
     await clock.advance(100);
-    others.cutOffUntilMs = clock.monotonicMs();
+    others.absentUntilMs = clock.monotonicMs();
     others.returned();
     expect(broker.isIsolated).to.equal(true);
     await clock.advance(20);
@@ -497,10 +505,10 @@ describe('a broker that may have been replaced', () => {
     controller.commit({ type: 'brokerChange', brokerId: SELF, brokerEpoch: epoch, fenced: true });
     const { heartbeat } = controller;
     controller.heartbeat = (command) => ({ ...(heartbeat(command) as object), fenced: true });
-    others.cutOffUntilMs = clock.monotonicMs();
+    others.absentUntilMs = clock.monotonicMs();
     others.returned();
     await clock.advance(450);
-    expect(broker.isIsolated).to.equal(true);
+    expect([broker.isIsolated, broker.isCutOff]).to.deep.equal([true, false]);
     await clock.advance(600);
     expect(controller.image.broker(SELF)?.fenced).to.equal(false);
   });

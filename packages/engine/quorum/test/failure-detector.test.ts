@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { ListeningClock } from '@tidemark/async';
 import type { BrokerEpoch, NodeId } from '@tidemark/core';
 import { ManualClock } from '../../../foundation/async/test/manual-clock.ts';
 import { FailureDetector } from '../src/peer/failure-detector.ts';
@@ -10,10 +11,12 @@ const node = (id: number): NodeId => id as NodeId;
 /** Nodes 2 and 3 respond immediately unless they are in `deaf`. */
 class Fixture {
   readonly clock = new ManualClock();
+  readonly listening = new ListeningClock(this.clock);
   readonly deaf = new Set<number>();
   returns = 0;
   readonly trips = new FailureDetector({
     clock: this.clock,
+    listening: this.listening,
     channel: {
       sendPrefixed: (to) => {
         const respond = (): void => this.trips.onResponse(to);
@@ -27,6 +30,7 @@ class Fixture {
   });
 
   constructor() {
+    this.listening.start(200);
     this.watch(1);
   }
 
@@ -47,6 +51,7 @@ describe('round-trip probes', () => {
     expect(fixture.trips.silent).to.deep.equal([2]);
     expect(fixture.trips.isLost(node(3))).to.equal(false);
     fixture.trips.end();
+    fixture.listening.close();
     expect(fixture.clock.timerCount).to.equal(0);
   });
 
@@ -85,32 +90,33 @@ describe('round-trip probes', () => {
     const fixture = new Fixture();
     await fixture.clock.advance(1_000);
     fixture.clock.stall(10_000);
-    expect(fixture.trips.isOnTime(fixture.clock.monotonicMs())).to.equal(false);
     await fixture.clock.advance(0);
     expect(fixture.trips.silent).to.deep.equal([]);
   });
 
   it('detect that this node was cut off from all others or paused', async () => {
     const fixture = new Fixture();
-    const cutOffUntilMs = (): number => fixture.trips.cutOffUntilMs(fixture.clock.monotonicMs());
+    const absentUntilMs = (): number => fixture.trips.absentUntilMs(fixture.clock.monotonicMs());
     await fixture.clock.advance(1_000);
     fixture.deaf.add(2);
     await fixture.clock.advance(2_000);
-    expect(cutOffUntilMs(), 'one node still responds').to.equal(-Infinity);
+    expect(absentUntilMs(), 'one node still responds').to.equal(-Infinity);
     fixture.deaf.add(3);
     await fixture.clock.advance(2_000);
-    expect(cutOffUntilMs(), 'not at the same time').to.equal(-Infinity);
+    expect(absentUntilMs(), 'not at the same time').to.equal(-Infinity);
     fixture.deaf.clear();
     await fixture.clock.advance(3_000);
     for (const id of [2, 3]) fixture.deaf.add(id);
     await fixture.clock.advance(2_000);
-    expect(cutOffUntilMs()).to.equal(10_000);
+    expect(absentUntilMs()).to.equal(10_000);
+    expect(fixture.trips.isCutOff).to.equal(true);
     fixture.deaf.clear();
     await fixture.clock.advance(1_300);
-    expect(cutOffUntilMs()).to.be.within(10_000, 10_300);
+    expect(absentUntilMs()).to.be.within(10_000, 10_300);
     expect(fixture.returns).to.equal(1);
     fixture.clock.stall(3_000);
-    expect(cutOffUntilMs(), 'a pause').to.equal(14_300);
+    expect(absentUntilMs(), 'a pause').to.equal(14_300);
+    expect(fixture.trips.isCutOff).to.equal(false);
   });
 });
 

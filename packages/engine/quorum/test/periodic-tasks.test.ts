@@ -275,27 +275,4 @@ describe('PeriodicTasks', () => {
     expect(all.submitted).to.deep.equal([{ atMs: 9000, command: fence(2) }]);
     expect(all.requestedMs.length, 'no more often than needed').to.be.below(6);
   });
-
-  it('does not fence a broker that was heard while another one was being fenced', async () => {
-    const all = world(dueTasks);
-    all.change(registration(1), registration(2), registration(3));
-    all.sessions.reset(all.image, 0);
-    all.respond = () => {
-      const [brokerId, brokerEpoch] = [1 as BrokerId, 0 as BrokerEpoch];
-      if (all.submitted.length === 1)
-        all.change({ type: 'brokerChange', brokerId, brokerEpoch, fenced: true });
-      return { fenced: true };
-    };
-    // The whole process was paused. All sessions have expired by the clock, and the brokers' heartbeats
-    // arrive only now.
-    await all.clock.advance(10_000);
-    all.periodicTasks.activate(10_000);
-    await all.clock.advance(1);
-    for (const id of [2, 3]) all.sessions.touch(id as BrokerId, 0 as BrokerEpoch, all.clock.monotonicMs());
-    await all.clock.advance(1000);
-    expect(all.submitted.map(({ command }) => command)).to.deep.equal([fence(1)]);
-    all.sessions.touch(2 as BrokerId, 0 as BrokerEpoch, all.clock.monotonicMs());
-    await all.clock.advance(8500);
-    expect(all.submitted[1]?.command, 'its next session has expired').to.deep.equal(fence(3));
-  });
 });

@@ -1,5 +1,6 @@
 // What a `ReplicaManager` needs from its broker, and its limits.
 
+import type { ListeningClock } from '@tidemark/async';
 import type { ReplicationThrottleRates } from '@tidemark/config';
 import type {
   AlterPartitionCommand,
@@ -57,6 +58,8 @@ export interface ReplicaManagerOptions {
   /** Epoch of this broker incarnation. */
   readonly brokerEpoch: BrokerEpoch;
   readonly clock: Clock;
+  /** Measures the silence of other brokers, and the lag of followers. */
+  readonly listening: ListeningClock;
   /** Channel for replication between brokers. This class is its only receiver. */
   readonly peers: PeerChannel;
   readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
@@ -70,6 +73,8 @@ export interface ReplicaManagerOptions {
   ) => Promise<ResponseTo<C> | Failure>;
   /** Whether the controller has not responded for a whole session timeout. Other brokers may lead by now. */
   readonly isIsolated: () => boolean;
+  /** See `ReplicaManager.isCutOff`. */
+  readonly isCutOff: () => boolean;
   readonly readBarrier: ReadBarrier;
   readonly logManager: LogManager;
   readonly metadata: MetadataSource;

@@ -99,6 +99,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #reader: RackAwareReader;
   readonly #tasks: PeriodicTask[] = [];
   readonly #isolation = new IsolationMonitor(() => this.#options.isIsolated());
+  readonly #cutOff = new IsolationMonitor(() => this.#options.isCutOff());
   #unfollow: () => void = () => undefined;
   #remoteTier: RemoteTier | undefined;
   #restorer: LogRestorer | undefined;
@@ -123,7 +124,7 @@ export class ReplicaManager implements TransactionPartitions {
   #batchLimits: { readonly image: MetadataImage; readonly byTopic: Map<TopicName, number> } | undefined;
 
   constructor(options: ReplicaManagerOptions) {
-    const { self, brokerEpoch, clock, limits, replication, onError } = options;
+    const { self, brokerEpoch, clock, listening, limits, replication, onError } = options;
     this.#options = options;
     const { lagTimeMaxMs, requestTimeoutMs } = replication;
     this.#proposals = new IsrProposals({
@@ -134,10 +135,11 @@ export class ReplicaManager implements TransactionPartitions {
       onError,
     });
     const tickMs = Math.min(MAX_TICK_MS, Math.max(MIN_TICK_MS, Math.floor(lagTimeMaxMs / TICKS_IN_LAG_TIME)));
-    this.#ticker = new ReplicaTicker(clock, tickMs);
+    this.#ticker = new ReplicaTicker(listening, tickMs);
     this.#exchange = new ReplicaFetchSessions({
       brokerEpoch,
       clock,
+      listening,
       buffers: options.logManager.buffers,
       channel: options.peers,
       quota: this.#quotas.leader,
@@ -159,6 +161,7 @@ export class ReplicaManager implements TransactionPartitions {
       self,
       brokerEpoch,
       clock,
+      listening,
       settings: replication,
       brokers: (id) => this.#hosted.image.broker(id),
       image: () => this.#hosted.image,
@@ -265,6 +268,7 @@ export class ReplicaManager implements TransactionPartitions {
     });
     every(ISOLATION_CHECK_MS, 'looking for the controller', () => {
       this.#isolation.poll();
+      this.#cutOff.poll();
       return Promise.resolve();
     });
   }
@@ -419,19 +423,19 @@ export class ReplicaManager implements TransactionPartitions {
   }
 
   /**
-   * Whether the controller has not responded to this broker for a whole session timeout. The image may then
-   * be outdated.
+   * Whether this broker has lost contact with the cluster. Its image stays outdated, so clients should use
+   * another broker. A pause of this process alone does not cause that.
    */
-  get isIsolated(): boolean {
-    return this.#options.isIsolated();
+  get isCutOff(): boolean {
+    return this.#options.isCutOff();
   }
 
-  /** Calls the listener when the broker becomes isolated. Returns an unsubscribe function. */
-  onIsolated(listener: () => void): () => void {
+  /** Calls the listener when the broker becomes cut off. Returns an unsubscribe function. */
+  onCutOff(listener: () => void): () => void {
     // Sample the state that the caller has just seen, so that the monitor reports any change from it.
-    this.#isolation.sample();
-    return this.#isolation.onChange((isIsolated) => {
-      if (isIsolated) listener();
+    this.#cutOff.sample();
+    return this.#cutOff.onChange((isCutOff) => {
+      if (isCutOff) listener();
     });
   }
 

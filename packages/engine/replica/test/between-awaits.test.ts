@@ -1,7 +1,7 @@
 // Interleavings of a broker's partitions with metadata changes, disk operations and each other. Each one
 // reproduces a fixed bug.
 
-import { TokenBucket } from '@tidemark/async';
+import { TokenBucket, ListeningClock } from '@tidemark/async';
 import { expect } from 'chai';
 import type { MetadataRecord } from '@tidemark/controller';
 import {
@@ -235,6 +235,7 @@ describe('a follower that subscribes again during a read', () => {
       read: () => new Promise<ReadResult>((resolve) => reads.push(resolve)),
     } as unknown as LeadingReplica;
     const end = new LeaderFetchSession({
+      listening: new ListeningClock(clock),
       peer: 2 as BrokerId,
       settings: REPLICATION,
       clock,

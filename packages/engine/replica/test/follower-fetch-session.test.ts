@@ -2,6 +2,7 @@
 // arrive hundreds of times per second, and an unnecessary timer for each would cost as much as the message.
 
 import { expect } from 'chai';
+import { ListeningClock } from '@tidemark/async';
 import {
   topicIdFromBytes,
   type BrokerEpoch,
@@ -35,6 +36,7 @@ function fixture() {
   const delays: number[] = [];
   let sequence = 0;
   const end = new FollowerFetchSession({
+    listening: new ListeningClock(clock),
     peer: 1 as BrokerId,
     brokerEpoch: 9 as BrokerEpoch,
     settings,

@@ -1,8 +1,9 @@
 // New batches are held back briefly while the follower has unacknowledged ones. They are sent after the hold
 // time even without an acknowledgement. A timer is set only while batches are waiting.
 
-import { TokenBucket } from '@tidemark/async';
+import { TokenBucket, ListeningClock } from '@tidemark/async';
 import { expect } from 'chai';
+import { ManualClock } from '../../../foundation/async/test/manual-clock.ts';
 import {
   topicIdFromBytes,
   type BrokerEpoch,
@@ -51,6 +52,7 @@ function fixture() {
     }),
   } as unknown as LeadingReplica;
   const end = new LeaderFetchSession({
+    listening: new ListeningClock(new ManualClock()),
     peer: 2 as BrokerId,
     settings,
     clock: {

@@ -265,9 +265,9 @@ describe('a leader whose controller session has expired (rule 10)', () => {
   it('notifies its listeners again if it reached the controller only between two checks', async () => {
     await lose();
     node.isIsolated = false;
-    expect(node.replicas.isIsolated).to.equal(false);
+    expect(node.replicas.isCutOff).to.equal(false);
     let calls = 0;
-    node.replicas.onIsolated(() => (calls += 1));
+    node.replicas.onCutOff(() => (calls += 1));
     await lose();
     expect(calls).to.equal(1);
     await node.clock.advance(1_000);

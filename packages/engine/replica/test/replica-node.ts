@@ -1,5 +1,6 @@
 // The partitions of one node on a simulated disk. The test changes the metadata image record by record.
 
+import { ListeningClock } from '@tidemark/async';
 import { brokerConfigs, resolveConfig, topicConfigOf } from '@tidemark/config';
 import {
   applyRecords,
@@ -194,7 +195,9 @@ export class ReplicaNode {
           const taken = { changed: 0 } as ResponseTo<typeof command>;
           return Promise.resolve(isTaken ? taken : failure('NOT_CONTROLLER'));
         },
+        listening: new ListeningClock(this.clock),
         isIsolated: () => this.isIsolated,
+        isCutOff: () => this.isIsolated,
         readBarrier: () => Promise.resolve(this.catchUp() ?? { ok: true }),
         logManager,
         metadata: this,

@@ -4,6 +4,7 @@ export * from './cancellation.ts';
 export * from './concurrency-limits.ts';
 export * from './deferred.ts';
 export * from './long-work.ts';
+export * from './listening-clock.ts';
 export * from './memory-account.ts';
 export * from './memory-meter.ts';
 export type { RecentLoad } from './load-history.ts';

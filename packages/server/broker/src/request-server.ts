@@ -190,7 +190,7 @@ function contextOf(
     quotas,
     traffic: new TrafficMeter(clock),
     connections,
-    publicCalls: new PublicCalls(clock, process.scheduler, broker?.replicas),
+    publicCalls: new PublicCalls(clock, metadata.listening, process.scheduler, broker?.replicas),
     canonicalAddress,
     version: VERSION,
     listenerName: 'CLIENT',

@@ -36,8 +36,8 @@ describe('WatchMetadata on a broker that loses contact with the controller', () 
   it('ends existing and new watches, so that clients watch another broker', async () => {
     const listeners = new Set<() => void>();
     const replicas = {
-      isIsolated: false,
-      onIsolated: (listener: () => void) => {
+      isCutOff: false,
+      onCutOff: (listener: () => void) => {
         listeners.add(listener);
         return () => listeners.delete(listener);
       },
@@ -59,7 +59,7 @@ describe('WatchMetadata on a broker that loses contact with the controller', () 
     const call = new WatchCall();
     watch(call);
     expect([call.messages.length, call.errors.length]).to.deep.equal([1, 0]);
-    replicas.isIsolated = true;
+    replicas.isCutOff = true;
     for (const listener of listeners) listener();
     expect(call.errors.map(({ code }) => code)).to.deep.equal([status.UNAVAILABLE]);
     expect(outcomes, 'the metrics count the failure').to.deep.equal([true]);

@@ -11,7 +11,9 @@ export interface AcquisitionLock {
   readonly id: number;
   /** The member that holds the lock, or undefined if this is a retry delay. */
   readonly member: string | undefined;
-  readonly deadlineMs: number;
+  deadlineMs: number;
+  /** The part of all delays of this broker that came before the lock, or that `deadlineMs` includes. */
+  excusedMs: number;
   /**
    * Whether an open transaction is completing the record. A pinned lock ends neither at its deadline nor when
    * the member leaves.
@@ -43,6 +45,7 @@ export class AcquisitionLocks {
   readonly #retries = new Map<number, AcquisitionLock>();
   readonly #deadlines = new DeadlineQueue();
   #lastId = 0;
+  #excusedMs = 0;
 
   get nextDeadlineMs(): number {
     return this.#deadlines.nextDeadlineMs;
@@ -131,13 +134,24 @@ export class AcquisitionLocks {
     return [...members.flatMap((member) => this.ofMember(member)), ...pins];
   }
 
+  /** Extends all present locks, but not the retry delays. `takeDue` applies this when a lock is due. */
+  excuse(delayMs: number): void {
+    this.#excusedMs += delayMs;
+  }
+
   /**
    * Returns the next lock or delay whose deadline has passed. It is returned only once, so the caller must
    * move all its records to another state at once.
    */
   takeDue(nowMs: number): AcquisitionLock | undefined {
-    const id = this.#deadlines.takeDue(nowMs);
-    return id === undefined ? undefined : this.get(Number(id));
+    for (let id = this.#deadlines.takeDue(nowMs); id !== undefined; id = this.#deadlines.takeDue(nowMs)) {
+      const due = this.get(Number(id));
+      if (due.member === undefined || due.excusedMs === this.#excusedMs) return due;
+      due.deadlineMs += this.#excusedMs - due.excusedMs;
+      due.excusedMs = this.#excusedMs;
+      this.#deadlines.set(id, due.deadlineMs);
+    }
+    return undefined;
   }
 
   #open(member: string | undefined, deadlineMs: number, isPinned = false): AcquisitionLock {
@@ -147,6 +161,7 @@ export class AcquisitionLocks {
       id: this.#lastId,
       member,
       deadlineMs,
+      excusedMs: this.#excusedMs,
       isPinned,
       isInherited: false,
       ranges: [],

@@ -434,6 +434,11 @@ export class SharePartition {
     this.window.advance();
   }
 
+  /** This broker could not read renewals and acknowledgements for `delayMs`. Locks last that much longer. */
+  excuse(delayMs: number): void {
+    this.#locks.excuse(delayMs);
+  }
+
   /**
    * Handles all deadlines that have passed: job timeouts, lock expiry, retry delays and record expiration.
    */

@@ -135,6 +135,11 @@ export class Leadership {
     return this.#transfer !== undefined;
   }
 
+  /** See `Raft.excuse`. */
+  excuse(delayMs: number): void {
+    for (const progress of this.#progress.values()) progress.lastContactMs += delayMs;
+  }
+
   /** Starts to replicate to new voters. Removed voters become observers. */
   votersChanged(nowMs: number): void {
     this.#forgetObservers(nowMs);

@@ -171,6 +171,15 @@ export class Raft {
     if (this.#state.leader?.nodeId === peer) this.#state.leaderGone(nowMs);
   }
 
+  /**
+   * This replica could not listen for `delayMs` since its previous input. That time does not count as silence
+   * of the leader or the followers. A leader's heartbeats stay due.
+   */
+  excuse(delayMs: number): void {
+    this.#state.excuse(delayMs);
+    this.#leadership?.excuse(delayMs);
+  }
+
   /** A part of a large message from `peer` has arrived. */
   onMessageArriving(peer: NodeId, nowMs: number): void {
     this.#follower.onMessageArriving(peer, nowMs);

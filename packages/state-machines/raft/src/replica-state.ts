@@ -128,6 +128,12 @@ export class ReplicaState {
     this.electionMs = Math.min(this.electionMs, soonMs);
   }
 
+  /** See `Raft.excuse`. */
+  excuse(delayMs: number): void {
+    this.electionMs += delayMs;
+    this.#leaderContactMs += delayMs;
+  }
+
   /** A random time between one and two election timeouts from now. */
   drawElection(nowMs: number): number {
     const { timing, prng } = this.options;

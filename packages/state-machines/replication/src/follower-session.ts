@@ -194,6 +194,11 @@ export class FollowerSession<P> {
     this.#lastHeardMs = nowMs;
   }
 
+  /** This broker could not listen for `delayMs`, so that time does not count as silence of the leader. */
+  excuse(delayMs: number, nowMs: number): void {
+    this.#lastHeardMs = Math.min(nowMs, this.#lastHeardMs + delayMs);
+  }
+
   /** Opens a new session if the leader was silent for too long. Returns the partitions to subscribe again. */
   tick(nowMs: number): readonly P[] {
     return nowMs - this.#lastHeardMs < this.#options.timeoutMs ? [] : this.#restart(nowMs);

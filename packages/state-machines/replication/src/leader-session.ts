@@ -186,6 +186,12 @@ export class LeaderSession<P> {
     if (this.#session !== undefined) this.#session.lastHeardMs = nowMs;
   }
 
+  /** This broker could not listen for `delayMs`, so that time does not count as silence of the follower. */
+  excuse(delayMs: number, nowMs: number): void {
+    const session = this.#session;
+    if (session !== undefined) session.lastHeardMs = Math.min(nowMs, session.lastHeardMs + delayMs);
+  }
+
   /** Called when the subscription's position was accepted. Sends the partition from there on. */
   accept(
     { slot: number, fetchOffset, leaderEpoch, hasConsumers }: FollowerSubscription,

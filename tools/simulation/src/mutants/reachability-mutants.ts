@@ -12,4 +12,18 @@ export const reachabilityMutants: readonly Mutant[] = [
     replace: 'accusers >= 1',
     expected: ['healthy-broker-fenced'],
   },
+  {
+    name: 'a node counts its own delays as the silence of others',
+    file: 'async/dist/listening-clock.js',
+    find: 'this.#runFor(MAX_COUNTED_TICKS * tickMs);',
+    replace: '',
+    expected: ['busy-node-accused'],
+  },
+  {
+    name: 'the timeouts of Raft include the delays of their node',
+    file: 'quorum/dist/raft/raft-quorum.js',
+    find: 'this.#raft.excuse(delayMs);',
+    replace: ';',
+    expected: ['busy-node-accused'],
+  },
 ];

@@ -13,7 +13,7 @@ export const slowLinkMutants: readonly Mutant[] = [
   {
     name: 'slow link: a backlog is sent ahead of partitions that are in sync',
     file: 'replica/dist/replication/leader-fetch-session.js',
-    find: 'replica.isCatchingUp(options.peer, this.#now)',
+    find: 'replica.isCatchingUp(options.peer)',
     replace: 'false',
     expected: ['slow-link'],
   },

@@ -2,7 +2,7 @@
 // Clients of that API know only one address, so they try another broker only after they receive an error
 // status.
 
-import { LongWork, settledWithin, type WorkScheduler } from '@tidemark/async';
+import { LongWork, settledWithin, type ListeningClock, type WorkScheduler } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ReplicaManager } from '@tidemark/replica';
 import { ConsumerStreams } from './consumer-streams.ts';
@@ -17,16 +17,18 @@ export interface OpenStream {
 export const shuttingDownError = (): TidemarkError =>
   new TidemarkError('NETWORK_EXCEPTION', 'this broker is shutting down; connect to another one');
 
-const isolatedError = (): TidemarkError =>
+const cutOffError = (): TidemarkError =>
   new TidemarkError(
     'NETWORK_EXCEPTION',
     'this broker has lost contact with the controller; connect to another one',
   );
 
-type Isolation = Pick<ReplicaManager, 'isIsolated' | 'onIsolated'>;
+type Isolation = Pick<ReplicaManager, 'isCutOff' | 'onCutOff'>;
 
 export class PublicCalls {
   readonly consumers = new ConsumerStreams();
+  /** Measures the silence of clients. */
+  readonly listening: ListeningClock;
   readonly #clock: Clock;
   readonly #scheduler: WorkScheduler;
   readonly #replicas: Isolation | undefined;
@@ -34,11 +36,17 @@ export class PublicCalls {
   #isClosed = false;
 
   /** `replicas` is undefined on a node without the broker role. */
-  constructor(clock: Clock, scheduler: WorkScheduler, replicas: Isolation | undefined) {
+  constructor(
+    clock: Clock,
+    listening: ListeningClock,
+    scheduler: WorkScheduler,
+    replicas: Isolation | undefined,
+  ) {
+    this.listening = listening;
     this.#clock = clock;
     this.#scheduler = scheduler;
     this.#replicas = replicas;
-    replicas?.onIsolated(() => void this.#failAll(isolatedError()));
+    replicas?.onCutOff(() => void this.#failAll(cutOffError()));
   }
 
   get streamCount(): number {
@@ -48,7 +56,7 @@ export class PublicCalls {
   /** Returns the error for a new call, or undefined if this broker can serve it. */
   check(): TidemarkError | undefined {
     if (this.#isClosed) return shuttingDownError();
-    return this.#replicas?.isIsolated === true ? isolatedError() : undefined;
+    return this.#replicas?.isCutOff === true ? cutOffError() : undefined;
   }
 
   add(stream: OpenStream): void {

@@ -93,7 +93,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     this.#context = context;
     this.#transport = transport;
     this.#findLiveness = findLiveness;
-    this.#liveness = new StreamLiveness(context.clock, this);
+    this.#liveness = new StreamLiveness(context.clock, context.publicCalls.listening, this);
     context.publicCalls.add(this);
     transport.onArriving?.(() => this.#heard());
     transport.onHalfClose(() => {

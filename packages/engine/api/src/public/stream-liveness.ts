@@ -1,5 +1,6 @@
 // The timers of a public stream: when to send a heartbeat, and when to give up on a silent client.
 
+import { DelayMeter, type ListeningClock } from '@tidemark/async';
 import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
 import type { LivenessOutput } from '@tidemark/messages';
 import { fieldInRange } from './field-range.ts';
@@ -7,11 +8,6 @@ import { fieldInRange } from './field-range.ts';
 const DEFAULT_HEARTBEAT_INTERVAL_MS = 10_000;
 /** A stream has no heartbeats before its first request, so that request must arrive in time. */
 const FIRST_REQUEST_TIMEOUT_MS = 30_000;
-/**
- * Delay before a client timeout is checked a second time and takes effect. After a pause of this process,
- * timers fire before the messages that arrived meanwhile are read, so a live client can briefly look silent.
- */
-const RECHECK_MS = 100;
 
 export interface LivenessListener {
   onHeartbeatDue(): void;
@@ -20,6 +16,7 @@ export interface LivenessListener {
 
 export class StreamLiveness {
   readonly #clock: Clock;
+  readonly #delays: DelayMeter;
   readonly #listener: LivenessListener;
   readonly #timer: DeadlineTimer;
   #heartbeatIntervalMs = Infinity;
@@ -30,11 +27,11 @@ export class StreamLiveness {
    * no message from the client can arrive.
    */
   #silentSinceMs: number;
-  #isRechecking = false;
   #isStopped = false;
 
-  constructor(clock: Clock, listener: LivenessListener) {
+  constructor(clock: Clock, listening: ListeningClock, listener: LivenessListener) {
     this.#clock = clock;
+    this.#delays = new DelayMeter(listening);
     this.#listener = listener;
     this.#sentMs = clock.monotonicMs();
     this.#silentSinceMs = this.#sentMs;
@@ -59,7 +56,7 @@ export class StreamLiveness {
   /** Restarts the client timeout. Called when a message has arrived or the broker has resumed reading. */
   expectClient(): void {
     this.#silentSinceMs = this.#clock.monotonicMs();
-    this.#isRechecking = false;
+    this.#delays.take();
     this.#schedule();
   }
 
@@ -89,12 +86,9 @@ export class StreamLiveness {
       this.#sentMs = nowMs;
       this.#listener.onHeartbeatDue();
     }
+    this.#silentSinceMs += this.#delays.take();
     if (nowMs < this.#silentSinceMs + this.#clientTimeoutMs) this.#schedule();
-    else if (this.#isRechecking) this.#listener.onClientSilent(this.#silenceError());
-    else {
-      this.#isRechecking = true;
-      this.#timer.setAt(nowMs + RECHECK_MS);
-    }
+    else this.#listener.onClientSilent(this.#silenceError());
   }
 
   #silenceError(): TidemarkError {

@@ -63,13 +63,13 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
   #isBusy = false;
 
   constructor(options: CoordinatorEventLoopOptions<T>) {
-    const { shard, parked, clock, tick } = options;
+    const { shard, parked, clock, shardClock = clock, tick } = options;
     this.#options = options;
     this.#shard = shard;
     this.#parked = parked;
     this.#writes = new UncommittedWrites(shard, options);
-    this.#ticks = new DeadlineTimer(clock, () => this.input(tick));
-    this.#replyDeadlines = new DeadlineTimer(clock, () => this.#failLateReplies());
+    this.#ticks = new DeadlineTimer(shardClock, () => this.input(tick));
+    this.#replyDeadlines = new DeadlineTimer(shardClock, () => this.#failLateReplies());
     this.#linger = new DeadlineTimer(clock, () => this.#appendGathered());
   }
 
@@ -140,8 +140,8 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
   }
 
   #time(): ShardTime {
-    const { clock } = this.#options;
-    return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
+    const { clock, shardClock = clock } = this.#options;
+    return { nowMs: shardClock.monotonicMs(), timestampMs: clock.wallMs() };
   }
 
   /**
@@ -213,14 +213,14 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
     const baseOffset = this.#writes.gather(encoded, output, replyDeadlineMs);
     for (let at = 0; at < records.length; at++) this.#shard.replay(records[at]!, baseOffset + at);
     if (replies.length > 0) this.#replyDeadlines.setAt(replyDeadlineMs);
-    this.#appendSoon(time.nowMs);
+    this.#appendSoon();
     return 'written';
   }
 
-  #appendSoon(nowMs: number): void {
+  #appendSoon(): void {
     const { clock, limits } = this.#options;
     if (this.#writes.isOnItsWay && limits.appendLingerMs > 0) {
-      this.#linger.setAt(nowMs + limits.appendLingerMs);
+      this.#linger.setAt(clock.monotonicMs() + limits.appendLingerMs);
     }
     // Append at the end of this event loop turn, so that other requests of the same turn share the batch.
     else this.#turnEnd ??= clock.setTimer(0, () => this.#appendGathered());

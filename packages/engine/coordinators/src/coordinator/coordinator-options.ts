@@ -25,6 +25,11 @@ export interface CoordinatorLimits {
 
 export interface CoordinatorOptions {
   readonly clock: Clock;
+  /**
+   * The clock of `ShardTime`. Default: `clock`. Shards that end the sessions of clients get the node's
+   * `ListeningClock`.
+   */
+  readonly shardClock?: Clock | undefined;
   readonly codecs: Codecs;
   readonly limits: CoordinatorLimits;
   /**

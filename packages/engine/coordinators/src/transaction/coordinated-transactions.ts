@@ -112,7 +112,8 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
     maxCount: number,
     matches: (transactionalId: TransactionalId) => boolean,
   ): readonly ListedTransaction[] {
-    const nowMs = this.options.clock.monotonicMs();
+    const { clock, shardClock = clock } = this.options;
+    const nowMs = shardClock.monotonicMs();
     return this.rejection() === undefined ? this.#shard.pollCheckBacks(nowMs, maxCount, matches) : [];
   }
 

@@ -3,7 +3,7 @@
 //
 // Contract: call `changed` or `unlocked` after every change of `records`.
 
-import { Sleeper } from '@tidemark/async';
+import { Sleeper, DelayMeter } from '@tidemark/async';
 import {
   DeadlineTimer,
   failure,
@@ -58,11 +58,13 @@ export class LeaderState {
    * needs them.
    */
   #derived: { readonly from: ShareGroupSettings; readonly usual: SharePartitionSettings } | undefined;
+  readonly #delays: DelayMeter;
   #queueTail: Promise<unknown> = Promise.resolve();
 
   constructor(options: LeaderStateOptions) {
     const { clock, onFatal } = options;
     this.#options = options;
+    this.#delays = new DelayMeter(options.listening);
     this.usedAtMs = clock.monotonicMs();
     this.sleeper = new Sleeper(clock);
     this.store = new ShareStateStore({
@@ -88,8 +90,11 @@ export class LeaderState {
     });
   }
 
+  /** The time for the next input of `records`, which first learns of this broker's delays. */
   get time(): ShardTime {
     const { clock } = this.#options;
+    const delayMs = this.#delays.take();
+    this.records?.excuse(delayMs);
     return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
   }
 

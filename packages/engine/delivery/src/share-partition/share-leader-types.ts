@@ -1,5 +1,6 @@
 // The options, requests and results of a `SharePartitionLeader`.
 
+import type { ListeningClock } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
 import type { Clock, Failure, Offset } from '@tidemark/core';
 import type {
@@ -26,6 +27,8 @@ export interface SharePartitionLeaderOptions {
   readonly partition: Partition;
   readonly leading: LeadingReplica;
   readonly clock: Clock;
+  /** Locks do not run out while this clock stands still. */
+  readonly listening: ListeningClock;
   readonly codecs: Codecs;
   readonly states: Pick<ShareStateClient, 'committed' | 'read' | 'write'>;
   readonly settings: PartitionShareSettings;

@@ -2,7 +2,7 @@
 //
 // Contract: call `follow` before the replica manager opens its partitions.
 
-import { PeriodicTask } from '@tidemark/async';
+import { PeriodicTask, type ListeningClock } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
 import {
   failure,
@@ -53,6 +53,8 @@ import { LOW_MEMORY_LIMITS, PartitionShareSettings, type ShareGroupSettings } fr
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
   readonly clock: Clock;
+  /** Locks do not run out while this clock stands still. */
+  readonly listening: ListeningClock;
   readonly codecs: Codecs;
   readonly replicas: Pick<
     ReplicaManager,

@@ -74,6 +74,7 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
   const resetOf = (groupId: string) => shareOffsetResetPolicy(config, metadata.image.groupConfigs(groupId));
   const groups = new GroupCoordinator({
     ...settings,
+    shardClock: metadata.listening,
     settings: {
       ...settings.settings,
       overrides: memberOverrides(() => metadata.image),

@@ -64,6 +64,7 @@ export function openTransactions(
   const transactions = new TransactionCoordinator({
     ...settings,
     ...coordinatorContext(context),
+    shardClock: context.metadata.listening,
     markers,
     newProducerId: () => producerIds.next(),
     onAbandoned: ({ transactionalId, transaction: { producerId, producerEpoch, updateTimestampMs } }) =>

@@ -3,7 +3,7 @@
 // acknowledged heartbeat was sent, so this node considers itself isolated no later than the controller
 // considers it dead.
 
-import { Backoff, jitterFrom } from '@tidemark/async';
+import { Backoff, jitterFrom, type ListeningClock } from '@tidemark/async';
 import type { HeartbeatResponse, MetadataImage } from '@tidemark/controller';
 import {
   type BrokerEpoch,
@@ -24,6 +24,7 @@ import {
 } from './broker-registration.ts';
 
 export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRetry'> {
+  readonly listening: ListeningClock;
   /** `broker.heartbeat.interval.ms`; must be below the session timeout. */
   readonly heartbeatIntervalMs: number;
   /**
@@ -40,7 +41,7 @@ export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRet
    * Detects when this node is cut off from all other nodes. If omitted, only the controller's responses show
    * whether the broker is connected.
    */
-  readonly reachability?: Pick<Reachability, 'cutOffUntilMs' | 'onReturn'> | undefined;
+  readonly reachability?: Pick<Reachability, 'absentUntilMs' | 'isCutOff' | 'onReturn'> | undefined;
   /**
    * Called when a request failed and will be retried: on the first failure, when the error changes, and every
    * 10 s.
@@ -81,6 +82,8 @@ export class BrokerLifecycle {
   #registration: Registration | undefined;
   /** Send time of the last acknowledged heartbeat, or of the registration before the first one. */
   #lastContactMs = -Infinity;
+  /** When a response last showed that the local image is usable, on the listening clock. */
+  #informedMs = -Infinity;
   #lastSentMs = -Infinity;
   #timer: Timer | undefined;
   #inFlight = false;
@@ -120,6 +123,7 @@ export class BrokerLifecycle {
   async register(): Promise<BrokerEpoch> {
     this.#registration = await this.#registering.run();
     this.#lastContactMs = this.#registration.contactMs;
+    this.#informedMs = this.#options.listening.monotonicMs();
     return this.#registration.epoch;
   }
 
@@ -172,15 +176,32 @@ export class BrokerLifecycle {
    * - The controller fenced it, or it wants to be fenced, and the local image does not show it yet. With a
    *   full disk, a node may neither store that metadata nor find the controller.
    * - The controller has not responded for a whole session timeout.
-   * - The broker was cut off from all other nodes, or had withdrawn, and the controller has not responded
-   *   since.
+   * - The broker was paused or cut off from all other nodes, or had withdrawn, and the controller has not
+   *   responded since.
    */
   get isIsolated(): boolean {
-    const { clock, sessionTimeoutMs, metadata, reachability, withdrawnUntilMs, wantsFence } = this.#options;
+    const { clock, sessionTimeoutMs, metadata, reachability } = this.#options;
+    if (this.#hasGivenUp || (this.#isReportedFenced && this.#isUnfenced(metadata.image))) return true;
+    if (clock.monotonicMs() - this.#lastContactMs >= sessionTimeoutMs) return true;
+    return reachability !== undefined && this.#lastContactMs < reachability.absentUntilMs;
+  }
+
+  /**
+   * Whether the broker is isolated and cannot expect to learn the new leaders soon, so that its clients
+   * should use another broker. A broker that was only paused or busy is not cut off, even if it was fenced.
+   */
+  get isCutOff(): boolean {
+    const { listening, sessionTimeoutMs, reachability } = this.#options;
+    if (!this.isIsolated) return false;
+    if (this.#hasGivenUp || reachability?.isCutOff === true) return true;
+    return listening.monotonicMs() - this.#informedMs >= sessionTimeoutMs;
+  }
+
+  /** Whether the broker is isolated for a reason that it knows without waiting for other nodes. */
+  get #hasGivenUp(): boolean {
+    const { metadata, withdrawnUntilMs, wantsFence } = this.#options;
     if (withdrawnUntilMs !== undefined && this.#lastContactMs < withdrawnUntilMs()) return true;
-    if ((this.#isReportedFenced || wantsFence?.() === true) && this.#isUnfenced(metadata.image)) return true;
-    if (this.#isFenced || clock.monotonicMs() - this.#lastContactMs >= sessionTimeoutMs) return true;
-    return reachability !== undefined && this.#lastContactMs < reachability.cutOffUntilMs;
+    return this.#isFenced || (wantsFence?.() === true && this.#isUnfenced(metadata.image));
   }
 
   /**
@@ -313,9 +334,10 @@ export class BrokerLifecycle {
   }
 
   #onHeartbeatResponse(response: HeartbeatResponse, sentMs: number): void {
-    const { clock, heartbeatIntervalMs } = this.#options;
+    const { clock, listening, metadata, heartbeatIntervalMs } = this.#options;
     this.#lastContactMs = sentMs;
     this.#isReportedFenced = response.fenced;
+    if (!response.fenced || !this.#isUnfenced(metadata.image)) this.#informedMs = listening.monotonicMs();
     this.#isFailing = false;
     this.#backoff.reset();
     this.#reported = undefined;

@@ -7,6 +7,7 @@
 // that it still leads. When this node loses leadership, pending commands fail with an unknown outcome,
 // because the next leader decides whether their records are committed.
 
+import type { ListeningClock } from '@tidemark/async';
 import {
   applyRecords,
   BrokerSessions,
@@ -22,7 +23,6 @@ import {
   invariant,
   type BrokerEpoch,
   type BrokerId,
-  type Clock,
   type Failure,
   type LeaderEpoch,
   type Offset,
@@ -40,7 +40,8 @@ export interface ActiveControllerOptions {
     'propose' | 'readIndex' | 'isServing' | 'term' | 'logEndOffset' | 'predecessor'
   >;
   readonly state: Pick<MetadataState, 'image' | 'position'>;
-  readonly clock: Clock;
+  /** Broker sessions do not run out while this node cannot read heartbeats. */
+  readonly clock: ListeningClock;
   readonly prng: Prng;
   /**
    * Limit of commands that wait for the quorum. Beyond it, client commands fail with
@@ -125,7 +126,7 @@ export class ActiveController {
       const { predecessor } = quorum;
       const before = predecessor && {
         id: predecessor.leader.nodeId as number as BrokerId,
-        heardMs: predecessor.atMs,
+        heardMs: predecessor.atMs - clock.delayedMs,
       };
       this.sessions.reset(state.image, clock.monotonicMs(), { self, refusals: this.refusals, before });
       onActive(true);
@@ -196,7 +197,7 @@ export class ActiveController {
     if (this.#term === undefined || this.#isClosing) {
       return failure('NOT_CONTROLLER', 'This node is not the active controller.');
     }
-    if (NEVER_TOO_MANY.has(type)) return undefined;
+    if (NODE_COMMANDS.has(type)) return undefined;
     if (this.#waiting.length < this.#options.maxWaitingCommands) return undefined;
     return failure(
       'THROTTLING_QUOTA_EXCEEDED',
@@ -259,11 +260,11 @@ export class ActiveController {
 }
 
 /**
- * Commands that are exempt from `maxWaitingCommands`. Nodes send them on their own, so their number is
- * bounded by the number of nodes. If client load could throttle them, healthy brokers would be fenced and
- * failed ones would keep their leaderships.
+ * Commands that nodes send on their own, so their number is bounded by the number of nodes. They share no
+ * queue or limit with the work of clients. If client load could delay them, healthy brokers would be fenced
+ * and failed ones would keep their leaderships.
  */
-const NEVER_TOO_MANY: ReadonlySet<ControllerCommand['type']> = new Set([
+export const NODE_COMMANDS: ReadonlySet<ControllerCommand['type']> = new Set([
   'registerBroker',
   'heartbeat',
   'fenceBroker',

@@ -46,6 +46,7 @@ export interface PeriodicTasksOptions {
   readonly onImage: (listener: () => void) => () => void;
   /** Submits to the controller on this node. */
   readonly submit: (command: ControllerCommand) => Promise<object>;
+  /** The clock of the `sessions`. */
   readonly clock: Clock;
   readonly prng: Prng;
   readonly onFailure: (command: ControllerCommand, cause: Failure) => void;
@@ -175,7 +176,6 @@ export class PeriodicTasks {
   async #submitAll(active: ActiveState, commands: readonly ControllerCommand[]): Promise<boolean> {
     let areAllDone = commands.length <= MAX_COMMANDS;
     for (const command of commands.slice(0, MAX_COMMANDS)) {
-      if (this.#isOvertaken(command)) continue;
       const response = await this.#options.submit(command);
       if (active !== this.#active) return false;
       if (!isFailure(response)) continue;
@@ -184,16 +184,5 @@ export class PeriodicTasks {
       if (errorTable[response.error].retriable) break;
     }
     return areAllDone;
-  }
-
-  /**
-   * Whether a `fenceBroker` command is outdated, because the broker's heartbeat arrived while earlier
-   * commands of the round were being committed. This happens after a pause of this process, which delays the
-   * heartbeats of all brokers.
-   */
-  #isOvertaken(command: ControllerCommand): boolean {
-    if (command.type !== 'fenceBroker') return false;
-    const { sessions, clock } = this.#options;
-    return (sessions.deadlineMs(command.brokerId) ?? -Infinity) > clock.monotonicMs();
   }
 }

@@ -1,18 +1,20 @@
 // Measures how long each watched node has not responded to probes. This detects frozen nodes and nodes that
-// can send but not receive. Contract: only time during which this process runs is counted, so its own pauses
+// can send but not receive. Contract: silence is measured on the `ListeningClock`, so delays of this process
 // do not make other nodes look silent.
 
+import type { ListeningClock } from '@tidemark/async';
 import type { BrokerEpoch, Clock, NodeId, Timer } from '@tidemark/core';
 import type { PeerChannel } from './peer-router.ts';
 import { encodeReachabilityMessage } from './reachability-codec.ts';
 
 export interface FailureDetectorOptions {
   readonly clock: Clock;
+  readonly listening: ListeningClock;
   readonly channel: Pick<PeerChannel, 'sendPrefixed'>;
   /** A node is lost after this time without a response, in ms. */
   readonly timeoutMs: number;
   /** Called after every round of probes. */
-  readonly onRound: (nowMs: number) => void;
+  readonly onRound: () => void;
   /** Called when this node gets responses again after it got none from any node for the whole timeout. */
   readonly onReturn: () => void;
 }
@@ -33,8 +35,6 @@ interface Peer {
 }
 
 const PROBES_PER_TIMEOUT = 6;
-/** If two rounds are more than this many intervals apart, this process was paused or starved. */
-const LATE_INTERVALS = 2;
 /** After this many timeouts without a response, a node is probed only once per timeout. */
 const SLOW_AFTER_TIMEOUTS = 2;
 /**
@@ -49,14 +49,16 @@ export class FailureDetector {
   #peers = new Map<NodeId, Peer>();
   #timer: Timer | undefined;
   #rounds = 0;
+  /** The time of the latest round on the listening clock. */
   #roundMs = -Infinity;
-  #wasLate = false;
   /**
    * The time of the latest response from any node. Infinity before the first response, so that this node does
    * not consider itself cut off while it knows nothing about its connectivity.
    */
   #lastResponseMs = Infinity;
-  #cutOffUntilMs = -Infinity;
+  #absentUntilMs = -Infinity;
+  /** `#lastResponseMs` on the listening clock. */
+  #listenedSinceMs = Infinity;
 
   constructor(options: FailureDetectorOptions) {
     this.#options = options;
@@ -88,7 +90,7 @@ export class FailureDetector {
     this.#peers = peers;
     if (peers.size === 0) this.end();
     else if (this.isIdle) {
-      this.#roundMs = this.#options.clock.monotonicMs();
+      this.#roundMs = this.#options.listening.monotonicMs();
       this.#arm();
     }
   }
@@ -98,11 +100,12 @@ export class FailureDetector {
     if (peer === undefined) return;
     peer.silentMs = 0;
     const nowMs = this.#options.clock.monotonicMs();
-    const wasCutOff = this.#isCutOff(nowMs);
+    const wasAbsent = this.#haveAllStopped(nowMs - this.#lastResponseMs);
     this.#lastResponseMs = nowMs;
+    this.#listenedSinceMs = this.#options.listening.monotonicMs();
     peer.respondedMs = nowMs;
-    if (!wasCutOff) return;
-    this.#cutOffUntilMs = nowMs;
+    if (!wasAbsent) return;
+    this.#absentUntilMs = nowMs;
     this.#options.onReturn();
   }
 
@@ -122,24 +125,23 @@ export class FailureDetector {
   }
 
   /**
-   * False right after a pause of this process, when messages that arrived in the meantime are still unread.
-   */
-  isOnTime(nowMs: number): boolean {
-    return !this.#wasLate && nowMs - this.#roundMs <= this.#intervalMs * LATE_INTERVALS;
-  }
-
-  /**
    * End of the last period in which no other node responded for the whole timeout, in ms: `nowMs` if it is
    * ongoing, -Infinity if there was none. Pauses of this process count, because other nodes could not reach
    * it and may have replaced it.
    */
-  cutOffUntilMs(nowMs: number): number {
-    return this.#isCutOff(nowMs) ? nowMs : this.#cutOffUntilMs;
+  absentUntilMs(nowMs: number): number {
+    return this.#haveAllStopped(nowMs - this.#lastResponseMs) ? nowMs : this.#absentUntilMs;
   }
 
-  #isCutOff(nowMs: number): boolean {
+  /** Whether this node has listened for the whole timeout, and no other node has responded. */
+  get isCutOff(): boolean {
+    return this.#haveAllStopped(this.#options.listening.monotonicMs() - this.#listenedSinceMs);
+  }
+
+  /** `silentMs` is the time since the latest response from any node. */
+  #haveAllStopped(silentMs: number): boolean {
     const { timeoutMs } = this.#options;
-    if (nowMs - this.#lastResponseMs < timeoutMs) return false;
+    if (silentMs < timeoutMs) return false;
     const together = [...this.#peers.values()].filter(
       ({ respondedMs }) => this.#lastResponseMs - respondedMs < timeoutMs / 2,
     );
@@ -154,16 +156,11 @@ export class FailureDetector {
   }
 
   #round(): void {
-    const { clock, channel, timeoutMs, onRound } = this.#options;
-    const nowMs = clock.monotonicMs();
-    const elapsedMs = nowMs - this.#roundMs;
-    const isLate = elapsedMs > this.#intervalMs * LATE_INTERVALS;
-    this.#wasLate = isLate;
+    const { listening, channel, timeoutMs, onRound } = this.#options;
+    const nowMs = listening.monotonicMs();
+    const countedMs = nowMs - this.#roundMs;
     this.#roundMs = nowMs;
     this.#rounds += 1;
-    // After a pause of this process, count only one interval as silence. Responses that arrived during the
-    // pause are read only after this round.
-    const countedMs = isLate ? this.#intervalMs : elapsedMs;
     for (const [node, peer] of this.#peers) {
       this.#count(peer, countedMs);
       const isSlow = peer.silentMs >= timeoutMs * SLOW_AFTER_TIMEOUTS;
@@ -171,7 +168,7 @@ export class FailureDetector {
         channel.sendPrefixed(node, encodeReachabilityMessage({ type: 'probe' }));
       }
     }
-    onRound(nowMs);
+    onRound();
   }
 
   #count(peer: Peer, countedMs: number): void {

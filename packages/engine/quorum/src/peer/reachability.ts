@@ -2,6 +2,7 @@
 // controller fences brokers that most witnesses cannot reach, long before their session expires.
 // `UnreachableBrokers` implements the rule.
 
+import type { ListeningClock } from '@tidemark/async';
 import {
   isWitness,
   UnreachableBrokers,
@@ -9,13 +10,15 @@ import {
   type MetadataImage,
   type UnresponsiveBroker,
 } from '@tidemark/controller';
-import type { BrokerEpoch, BrokerId, Clock, NodeId } from '@tidemark/core';
+import type { BrokerEpoch, BrokerId, Clock, NodeId, Timer } from '@tidemark/core';
 import { FailureDetector } from './failure-detector.ts';
 import type { PeerChannel } from './peer-router.ts';
 import { decodeReachabilityMessage, encodeReachabilityMessage } from './reachability-codec.ts';
 
 export interface ReachabilityOptions {
   readonly clock: Clock;
+  /** The clock of the broker sessions, and of all times in the arguments of `Reachability`. */
+  readonly listening: ListeningClock;
   readonly channel: PeerChannel;
   /** `broker.unreachable.timeout.ms`. 0: brokers are fenced only when their session expires. */
   readonly timeoutMs: number;
@@ -54,19 +57,21 @@ export class Reachability {
   #watched:
     | { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown }
     | undefined;
+  #evaluation: Timer | undefined;
   #hasReported = false;
   #isClosed = false;
 
   constructor(options: ReachabilityOptions) {
     this.#options = options;
-    const { clock, channel, sessionTimeoutMs } = options;
+    const { clock, listening, channel, sessionTimeoutMs } = options;
     this.#timeoutMs = options.timeoutMs || Math.max(1, sessionTimeoutMs * PART_OF_SESSION);
     this.#unreachable = new UnreachableBrokers(this.#timeoutMs, sessionTimeoutMs);
     this.#failureDetector = new FailureDetector({
       clock,
+      listening,
       channel,
       timeoutMs: this.#timeoutMs,
-      onRound: (nowMs) => this.#round(nowMs),
+      onRound: () => this.#round(),
       onReturn: () => {
         for (const listener of [...this.#returnListeners]) listener();
       },
@@ -77,6 +82,7 @@ export class Reachability {
   /** Stops permanently. */
   end(): void {
     this.#isClosed = true;
+    this.#evaluation?.cancel();
     this.#failureDetector.end();
   }
 
@@ -114,18 +120,24 @@ export class Reachability {
   }
 
   /**
-   * Time until which this node was cut off from all others, by the monotonic clock in ms; see
+   * Time until which this node was paused or cut off from all others, by the monotonic clock in ms; see
    * `FailureDetector`. Other brokers may have taken over its leaderships.
    */
-  get cutOffUntilMs(): number {
+  get absentUntilMs(): number {
     const { clock, isActive, timeoutMs } = this.#options;
     if (timeoutMs === 0 || isActive()) return -Infinity;
-    return this.#failureDetector.cutOffUntilMs(clock.monotonicMs());
+    return this.#failureDetector.absentUntilMs(clock.monotonicMs());
+  }
+
+  /** Whether no other node responds although this one listens. A pause of this process is not enough. */
+  get isCutOff(): boolean {
+    const { isActive, timeoutMs } = this.#options;
+    return timeoutMs > 0 && !isActive() && this.#failureDetector.isCutOff;
   }
 
   /**
-   * Calls the listener when this node gets responses again after it was cut off from all others. Returns an
-   * unsubscribe function.
+   * Calls the listener when this node gets responses again after it was paused or cut off from all others.
+   * Returns an unsubscribe function.
    */
   onReturn(listener: () => void): () => void {
     this.#returnListeners.add(listener);
@@ -176,7 +188,6 @@ export class Reachability {
   #receive(from: NodeId, payload: Uint8Array): void {
     const message = decodeReachabilityMessage(payload);
     if (message === undefined) return;
-    const { clock } = this.#options;
     switch (message.type) {
       case 'probe':
         this.#respond(from);
@@ -185,27 +196,33 @@ export class Reachability {
         this.#failureDetector.onResponse(from);
         return;
       case 'report': {
-        const nowMs = clock.monotonicMs();
+        const nowMs = this.#options.listening.monotonicMs();
         this.#unreachable.reported(from as number as BrokerId, message.silent, nowMs);
-        this.#evaluate(nowMs);
+        this.#evaluateAfterInput();
       }
     }
   }
 
-  #round(nowMs: number): void {
+  #round(): void {
     this.#watch();
     this.#report();
-    this.#evaluate(nowMs);
+    this.#evaluateAfterInput();
   }
 
-  /**
-   * On the active controller, calls `onUnreachable` for each broker that must be fenced. This is skipped
-   * right after a pause of this process: messages that arrived during the pause are still unread, and the
-   * first ones to be read may be outdated.
-   */
-  #evaluate(nowMs: number): void {
-    const { timeoutMs, isActive, image, broker, onUnreachable } = this.#options;
-    if (timeoutMs === 0 || !isActive() || !this.#failureDetector.isOnTime(nowMs)) return;
+  /** Waits until the pending messages are read, because a later report can withdraw an earlier one. */
+  #evaluateAfterInput(): void {
+    const { clock, timeoutMs, isActive } = this.#options;
+    if (this.#isClosed || timeoutMs === 0 || !isActive()) return;
+    this.#evaluation ??= clock.setTimer(0, () => {
+      this.#evaluation = undefined;
+      if (isActive()) this.#evaluate();
+    });
+  }
+
+  /** On the active controller, calls `onUnreachable` for each broker that must be fenced. */
+  #evaluate(): void {
+    const { listening, image, broker, onUnreachable } = this.#options;
+    const nowMs = listening.monotonicMs();
     const own = { silentMs: (id: BrokerId) => this.#failureDetector.silentMs(nodeOf(id)) };
     for (const id of this.#unreachable.brokersToFence(image(), broker, own, nowMs)) onUnreachable(id);
   }

@@ -1,5 +1,6 @@
 // What a `RaftQuorum` needs from its node, and the events that it reports.
 
+import type { ListeningClock } from '@tidemark/async';
 import type { Clock, PeerEndpoint } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
 import type {
@@ -54,6 +55,7 @@ export interface RaftQuorumOptions {
   readonly diskSpace: Pick<DiskSpaceGuard, 'persist' | 'isFull'>;
   readonly channel: Pick<PeerChannel, 'onArriving' | 'onMessage' | 'sendPrefixed'>;
   readonly clock: Clock;
+  readonly listening: ListeningClock;
   readonly listener: QuorumListener;
   /** Called when a replica announced its own address. */
   readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;

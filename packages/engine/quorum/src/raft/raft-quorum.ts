@@ -7,6 +7,7 @@
 // its leadership. Any other failed write stops the replica: it does not retry, sends nothing more and calls
 // `onFatal`.
 
+import { DelayMeter } from '@tidemark/async';
 import {
   failure,
   invariant,
@@ -52,6 +53,7 @@ const MAX_QUEUED_READIES = 1_000;
 export class RaftQuorum {
   readonly #options: RaftQuorumOptions;
   readonly #raft: Raft;
+  readonly #delays: DelayMeter;
   readonly #reads = new Map<number, WaitingRead>();
   #nextRead = 0;
   /** A `Ready` is being processed. A term or vote may be waiting for the disk. */
@@ -90,6 +92,7 @@ export class RaftQuorum {
   constructor(options: RaftQuorumOptions) {
     this.#options = options;
     this.#raft = new Raft(options.raft, options.clock.monotonicMs());
+    this.#delays = new DelayMeter(options.listening);
     options.channel.onMessage(({ from, payload }) => this.#receive(from, payload));
     options.channel.onArriving((from) => {
       if (this.#isClosed || this.#isSilenced) return;
@@ -303,7 +306,10 @@ export class RaftQuorum {
     );
   }
 
+  /** Returns the time for the next input of the state machine, which first learns of this node's delays. */
   #now(): number {
+    const delayMs = this.#delays.take();
+    if (delayMs > 0) this.#raft.excuse(delayMs);
     return this.#options.clock.monotonicMs();
   }
 

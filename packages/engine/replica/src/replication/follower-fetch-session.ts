@@ -2,6 +2,7 @@
 // passes responses to the replicas. Contract: all events of one event loop turn share a message. Nothing is
 // sent while no partition is followed.
 
+import { DelayMeter } from '@tidemark/async';
 import { type BrokerEpoch, DeadlineTimer, type Offset } from '@tidemark/core';
 import {
   FollowerSession,
@@ -37,12 +38,14 @@ export class FollowerFetchSession {
   readonly #session: FollowerSession<FetchingReplica>;
   readonly #followed = new Set<FetchingReplica>();
   readonly #timer: DeadlineTimer;
+  readonly #delays: DelayMeter;
   #isFlushing = false;
   #isClosed = false;
 
   constructor(options: FollowerFetchSessionOptions) {
     this.#options = options;
     this.#timer = new DeadlineTimer(options.clock, () => this.#due());
+    this.#delays = new DelayMeter(options.listening);
     const { windowBytes, keepAliveMs } = options.settings;
     this.#session = new FollowerSession({
       brokerEpoch: options.brokerEpoch,
@@ -139,6 +142,7 @@ export class FollowerFetchSession {
   }
 
   #due(): void {
+    this.#session.excuse(this.#delays.take(), this.#now);
     if (this.#followed.size > 0) this.#check();
     this.#flush();
   }

@@ -2,7 +2,7 @@
 // batches and sends messages. Contract: all events of one event loop turn share a message. Requests that
 // arrive before this broker knows that it leads are kept until then.
 
-import type { TokenBucket } from '@tidemark/async';
+import { type TokenBucket, DelayMeter, type ListeningClock } from '@tidemark/async';
 import {
   type BrokerId,
   BufferLease,
@@ -46,7 +46,7 @@ export interface SessionLeaderReplica {
   servedBy(session: LeaderFetchSession): void;
   notServedBy(session: LeaderFetchSession): void;
   isThrottledFor(follower: BrokerId): boolean;
-  isCatchingUp(follower: BrokerId, nowMs: number): boolean;
+  isCatchingUp(follower: BrokerId): boolean;
   producersAtStart(): Uint8Array | undefined;
   read(
     offset: Offset,
@@ -70,6 +70,7 @@ export interface SessionEndpointOptions {
   readonly peer: BrokerId;
   readonly settings: ReplicationSettings;
   readonly clock: DeadlineClock;
+  readonly listening: ListeningClock;
   /** Returns false if the message was dropped. */
   readonly send: (message: SessionMessage) => boolean;
   readonly onError: (cause: unknown, doing: string) => void;
@@ -103,6 +104,7 @@ export class LeaderFetchSession {
   /** The batches that were read and not yet passed to the network. */
   readonly #unsent = new BufferLease();
   readonly #timer: DeadlineTimer;
+  readonly #delays: DelayMeter;
   /**
    * Time until which nothing more is sent after a message with batches, unless the follower acknowledges some
    * of them first.
@@ -116,9 +118,10 @@ export class LeaderFetchSession {
   constructor(options: LeaderFetchSessionOptions) {
     this.#options = options;
     this.#timer = new DeadlineTimer(options.clock, () => this.#due());
+    this.#delays = new DelayMeter(options.listening);
     const { fetchMaxBytes, responseMaxBytes, keepAliveMs } = options.settings;
     this.#session = new LeaderSession({
-      isCatchingUp: (replica) => replica.isCatchingUp(options.peer, this.#now),
+      isCatchingUp: (replica) => replica.isCatchingUp(options.peer),
       maxReadBytes: fetchMaxBytes,
       maxMessageBytes: responseMaxBytes,
       keepAliveMs,
@@ -350,6 +353,7 @@ export class LeaderFetchSession {
   }
 
   #due(): void {
+    this.#session.excuse(this.#delays.take(), this.#now);
     for (const replica of this.#session.tick(this.#now)) replica.notServedBy(this);
     if (this.#session.id === undefined) this.#early.clear();
     this.#flush();

@@ -100,26 +100,26 @@ export class LeadingReplica implements IsrProposer, Tickable {
       acknowledgeableEndOffset: log.acknowledgeableEndOffset,
       logStartOffset: log.logStartOffset,
       highWatermark,
-      nowMs: context.clock.monotonicMs(),
+      nowMs: context.listening.monotonicMs(),
     });
     this.#reportedHighWatermark = this.#machine.highWatermark;
   }
 
   /** Starts the replica. Call once after the constructor. */
   begin(): void {
-    const { clock } = this.#context;
+    const { listening } = this.#context;
     this.#stopListening.push(
       this.#log.onWritten((end) => {
-        this.#machine.appended(end, clock.monotonicMs());
+        this.#machine.appended(end, listening.monotonicMs());
         this.#notifyFollowers();
         this.#rest();
       }),
       this.#log.onAcknowledgeable((end) => {
-        const nowMs = clock.monotonicMs();
+        const nowMs = listening.monotonicMs();
         this.#act(() => this.#machine.acknowledgeable(end, nowMs));
       }),
     );
-    this.#act(() => this.#machine.tick(clock.monotonicMs()));
+    this.#act(() => this.#machine.tick(listening.monotonicMs()));
   }
 
   /** Called when this replica stops leading. The followers learn the new leader from the metadata. */
@@ -164,7 +164,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
   }
 
   followers(): readonly FollowerStatus[] {
-    return this.#machine.followers(this.#context.clock.monotonicMs());
+    return this.#machine.followers(this.#context.listening.monotonicMs());
   }
 
   /** The connected followers from which a consumer can read at `offset`. */
@@ -184,7 +184,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
 
   /** Called when the partition's metadata, one of its brokers or the settings have changed. */
   metadataChanged(image: PartitionImage, settings: LeaderSettings): void {
-    const nowMs = this.#context.clock.monotonicMs();
+    const nowMs = this.#context.listening.monotonicMs();
     this.#act(() => this.#machine.metadataChanged(image, this.#context.brokers, settings, nowMs));
   }
 
@@ -193,12 +193,12 @@ export class LeadingReplica implements IsrProposer, Tickable {
    * moment.
    */
   setFrozen(isFrozen: boolean): void {
-    const nowMs = this.#context.clock.monotonicMs();
+    const nowMs = this.#context.listening.monotonicMs();
     this.#act(() => this.#machine.setFrozen(isFrozen, nowMs));
   }
 
   onAlterPartitionResponse(proposal: IsrProposal, outcome: ProposalOutcome): void {
-    const nowMs = this.#context.clock.monotonicMs();
+    const nowMs = this.#context.listening.monotonicMs();
     this.#act(() => this.#machine.onAlterPartitionResponse(proposal, outcome, nowMs));
   }
 
@@ -208,7 +208,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
     const { decision, output } = this.#machine.onFollowerFetch(
       request,
       this.#log,
-      this.#context.clock.monotonicMs(),
+      this.#context.listening.monotonicMs(),
     );
     this.#act(() => output);
     return decision;
@@ -219,12 +219,12 @@ export class LeadingReplica implements IsrProposer, Tickable {
   }
 
   followerAcknowledged(acknowledgement: FollowerAcknowledgement): void {
-    const nowMs = this.#context.clock.monotonicMs();
+    const nowMs = this.#context.listening.monotonicMs();
     this.#act(() => this.#machine.followerAcknowledged(acknowledgement, nowMs));
   }
 
   followerLogStartMoved(notice: LogStartNotice): void {
-    const nowMs = this.#context.clock.monotonicMs();
+    const nowMs = this.#context.listening.monotonicMs();
     this.#act(() => this.#machine.followerLogStartMoved(notice, nowMs));
   }
 
@@ -271,8 +271,8 @@ export class LeadingReplica implements IsrProposer, Tickable {
     return this.#isThrottled() && !this.#machine.inSyncReplicas.includes(follower);
   }
 
-  isCatchingUp(follower: BrokerId, nowMs: number): boolean {
-    return this.#machine.isCatchingUp(follower, nowMs);
+  isCatchingUp(follower: BrokerId): boolean {
+    return this.#machine.isCatchingUp(follower, this.#context.listening.monotonicMs());
   }
 
   /** Reads for a follower, up to the log end offset. */
@@ -323,7 +323,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
     const isIsolated = this.#context.isIsolated();
     if (isIsolated === this.#isIsolated || this.#isClosed) return;
     this.#isIsolated = isIsolated;
-    this.#carryOut(() => this.#machine.setIsolated(isIsolated, this.#context.clock.monotonicMs()));
+    this.#carryOut(() => this.#machine.setIsolated(isIsolated, this.#context.listening.monotonicMs()));
     this.#onIsolation();
   }
 
@@ -381,7 +381,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
 
   #rest(): void {
     if (this.#hasDeadline || this.#isClosed) return;
-    if (this.#machine.nextDeadlineMs(this.#context.clock.monotonicMs()) === Infinity) return;
+    if (this.#machine.nextDeadlineMs(this.#context.listening.monotonicMs()) === Infinity) return;
     this.#hasDeadline = true;
     this.#context.ticker.watch(this);
   }

@@ -1,7 +1,7 @@
 // Shared dependencies of all replicas of one broker: identity, clock, replication settings, and connections
 // to other brokers and the controller. Created by the replica manager.
 
-import type { TokenBucket } from '@tidemark/async';
+import type { TokenBucket, ListeningClock } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock } from '@tidemark/core';
 import type { BrokerLookup } from '@tidemark/replication';
@@ -26,6 +26,8 @@ export interface ReplicaContext {
   /** Epoch of this broker incarnation. */
   readonly brokerEpoch: BrokerEpoch;
   readonly clock: Clock;
+  /** The clock of leaders, so that a follower does not lag while its leader cannot read its messages. */
+  readonly listening: ListeningClock;
   readonly settings: ReplicationSettings;
   /** Looks up brokers in the current metadata. */
   readonly brokers: BrokerLookup;

@@ -1,7 +1,7 @@
 // All fetch sessions of one broker, as a follower and as a leader, over one channel between the nodes.
 // Contract: one session per pair of brokers and direction, regardless of the number of shared partitions.
 
-import type { TokenBucket } from '@tidemark/async';
+import type { TokenBucket, ListeningClock } from '@tidemark/async';
 import {
   type BrokerEpoch,
   type BrokerId,
@@ -25,6 +25,7 @@ import type { ReplicationSettings } from './replication-settings.ts';
 export interface ReplicaFetchSessionsOptions {
   readonly brokerEpoch: BrokerEpoch;
   readonly clock: Clock;
+  readonly listening: ListeningClock;
   readonly buffers: BufferPool;
   readonly channel: PeerChannel;
   readonly settings: ReplicationSettings;
@@ -124,9 +125,10 @@ export class ReplicaFetchSessions {
   }
 
   #endOptions(peer: BrokerId): SessionEndpointOptions {
-    const { clock, settings, onError } = this.#options;
+    const { clock, listening, settings, onError } = this.#options;
     return {
       peer,
+      listening,
       settings,
       clock: {
         monotonicMs: () => clock.monotonicMs(),

@@ -70,6 +70,8 @@ export const checkerNames = [
   'slow-link',
   /** A broker was fenced although it was only slow, or unreachable for only one other broker. */
   'healthy-broker-fenced',
+  /** Long turns of event loops, or a pause of all nodes, fenced a broker or changed the controller. */
+  'busy-node-accused',
   /**
    * Compaction or retention did not remove records, readers still get them, a lookup by time stops at one, or
    * the bucket has leftovers.

@@ -1,6 +1,6 @@
-// Ends some runs, after everything has healed. First come short pauses and one broken link, for which no
-// broker may be fenced. Then a leader is frozen, isolated, or blocked in one direction. It must be replaced
-// in time and must not return before it has healed.
+// Ends some runs, after everything has healed. First come busy nodes, short pauses and one broken link, for
+// which no broker may be fenced. Then a leader is frozen, isolated, or blocked in one direction. It must be
+// replaced in time and must not return before it has healed.
 
 import { type NodeId } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
@@ -8,6 +8,7 @@ import { partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
 import { type SimHost } from '../nodes/sim-host.ts';
 import { type SimulatedNode } from '../nodes/simulated-node.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
+import { runBusyTrial } from './busy-trial.ts';
 
 export const reachabilityFaults = ['frozen', 'isolated', 'cannot-receive', 'cannot-send'] as const;
 export type ReachabilityFault = (typeof reachabilityFaults)[number];
@@ -42,6 +43,7 @@ export class ReachabilityTrial {
     // A session whose heartbeats were lost in the last faults can still expire.
     await this.#world.clock.advance(REST_MS);
     await waitUntilAllBrokersServe(this.#world);
+    if (this.#world.violations.first === undefined) await runBusyTrial(this.#world, this.#prng.fork('busy'));
     await this.#sparesTheHealthy();
     if (this.#world.violations.first === undefined) await this.#replacesTheUnreachable();
   }

@@ -26,7 +26,7 @@ export const watchMetadata = defineStream({
     stream: MessageStream<WatchMetadataRequestOutput, WatchMetadataResponse>,
   ): StreamHandler {
     const { replicas } = context;
-    const endIsolated = (): void => {
+    const endCutOff = (): void => {
       const message = 'this broker has lost its connection to the controller: use another broker';
       stream.fail(new TidemarkError('NETWORK_EXCEPTION', message));
     };
@@ -70,18 +70,18 @@ export const watchMetadata = defineStream({
         image.parts.brokers !== previous.parts.brokers || controllerOf(context) !== controllerId;
       if (haveNodesChanged || watched.hasOutdated) changed();
     });
-    const stopIsolated = replicas?.onIsolated(endIsolated);
+    const stopCutOff = replicas?.onCutOff(endCutOff);
     stream.onMessage((message) => {
       if (message.allTopics && !(watched instanceof AllTopics)) watched = new AllTopics();
       watched ??= new NamedTopics();
       if (watched instanceof NamedTopics) watched.add(message.topics);
-      if (replicas?.isIsolated === true) endIsolated();
+      if (replicas?.isCutOff === true) endCutOff();
       else changed();
     });
     return {
       close: () => {
         stop();
-        stopIsolated?.();
+        stopCutOff?.();
       },
     };
   },
