@@ -40,9 +40,11 @@ import { BrokerProbe } from './peer/broker-probe.ts';
 import { brokerRequests } from './peer/broker-requests.ts';
 import { LeaderCaller, type CallOrigin } from './peer/leader-caller.ts';
 import {
+  serveCommands,
   serveForwardedRequests,
   serveLeaderRequests,
   type ForwardedHandler,
+  type LeaderOperations,
 } from './peer/leader-requests.ts';
 import type { PeerDirectory } from './peer/peer-directory.ts';
 import { defaultPeerRequestLimits, PeerRequests } from './peer/peer-requests.ts';
@@ -65,6 +67,8 @@ export class MetadataNode {
   readonly #directory: PeerDirectory;
   readonly #router: PeerRouter;
   readonly #requests: PeerRequests;
+  /** Heartbeats and the other `NODE_COMMANDS` have their own lane and limits, which clients cannot use up. */
+  readonly #nodeCommands: PeerRequests;
   readonly #parts: Pick<MetadataStorage, 'claims' | 'fence' | 'quorumBootstrap'>;
   /** Requests to other nodes. Their kinds are in `leader-requests.ts`. */
   readonly peerRequests: Pick<PeerRequests, 'call' | 'serve'>;
@@ -157,14 +161,8 @@ export class MetadataNode {
     this.reachability = this.#reachabilityBy(router.channel(peerChannels.roundTrip));
     router.onArriving((from) => this.reachability.messageArriving(from));
     this.#state.onImage((image) => checkImage(options, image));
-    this.#requests = new PeerRequests({
-      requests: router.channel(peerChannels.request),
-      responses: router.channel(peerChannels.response),
-      clock,
-      prng,
-      limits: defaultPeerRequestLimits,
-      onFatal,
-    });
+    this.#requests = this.#requestsOn(peerChannels.request, peerChannels.response);
+    this.#nodeCommands = this.#requestsOn(peerChannels.nodeCommand, peerChannels.nodeCommandResponse);
     this.peerRequests = brokerRequests(this.#requests, options.self.nodeId, this.#state);
     this.#barriers = new AppliedOffsetWaiters(clock, () => this.appliedOffset);
     this.#leader = new LeaderCaller({
@@ -184,6 +182,7 @@ export class MetadataNode {
     });
     this.#toController = new ControllerRequests({
       leader: this.#leader,
+      nodeCommands: this.#nodeCommands,
       quorum: this.#quorum,
       active: this.#active,
       changes: this.#changes,
@@ -431,6 +430,7 @@ export class MetadataNode {
     // check-quorum time and abandons them.
     await this.#active.close();
     this.#requests.close();
+    this.#nodeCommands.close();
     this.#leader.close();
     this.#changes.close();
     await this.#compaction.close();
@@ -456,11 +456,23 @@ export class MetadataNode {
     this.#diskSpace.close();
   }
 
+  #requestsOn(requestChannel: number, responseChannel: number): PeerRequests {
+    const { clock, prng } = this.#options;
+    return new PeerRequests({
+      requests: this.#router.channel(requestChannel),
+      responses: this.#router.channel(responseChannel),
+      clock,
+      prng,
+      limits: defaultPeerRequestLimits,
+      onFatal: (cause) => this.#quorum.fail(cause),
+    });
+  }
+
   /** Registers the handlers for requests of other nodes. */
   #serveOthers(): void {
     const active = this.#active;
     serveSupportedMetadataVersion(this.#requests, this.highestLevel);
-    serveLeaderRequests(this.#requests, this.#options.clock, {
+    const leader: LeaderOperations = {
       get term() {
         return active.term;
       },
@@ -468,7 +480,9 @@ export class MetadataNode {
       readIndex: () => this.#quorum.readIndex(),
       changeVoters: (change, timeoutMs) => this.#changes.changeVoters(change, timeoutMs),
       transfer: (to, timeoutMs) => this.#changes.transfer(to, timeoutMs),
-    });
+    };
+    serveLeaderRequests(this.#requests, this.#options.clock, leader);
+    serveCommands(this.#nodeCommands, leader);
   }
 
   #followAddresses(): void {

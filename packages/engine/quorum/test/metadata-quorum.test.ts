@@ -7,6 +7,7 @@ import { defaultLogConfig } from '@tidemark/log';
 import { METADATA_LOG_NAME } from '@tidemark/quorum';
 import { BatchBuilder, readBatchHeader } from '@tidemark/record';
 import { SimKeyValueStore } from '@tidemark/simulation';
+import { defaultPeerRequestLimits } from '../src/peer/peer-requests.ts';
 import { QuorumGroup, TIMEOUT_MS } from './quorum-group.ts';
 
 const errorOf = (response: object): string | undefined => (response as Partial<Failure>).error;
@@ -98,6 +99,25 @@ describe('the metadata quorum', () => {
     }
     expect(isFenced(paused!)).to.equal(false);
     expect(group.fatal).to.deep.equal([]);
+  });
+
+  it('answers the heartbeats of a broker that has used up its calls to other nodes', async () => {
+    const group = await QuorumGroup.withBroker({ voters: 3 });
+    const leader = await group.leader();
+    const [id] = await group.followers();
+    await group.register(id!, 2);
+    const node = group.node(id!);
+    const NEVER_ANSWERED = 200;
+    leader.peerRequests.serve(NEVER_ANSWERED, () => new Promise(() => undefined));
+    for (let count = 0; count < defaultPeerRequestLimits.maxCalls; count++)
+      void node.peerRequests.call(leader.self.nodeId, NEVER_ANSWERED, new Uint8Array(0), 60_000);
+    const { id: brokerId, epoch: brokerEpoch } = leader.image.broker(id!)!;
+    const { appliedOffset } = node;
+    const heartbeat = node.submit(
+      { type: 'heartbeat', brokerId, brokerEpoch, wantFence: false, wantShutDown: false, appliedOffset },
+      1_000,
+    );
+    expect(await group.clock.settle(heartbeat)).to.include({ fenced: false });
   });
 
   it('fences a broker that froze right after its registration', async () => {

@@ -41,8 +41,9 @@ class Wire implements Network {
     return this.reachable;
   }
 
-  sendBulk(): boolean {
-    throw new Error('requests use the control lane');
+  sendBulk(to: NodeId, parts: readonly Uint8Array[], lane?: string): boolean {
+    expect(lane, 'small requests do not delay probes, nor wait for large ones').to.equal('calls');
+    return this.send(to, parts[0]!);
   }
 
   onMessage(receiver: (message: NetworkMessage) => void): void {

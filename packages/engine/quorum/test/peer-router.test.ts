@@ -16,14 +16,14 @@ describe('PeerRouter', () => {
   it('delivers a message to its channel, with its sender and without the channel byte', async () => {
     const { clock, a, b } = twoNodes();
     const got: string[] = [];
-    for (const kind of [1, 2]) {
+    for (const kind of [1, 4]) {
       b.channel(kind).onMessage(({ from, payload }) => got.push(`${kind}: ${from} ${payload.join(' ')}`));
     }
-    expect(a.channel(2).send(B, new Uint8Array([7, 8]))).to.equal(true);
+    expect(a.channel(4).send(B, new Uint8Array([7, 8]))).to.equal(true);
     expect(a.channel(1).send(B, new Uint8Array(0))).to.equal(true);
     expect(a.channel(1).sendPrefixed(B, new Uint8Array([99, 5]))).to.equal(true);
     await clock.runUntilIdle();
-    expect(got).to.deep.equal(['2: 1 7 8', '1: 1 ', '1: 1 5']);
+    expect(got).to.deep.equal(['4: 1 7 8', '1: 1 ', '1: 1 5']);
     expect(b.dropped).to.equal(0);
     expect([b.self, a.channel(1).self]).to.deep.equal([B, A]);
   });

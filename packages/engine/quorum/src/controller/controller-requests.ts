@@ -20,9 +20,10 @@ import {
   encodeLeadershipTransfer,
   requestKinds,
 } from '../peer/leader-requests.ts';
+import type { PeerRequests } from '../peer/peer-requests.ts';
 import { encodeVoter, encodeVoterChange } from '../peer/voter-change-codec.ts';
 import type { RaftQuorum } from '../raft/raft-quorum.ts';
-import type { ActiveController } from './active-controller.ts';
+import { NODE_COMMANDS, type ActiveController } from './active-controller.ts';
 import type { QuorumChanges } from './quorum-changes.ts';
 import { TopicCreation, type TopicCreationNode } from './topic-creation.ts';
 
@@ -30,6 +31,8 @@ export interface ControllerRequestsOptions {
   /** The node that sends the requests. */
   readonly node: TopicCreationNode;
   readonly leader: LeaderCaller;
+  /** Carries the `NODE_COMMANDS`. */
+  readonly nodeCommands: Pick<PeerRequests, 'call'>;
   readonly quorum: Pick<RaftQuorum, 'readIndex' | 'term'>;
   readonly active: Pick<ActiveController, 'submit'>;
   readonly changes: QuorumChanges;
@@ -163,6 +166,7 @@ export class ControllerRequests {
         sent();
         return this.#options.active.submit(command);
       },
+      requests: NODE_COMMANDS.has(command.type) ? this.#options.nodeCommands : undefined,
       kind: requestKinds.command,
       // The request carries the current term, and only the leader of that term executes it. Otherwise a later
       // leader could execute a delayed command after newer decisions.

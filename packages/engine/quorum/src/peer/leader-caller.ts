@@ -40,6 +40,8 @@ export interface LeaderCall<R> {
   readonly attemptMs?: number;
   /** Handles the request if this node is the leader. */
   readonly here: (timeoutMs: number) => Promise<R | Failure>;
+  /** Default: the `requests` of the `LeaderCaller`. */
+  readonly requests?: LeaderCallerOptions['requests'] | undefined;
   readonly kind: number;
   readonly body: () => Uint8Array;
   /** Decodes the leader's response. Throws MalformedRecord if it is invalid. */
@@ -108,10 +110,10 @@ export class LeaderCaller {
   }
 
   async #send<R extends object>(
-    { here, kind, body, read }: LeaderCall<R>,
+    { here, kind, body, read, requests = this.#options.requests }: LeaderCall<R>,
     leftMs: number,
   ): Promise<R | Failure> {
-    const { self, requests } = this.#options;
+    const { self } = this.#options;
     const leader = this.#options.leader();
     if (leader === undefined) {
       return failure(

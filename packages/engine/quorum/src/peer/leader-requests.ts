@@ -179,8 +179,8 @@ export interface LeaderOperations {
   transfer(to: NodeId | undefined, timeoutMs: number): Promise<Done>;
 }
 
-/** Registers the handlers for requests of other nodes. */
-export function serveLeaderRequests(requests: PeerRequests, clock: Clock, leader: LeaderOperations): void {
+/** Registers the handler for commands of other nodes. */
+export function serveCommands(requests: PeerRequests, leader: LeaderOperations): void {
   requests.serve(requestKinds.command, async (_from, body) => {
     const { term, command } = decodeCommandRequest(body);
     if (leader.term !== term) {
@@ -194,6 +194,11 @@ export function serveLeaderRequests(requests: PeerRequests, clock: Clock, leader
     if (isFailure(response) && isOfTheQuorum(response)) throw TidemarkError.from(response);
     return encodeResponse(command.type, response);
   });
+}
+
+/** Registers the handlers for all requests of other nodes to the leader, including commands. */
+export function serveLeaderRequests(requests: PeerRequests, clock: Clock, leader: LeaderOperations): void {
+  serveCommands(requests, leader);
   requests.serve(requestKinds.readIndex, async () => {
     const { offset } = orThrow(await leader.readIndex());
     return encodeOffset(offset);

@@ -2,7 +2,14 @@
 // responses share connections. Contract: empty payloads and payloads for channels without a receiver are
 // dropped and counted. Everything else behaves like the Network.
 
-import { invariant, type Network, type NetworkMessage, type NodeId, unpoolBytes } from '@tidemark/core';
+import {
+  invariant,
+  type Network,
+  type NetworkLane,
+  type NetworkMessage,
+  type NodeId,
+  unpoolBytes,
+} from '@tidemark/core';
 
 /** Channel numbers. Nodes drop messages of unknown channels, so never reuse a number. */
 export const peerChannels = {
@@ -14,14 +21,22 @@ export const peerChannels = {
   brokerProbe: 6,
   roundTrip: 7,
   nodeClaims: 9,
+  /** Requests and responses with `NODE_COMMANDS`, such as heartbeats. */
+  nodeCommand: 10,
+  nodeCommandResponse: 11,
   recoveredRaft: 40,
 } as const;
 
-/**
- * Requests and responses above this size are sent on the network's separate bulk lane for calls, so that Raft
- * messages and probes do not queue behind them.
- */
-const MAX_CONTROL_CALL_BYTES = 16 * 1024;
+/** Larger requests and responses have their own lane, so that small ones do not queue behind them. */
+const MAX_SMALL_CALL_BYTES = 16 * 1024;
+
+/** The lane of the small messages of each channel with requests or responses. */
+const CALL_LANES: ReadonlyMap<number, NetworkLane> = new Map([
+  [peerChannels.request, 'calls'],
+  [peerChannels.response, 'calls'],
+  [peerChannels.nodeCommand, 'control'],
+  [peerChannels.nodeCommandResponse, 'control'],
+]);
 
 export interface PeerChannel {
   /** Node id of the sender. */
@@ -117,10 +132,10 @@ class Channel implements PeerChannel {
 
   sendPrefixed(to: NodeId, message: Uint8Array): boolean {
     this.#prefix(message);
-    const isCall = this.#kind === peerChannels.request || this.#kind === peerChannels.response;
-    if (isCall && message.length > MAX_CONTROL_CALL_BYTES)
-      return this.#network.sendBulk(to, [message], 'calls');
-    return this.#network.send(to, message);
+    const lane = CALL_LANES.get(this.#kind);
+    if (lane !== undefined && message.length > MAX_SMALL_CALL_BYTES)
+      return this.#network.sendBulk(to, [message], 'large-calls');
+    return lane === 'calls' ? this.#network.sendBulk(to, [message], lane) : this.#network.send(to, message);
   }
 
   sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean {

@@ -8,11 +8,12 @@ import type { Brand } from '../ids.ts';
 export type NodeId = Brand<number, 'NodeId'>;
 
 /**
- * `control` is for small, urgent messages, `bulk` for replication, and `calls` for large requests and
- * responses. The lanes do not block each other, and there is no order between them.
+ * `control` is for Raft, probes and heartbeats, and carries nothing that clients can multiply. `bulk` is for
+ * replication, `calls` for small requests and responses, and `large-calls` for large ones. The lanes do not
+ * block each other, and there is no order between them.
  */
 export type NetworkLane = 'control' | BulkLane;
-export type BulkLane = 'bulk' | 'calls';
+export type BulkLane = 'bulk' | 'calls' | 'large-calls';
 
 export interface NetworkMessage {
   readonly from: NodeId;

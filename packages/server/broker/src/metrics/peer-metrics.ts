@@ -12,7 +12,7 @@ export function writePeerMetrics(page: PrometheusWriter, network: Pick<TcpNetwor
   page.family(
     queued,
     'gauge',
-    'Size of messages that wait to be sent to a node. Lane control has votes and requests, bulk has records, and calls has large requests.',
+    'Size of messages that wait to be sent to a node. Lane control has Raft and heartbeats, bulk has records, and calls and large-calls have requests.',
     rows(queued, ({ queuedBytes }) => queuedBytes),
   );
   const dropped = 'tidemark_peer_messages_dropped_total';

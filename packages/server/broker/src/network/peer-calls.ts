@@ -3,7 +3,8 @@
 // trusts the identity of the client that the calling node has determined, and checks its permissions and
 // quotas as if the client had called directly.
 //
-// All calls to a node share one HTTP/2 connection, whatever the number of clients.
+// All calls to a node share two HTTP/2 connections, whatever the number of clients. One carries the streams
+// of records, so that heartbeats and commits on the other one do not wait behind them.
 
 import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
@@ -35,6 +36,14 @@ import { peerTlsOf } from './peer-network.ts';
  */
 const MAX_CALLS = 100_000;
 const MAX_SESSION_MB = 512;
+/** The streams that use the `bulk` connection. */
+const BULK_STREAM = /\/(ProduceStream|ForwardProduce|FetchStream|ShareStream|JobEventStream)$/;
+
+/** Each channel connects at its first call. */
+interface PeerChannels {
+  readonly calls: Channel;
+  readonly bulk: Channel;
+}
 
 export interface PeerCallsOptions {
   readonly config: BrokerConfig;
@@ -55,7 +64,7 @@ export class PeerCalls {
    */
   readonly access: (caller: Caller) => ClusterAccess;
   readonly #options: PeerCallsOptions;
-  readonly #channels = new Map<string, Channel>();
+  readonly #channels = new Map<string, PeerChannels>();
   #server: CallServer | undefined;
 
   constructor(options: PeerCallsOptions) {
@@ -87,19 +96,24 @@ export class PeerCalls {
     else this.#server.accept(socket, { remoteAddress, certificate: undefined });
   }
 
-  /** Fails all calls to the broker that advertises this address. Later calls use a new connection. */
+  /** Fails all calls to the broker that advertises this address. Later calls use new connections. */
   reconnect(address: string): void {
-    this.#channels.get(this.#route(address))?.reconnect();
+    const channels = this.#channels.get(this.#route(address));
+    channels?.calls.reconnect();
+    channels?.bulk.reconnect();
   }
 
   close(): void {
-    for (const channel of this.#channels.values()) channel.close();
+    for (const { calls, bulk } of this.#channels.values()) {
+      calls.close();
+      bulk.close();
+    }
     this.#server?.close();
   }
 
   #transport(caller: Caller): Transport {
     const headers = callerHeaders(caller);
-    return (address) => new SharedConnection(address, this.#channel(this.#route(address)), headers);
+    return (address) => new SharedConnection(address, this.#channelsTo(this.#route(address)), headers);
   }
 
   /**
@@ -116,32 +130,32 @@ export class PeerCalls {
     return endpoint === undefined ? advertised : hostAndPort(endpoint.host, endpoint.port);
   }
 
-  #channel(address: string): Channel {
-    let channel = this.#channels.get(address);
-    if (channel === undefined) {
+  #channelsTo(address: string): PeerChannels {
+    let channels = this.#channels.get(address);
+    if (channels === undefined) {
       const tls = peerTlsOf(this.#options);
-      const { clock } = this.#options;
-      channel = new Channel(address, { clock, ...(tls && { credentials: tlsCredentials(tls) }) });
-      this.#channels.set(address, channel);
+      const options = { clock: this.#options.clock, ...(tls && { credentials: tlsCredentials(tls) }) };
+      channels = { calls: new Channel(address, options), bulk: new Channel(address, options) };
+      this.#channels.set(address, channels);
     }
-    return channel;
+    return channels;
   }
 }
 
 /**
- * One client's handle on the shared channel to another node. It adds the client's identity to each call, and
+ * One client's handle on the shared channels to another node. It adds the client's identity to each call, and
  * `close` cancels only this client's calls.
  */
 class SharedConnection implements Connection {
   readonly address: string;
-  readonly #channel: Channel;
+  readonly #channels: PeerChannels;
   readonly #headers: CallHeaders;
   readonly #closing = new AbortController();
   readonly #streams = new Set<{ cancel(): void }>();
 
-  constructor(address: string, channel: Channel, headers: CallHeaders) {
+  constructor(address: string, channels: PeerChannels, headers: CallHeaders) {
     this.address = address;
-    this.#channel = channel;
+    this.#channels = channels;
     this.#headers = headers;
     setMaxListeners(0, this.#closing.signal);
   }
@@ -153,13 +167,14 @@ class SharedConnection implements Connection {
   ): Promise<Response> {
     const closing = this.#closing.signal;
     const signal = options.signal === undefined ? closing : AbortSignal.any([closing, options.signal]);
-    return this.#channel.unary(method, request, { ...options, signal, headers: this.#headers });
+    return this.#channels.calls.unary(method, request, { ...options, signal, headers: this.#headers });
   }
 
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
+    const channel = BULK_STREAM.test(method.path) ? this.#channels.bulk : this.#channels.calls;
     // The node is shutting down, but the client is still open.
-    if (this.#channel.closed) return brokenStream(this.address);
-    const stream = this.#channel.stream(method, this.#headers);
+    if (channel.closed) return brokenStream(this.address);
+    const stream = channel.stream(method, this.#headers);
     const forget = (): void => void this.#streams.delete(stream);
     this.#streams.add(stream);
     stream.on('error', forget);

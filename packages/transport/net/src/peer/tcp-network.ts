@@ -1,5 +1,5 @@
 // Implements core's Network with TCP connections, one for each peer and lane, opened on the first send. A
-// connection carries messages in one direction: a pair of nodes that talk to each other has up to six.
+// connection carries messages in one direction: a pair of nodes that talk to each other has up to eight.
 //
 // Messages are lost when a connection breaks, and are never resent. The protocols above tolerate this. Each
 // queue has its own limit in bytes, so that a stuck peer or lane does not delay others. All messages to a
@@ -81,6 +81,7 @@ export class TcpNetwork implements Network {
     control: new Map(),
     bulk: new Map(),
     calls: new Map(),
+    'large-calls': new Map(),
     direct: new Map(),
   };
   readonly #incoming = new Set<IncomingConnection>();
@@ -155,7 +156,7 @@ export class TcpNetwork implements Network {
   }
 
   queues(): readonly PeerQueueStats[] {
-    return (['control', 'bulk', 'calls'] as const).flatMap((lane) =>
+    return (['control', 'bulk', 'calls', 'large-calls'] as const).flatMap((lane) =>
       [...this.#links[lane]].map(([peer, { queuedBytes, dropped }]) => ({
         peer,
         lane,
