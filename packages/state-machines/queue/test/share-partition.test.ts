@@ -287,6 +287,18 @@ describe('a share partition', () => {
     expect(fixture.fetch('a')).equal('0-0 #2');
   });
 
+  it('extends a lock by the delays of its broker, but not by those before the lock', () => {
+    const fixture = new Fixture();
+    fixture.partition.excuse(5_000);
+    fixture.fetch('a');
+    fixture.partition.takeChanges(fixture.time);
+    fixture.partition.excuse(2_000);
+    fixture.pass(31_999);
+    expect(fixture.partition.takeChanges(fixture.time)).equal(undefined);
+    fixture.pass(1);
+    expect(fixture.partition.takeChanges(fixture.time)?.batches[0]).include({ state: 'available' });
+  });
+
   it('stores that a lock has expired, because the next leader would keep it', () => {
     const fixture = new Fixture();
     fixture.fetch('a');

@@ -35,6 +35,7 @@ const MIN_FAILURES = 3;
 
 export class BrokerLinks {
   readonly access: ClusterAccess & {
+    /** Measures how long a broker is unreachable. */
     readonly clock: Clock;
     readonly openFetchStream: (connection: Connection) => SharingFetchStream;
   };

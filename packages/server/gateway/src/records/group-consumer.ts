@@ -80,6 +80,8 @@ export class GroupConsumer implements RecordSink {
   #confirmedMs: number;
   /** The send time that is recorded for all records of the message that is being built. */
   #sendingMs = 0;
+  /** `#confirmedMs` on the listening clock. */
+  #coordinatorHeardMs: number;
   #blocked: TidemarkError | undefined;
   #lacksMemory = false;
   #isClosed = false;
@@ -89,7 +91,8 @@ export class GroupConsumer implements RecordSink {
     const { clock, random } = client.wiring;
     const { groupId, processingTimeoutMs: timeoutMs } = join;
     const feed = new RecordFeed(client, outbox, this, { ...join, stopsAtEnd: false });
-    const deliveries = new OpenDeliveries(clock, outbox, join);
+    const { listening } = client.context.publicCalls;
+    const deliveries = new OpenDeliveries(listening, outbox, join);
     const calls = new CoordinatorCalls({
       groupId,
       clock,
@@ -103,6 +106,7 @@ export class GroupConsumer implements RecordSink {
     this.#options = options;
     this.#instanceId = join.instanceId ?? newMemberId(random);
     this.#confirmedMs = clock.monotonicMs();
+    this.#coordinatorHeardMs = listening.monotonicMs();
     this.#feed = feed;
     this.#deliveries = deliveries;
     this.#memory = new LedgerMemory(client.context.streamMemory, client.caller);
@@ -124,7 +128,7 @@ export class GroupConsumer implements RecordSink {
     });
     this.#commitTimer = new DeadlineTimer(clock, () => void this.#committer.commit());
     this.#progress = new ProgressWatch({
-      clock,
+      clock: listening,
       timeoutMs,
       deliveries,
       refresh: () => this.#committer.refresh(),
@@ -163,7 +167,8 @@ export class GroupConsumer implements RecordSink {
   room(): Room {
     const { client, join } = this.#options;
     const { window, ledgers, size } = this.#deliveries;
-    const nowMs = (this.#sendingMs = client.context.clock.monotonicMs());
+    const nowMs = client.context.clock.monotonicMs();
+    this.#sendingMs = client.context.publicCalls.listening.monotonicMs();
     this.#partitions.announce();
     if (this.#mayHaveExpired(nowMs) || ledgers.some(({ truncatedTo }) => truncatedTo !== undefined))
       return NO_ROOM;
@@ -281,7 +286,9 @@ export class GroupConsumer implements RecordSink {
    */
   #onCoordinatorError({ message }: TidemarkError): void {
     const { client, join } = this.#options;
-    const silentMs = Math.round(client.context.clock.monotonicMs() - this.#confirmedMs);
+    const silentMs = Math.round(
+      client.context.publicCalls.listening.monotonicMs() - this.#coordinatorHeardMs,
+    );
     if (silentMs < 3 * join.resumeTimeoutMs) return;
     const text = `the coordinator of group ${this.groupId} has not accepted a heartbeat for ${silentMs} ms (${message}); resume on another broker`;
     client.fail(new TidemarkError('COORDINATOR_NOT_AVAILABLE', text));
@@ -346,6 +353,7 @@ export class GroupConsumer implements RecordSink {
         onHeartbeat: (assignment) => {
           if (this.#mayHaveExpired(clock.monotonicMs())) this.#feed.wake();
           this.#confirmedMs = clock.monotonicMs();
+          this.#coordinatorHeardMs = client.context.publicCalls.listening.monotonicMs();
           if (assignment !== undefined) this.#partitions.onAssignment(assignment);
           this.#onMember?.();
         },

@@ -7,6 +7,7 @@ import type { OpenDeliveries } from './open-deliveries.ts';
 import { partitionKey } from './start-position.ts';
 
 export interface ProgressWatchOptions {
+  /** The listening clock, which `deliveries` uses too. A delay of this broker is not the consumer's fault. */
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly deliveries: OpenDeliveries;

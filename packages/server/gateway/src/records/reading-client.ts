@@ -98,7 +98,10 @@ export class ReadingClient {
     const policy = sharingPolicy(context, caller);
     const openFetchStream = (leader: Connection) =>
       new SharingFetchStream(context.gateway.fetches, policy, leader);
-    this.#links = new BrokerLinks({ ...connection, openFetchStream }, (error) => this.fail(error));
+    const { listening } = context.publicCalls;
+    this.#links = new BrokerLinks({ ...connection, clock: listening, openFetchStream }, (error) =>
+      this.fail(error),
+    );
     const transport = (address: string) => this.#links.connect(address);
     this.wiring = createWiring({ ...connection, transport });
     this.leaders = new LeaderCalls({ ...this.wiring, requestTimeoutMs, retryBackoff });
