@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import { ImageFollowers, PublicCalls, type BrokerContext } from '@tidemark/api';
-import { TURN_MS, WorkScheduler } from '@tidemark/async';
+import { TURN_MS, WorkScheduler, ListeningClock } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
 import { LeaderRouter, RECORDS_PER_TURN } from '../src/requests/records/leader-router.ts';
@@ -64,7 +64,7 @@ describe('the turns of the event loop', () => {
 
   it('stay short when a broker ends all its streams', async () => {
     const loop = new Loop();
-    const calls = new PublicCalls(loop.clock, loop.scheduler, undefined);
+    const calls = new PublicCalls(loop.clock, new ListeningClock(loop.clock), loop.scheduler, undefined);
     for (let count = 0; count < STREAM_COUNT; count++) {
       const stream = {
         drain: () => Promise.resolve(loop.work(STREAM_MS)),
