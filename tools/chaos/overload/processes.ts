@@ -42,6 +42,7 @@ export async function startProcesses(options: ProcessOptions): Promise<Deploymen
       ...options.settings,
     },
   });
+  const pids = cluster.nodes.map(({ pid }) => pid);
   let lastHost = 1;
   return {
     own: { grpc: addresses('CLIENT'), http: addresses('HTTP') },
@@ -50,14 +51,15 @@ export async function startProcesses(options: ProcessOptions): Promise<Deploymen
       kafka: addresses('KAFKA'),
       secure: keyStore === undefined ? [] : addresses(SECURE_LISTENER),
     },
-    get pids() {
-      return cluster.nodes.map(({ pid }) => pid);
-    },
+    pids,
     asClient: (command, hasOwnAddress = false) =>
       hasOwnAddress ? [...command, `-source=127.0.0.${++lastHost}`] : command,
     takeLog: () => Promise.resolve(cluster.nodes.flatMap((each) => each.takeLog())),
     stop: (id) => cluster.node(id).stop(),
-    start: (id) => cluster.node(id).restart(),
+    start: async (id) => {
+      await cluster.node(id).restart();
+      pids[id - 1] = cluster.node(id).pid;
+    },
     dispose: async () => {
       // A profile is written only at a clean exit.
       if (profiles !== undefined) await cluster.stop();
