@@ -45,6 +45,7 @@ export interface CallOptions {
   readonly seconds: number;
   readonly warm: number;
   readonly capacitySeconds: number;
+  readonly connections: number;
 }
 
 /** Collects the results of all loads. */
@@ -68,7 +69,7 @@ export async function runCalls(
   const light = LIGHT_CALLS.map((calls): Generator =>
     trial.startGo([`-calls=${calls}`, `-topic=${LIGHT_TOPIC}`, '-connections=1'], true),
   );
-  const heavy = await startHeavyClient(trial, load);
+  const heavy = await startHeavyClient(trial, load, options.connections);
   const allOpen = async () => (await streams.request({})).open === HELD_STREAMS || undefined;
 
   const measure = async (label: string, phase: Phase): Promise<Measurement> => {
@@ -101,13 +102,14 @@ export async function runCalls(
   }
 }
 
-async function startHeavyClient(trial: Trial, load: CallLoadName): Promise<Generator> {
+async function startHeavyClient(trial: Trial, load: CallLoadName, connections: number): Promise<Generator> {
   const { generator, isSecure = false } = CALL_LOADS[load];
   const { grpc, secure } = trial.deployment.forClients;
   if (generator === 'node')
     return trial.start([process.execPath, '--import=tsx', NODE_GENERATOR, load, grpc[0]!, HEAVY_TOPIC]);
-  // Only the light clients write while the readers are measured.
-  const flags = [`-calls=${load}`, `-topic=${load === 'readers' ? LIGHT_TOPIC : HEAVY_TOPIC}`];
+  // Readers need records, which only the light clients write in that load.
+  const topic = load === 'readers' ? LIGHT_TOPIC : HEAVY_TOPIC;
+  const flags = [`-calls=${load}`, `-topic=${topic}`, `-connections=${connections}`];
   if (isSecure) {
     await trial.admin.security.upsertCredential(LOGIN);
     flags.push(`-grpc=${secure[0]}`, `-login=${LOGIN.user}:${LOGIN.password}`);

@@ -24,6 +24,9 @@ const OPTIONS = {
   seconds: option.positive('duration of each rate').default(60),
   warm: option.positive('seconds of the warm-up').default(25),
   capacitySeconds: option.positive('duration of the measurement of the capacity').default(10),
+  connections: option
+    .positive('number of gRPC connections or Kafka producers that share the calls')
+    .default(64),
   streams: option.positive('number of streams in the load "restart"').default(3_000),
   containers: option.flag('build the image, and run the compose file with its limits; needs Docker'),
   set: option.text('name=value', 'a setting of the nodes').repeatable(),

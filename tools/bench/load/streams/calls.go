@@ -29,10 +29,10 @@ const (
 var payload = random(smallBytes)
 
 func callsOf(kind string) startCall {
-	describe := request{path: pb.AdminService_DescribeTopic_FullMethodName, body: frameMessage(&pb.DescribeTopicRequest{Topic: *topic})}
+	produce := produceRecords("")
 	switch kind {
 	case "produce":
-		return repeated(produceRecords(""))
+		return repeated(produce)
 	case "produce-ids":
 		return onChannels(func(int) request { return produceRecords(rand.Text()) })
 	case "jobs":
@@ -49,17 +49,18 @@ func callsOf(kind string) startCall {
 		read := &pb.ReadRecordsRequest{Topic: *topic, Limit: recordsPerRead}
 		return repeated(request{path: pb.RecordService_ReadRecords_FullMethodName, body: frameMessage(read)})
 	case "admin":
-		return repeated(describe,
+		return repeated(
+			request{path: pb.AdminService_DescribeTopic_FullMethodName, body: frameMessage(&pb.DescribeTopicRequest{Topic: *topic})},
 			request{path: pb.AdminService_ListTopics_FullMethodName, body: frameMessage(&pb.ListTopicsRequest{})},
 			request{path: pb.AdminService_ListConsumerGroups_FullMethodName, body: frameMessage(&pb.ListConsumerGroupsRequest{})})
 	case "connections":
-		return onNewConnections(dialPlain, func() request { return describe })
+		return onNewConnections(dialPlain, func() request { return produce })
 	case "handshakes":
 		return handshakes
 	case "logins":
-		return onNewConnections(dialTls, func() request { return withLogin(describe, *login) })
+		return onNewConnections(dialTls, func() request { return withLogin(produce, *login) })
 	case "wrong-logins":
-		return onNewConnections(dialTls, func() request { return withLogin(describe, *login+rand.Text()) })
+		return onNewConnections(dialTls, func() request { return withLogin(produce, *login+rand.Text()) })
 	}
 	log.Fatalf("unknown kind of calls %q", kind)
 	return nil
