@@ -5,6 +5,9 @@ import type { Caller } from './access/caller.ts';
 import type { MessageStream } from './message-stream.ts';
 import type { ApiCall } from './request.ts';
 
+/** The heap of a call on a stream while it waits for the price of its handler, or for the client to read. */
+export const STREAMED_CALL_BYTES = 2048;
+
 type Stream = Pick<MessageStream<never, never>, 'caller' | 'isClosed' | 'memory' | 'reset' | 'traceParent'>;
 
 /**

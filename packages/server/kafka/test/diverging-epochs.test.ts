@@ -39,6 +39,7 @@ const call = {
   version: 12,
   caller: ANONYMOUS_CALLER,
   fetchSessions: new FetchSessionCache(10),
+  connection: {},
   run: (
     { name }: { name: string },
     { partitions }: { partitions: (FetchPartitionOutput & { leaderEpoch: number })[] },

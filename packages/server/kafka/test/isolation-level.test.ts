@@ -25,6 +25,7 @@ describe('the isolation level of a Fetch request', () => {
       version: 12,
       caller: ANONYMOUS_CALLER,
       fetchSessions: new FetchSessionCache(0),
+      connection: {},
       context: { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext,
       run: (_: unknown, request: FetchRequestOutput) => {
         requested = request;

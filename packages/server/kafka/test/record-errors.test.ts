@@ -19,6 +19,7 @@ const callWith = (response: object): KafkaCall =>
     version: 12,
     caller: ANONYMOUS_CALLER,
     fetchSessions: new FetchSessionCache(0),
+    connection: {},
     run: () => Promise.resolve(response),
   }) as unknown as KafkaCall;
 

@@ -34,6 +34,9 @@ import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offse
 import { endsReading, fetchFailure, keepsFetchPriority } from './partition-read.ts';
 import type { RackAwareReader } from './rack-aware-reader.ts';
 
+/** The heap of a partition in a session, or of an error for one. */
+const ENTRY_BYTES = 1024;
+
 export interface SessionPartition extends FetchPartition {
   /** Returned with every push for this position. */
   readonly positionId: number;
@@ -135,6 +138,7 @@ export class FetchSession {
   #held: Timer | undefined;
   #heldLongEnough = false;
   readonly #rejected: SessionPush[] = [];
+  #rejectedBytes = 0;
   #credit = 0;
   #limits: SessionLimits = { maxBytes: 1024 * 1024, minBytes: 1, maxWaitMs: 0 };
   #wake: (() => void) | undefined;
@@ -156,6 +160,11 @@ export class FetchSession {
     this.#maxPartitions = maxPartitions;
     this.#readBarrier = readBarrier;
     this.#reader = reader;
+  }
+
+  /** An upper bound for the heap of the partitions, and of the errors that have not been pushed yet. */
+  get heapBytes(): number {
+    return this.#entries.size * ENTRY_BYTES + (this.#rejected.length > 0 ? this.#rejectedBytes : 0);
   }
 
   get partitionCount(): number {
@@ -364,6 +373,10 @@ export class FetchSession {
   }
 
   #reject(outcome: Omit<SessionPush, 'positionId'>, positionId: number): void {
+    const textLength =
+      (outcome.topic?.length ?? 0) + (outcome.topicId?.length ?? 0) + (outcome.failure?.message.length ?? 0);
+    this.#rejectedBytes =
+      (this.#rejected.length > 0 ? this.#rejectedBytes : 0) + ENTRY_BYTES + 2 * textLength;
     this.#rejected.push({ ...outcome, positionId });
     this.#wakeUp();
   }

@@ -160,7 +160,7 @@ function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
 const NOTHING = { errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] };
 
 export const fetchHandler = defineHandler(fetch, {
-  async handle({ context, run, version, fetchSessions, caller, knownBrokers }, request) {
+  async handle({ context, run, version, fetchSessions, caller, connection, knownBrokers }, request) {
     const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes, rackId } = request;
     const now = (): number => context.clock.monotonicMs();
     const partitions = partitionsOf(request);
@@ -174,6 +174,7 @@ export const fetchHandler = defineHandler(fetch, {
       partitions,
       forgotten,
       principal: caller.principal,
+      memory: connection.memory,
     };
     const fetching = fetchSessions.begin(session, now());
     if (typeof fetching === 'string') return { ...NOTHING, errorCode: errorTable[fetching].code };

@@ -534,7 +534,8 @@ export class Connection implements ReceiveAllocation {
     this.#frames.clear();
     this.#hold();
     this.#producer?.close();
-    const { context, shareSessions } = this.#options;
+    const { context, fetchSessions, shareSessions } = this.#options;
+    fetchSessions.closed(this.memory);
     for (const { groupId, memberId } of shareSessions.closed(this)) {
       context.sharePartitions.memberGone(groupId, memberId, 'lost');
     }

@@ -4,11 +4,13 @@
 // Kafka's rules: one that is not used anymore, or an old one that is smaller.
 
 import { randomInt } from 'node:crypto';
+import type { MemoryAccount } from '@tidemark/async';
 import type { ErrorName } from '@tidemark/core';
 import type { FetchPartitionResponse, FetchPartitionOutput } from '@tidemark/messages';
 import { FetchSession, changedFetchResults, type PartitionReference } from './fetch-session.ts';
+import { resizeSession } from './session-memory.ts';
 
-/** Maximum number of partitions in all sessions. Each takes about 250 bytes. */
+/** Maximum number of partitions in all sessions. */
 const MAX_PARTITIONS = 100_000;
 /** Sessions that were created or used within this time, in ms, are not evicted by others. */
 const EVICTABLE_AFTER_MS = 120_000;
@@ -22,6 +24,8 @@ const MAX_INT32 = 2 ** 31 - 1;
 export interface SessionRequest {
   /** Only the user that has opened a session can use or close it. */
   readonly principal?: string;
+  /** The account of the connection. A session that it opens is charged to it, and ends with it. */
+  readonly memory?: MemoryAccount | undefined;
   readonly sessionId: number;
   readonly sessionEpoch: number;
   readonly usesTopicIds: boolean;
@@ -51,6 +55,8 @@ export class FetchSessionCache {
   readonly #drawId: () => number;
   /** Ordered by last use. */
   readonly #sessions = new Map<number, FetchSession>();
+  readonly #accounts = new Map<FetchSession, MemoryAccount>();
+  readonly #byAccount = new WeakMap<MemoryAccount, FetchSession>();
   #partitionCount = 0;
 
   /**
@@ -77,7 +83,7 @@ export class FetchSessionCache {
     const found = this.#sessions.get(sessionId);
     const session = found?.principal === request.principal ? found : undefined;
     if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH) {
-      if (session !== undefined) this.#remove(session);
+      if (session !== undefined) this.#end(session);
       return sessionEpoch === FINAL_EPOCH || partitions.length === 0
         ? withoutSession(partitions)
         : { partitions, finish: (results, endMs) => this.#create(request, results, endMs) };
@@ -89,7 +95,10 @@ export class FetchSessionCache {
     session.update(partitions, forgotten);
     const all = session.partitions;
     const isTooLarge = this.#partitionCount + all.length > this.#maxPartitions;
-    if (all.length === 0 || isTooLarge) return withoutSession(all);
+    if (all.length === 0 || isTooLarge || !this.#charge(session)) {
+      this.#closeAccount(session);
+      return withoutSession(all);
+    }
     session.lastUsedMs = nowMs;
     session.epoch = sessionEpoch === MAX_INT32 ? 1 : sessionEpoch + 1;
     this.#add(session);
@@ -105,8 +114,31 @@ export class FetchSessionCache {
     };
   }
 
+  /** Ends the sessions that the connection with this account has opened. */
+  closed(connection: MemoryAccount): void {
+    for (const account of connection.children) {
+      const session = this.#byAccount.get(account);
+      if (session !== undefined) this.#end(session);
+    }
+  }
+
+  #charge(session: FetchSession): boolean {
+    const account = this.#accounts.get(session);
+    return account === undefined || resizeSession(account, session.heapBytes);
+  }
+
+  #closeAccount(session: FetchSession): void {
+    this.#accounts.get(session)?.close();
+    this.#accounts.delete(session);
+  }
+
+  #end(session: FetchSession): void {
+    this.#remove(session);
+    this.#closeAccount(session);
+  }
+
   #create(
-    { usesTopicIds, partitions, principal }: SessionRequest,
+    { usesTopicIds, partitions, principal, memory }: SessionRequest,
     results: readonly FetchPartitionResponse[],
     nowMs: number,
   ): SessionResponse {
@@ -118,6 +150,15 @@ export class FetchSessionCache {
     // A request that contains a partition twice gets errors, and no session.
     const isValid = session.partitionCount === partitions.length;
     if (!isValid || !this.#freeUpSpace(partitions.length, nowMs)) return { sessionId: NO_SESSION, results };
+    if (memory !== undefined) {
+      const account = memory.open();
+      this.#accounts.set(session, account);
+      this.#byAccount.set(account, session);
+    }
+    if (!this.#charge(session)) {
+      this.#closeAccount(session);
+      return { sessionId: NO_SESSION, results };
+    }
     changedFetchResults(session.partitions, results);
     session.rotate(session.partitions, results);
     this.#add(session);
@@ -136,7 +177,7 @@ export class FetchSessionCache {
     ) {
       const evicted = this.#evictable(partitions, nowMs);
       if (evicted === undefined) return false;
-      this.#remove(evicted);
+      this.#end(evicted);
     }
     return true;
   }

@@ -2,6 +2,7 @@
 // contain only the partitions that the client adds, changes or forgets, and responses only those with news.
 
 import type { FetchPartitionOutput, FetchPartitionResponse } from '@tidemark/messages';
+import { SESSION_BYTES, sessionPartitionBytes } from './session-memory.ts';
 
 /** What the client wants to read from a partition, and the offsets that it received last. */
 interface SessionPartition extends FetchedPartition {
@@ -50,6 +51,12 @@ export class FetchSession {
 
   get partitionCount(): number {
     return this.#partitions.size;
+  }
+
+  get heapBytes(): number {
+    let bytes = SESSION_BYTES;
+    for (const partition of this.#partitions.values()) bytes += sessionPartitionBytes(partition);
+    return bytes;
   }
 
   get partitions(): readonly SessionPartition[] {

@@ -8,7 +8,7 @@ import type { Api } from '../wire/api.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import type { KnownBrokers } from './known-brokers.ts';
 import type { SaslSession } from './sasl.ts';
-import type { ShareSessionCache } from './share-session-cache.ts';
+import type { SessionConnection, ShareSessionCache } from './share-session-cache.ts';
 
 /** One request on a connection. */
 export interface KafkaCall {
@@ -16,8 +16,7 @@ export interface KafkaCall {
   readonly caller: Caller;
   readonly fetchSessions: FetchSessionCache;
   readonly shareSessions: ShareSessionCache;
-  /** Identifies the connection. */
-  readonly connection: object;
+  readonly connection: SessionConnection;
   readonly knownBrokers: KnownBrokers;
   /** Undefined if the listener has no SASL. */
   readonly sasl: SaslSession | undefined;

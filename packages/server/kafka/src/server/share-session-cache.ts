@@ -4,8 +4,10 @@
 // Contract: a session belongs to the connection that has used it last. When that connection ends, the session
 // ends, too.
 
+import type { MemoryAccount } from '@tidemark/async';
 import { type ErrorName, SharedCapacity } from '@tidemark/core';
 import type { PartitionRefOutput } from '@tidemark/messages';
+import { resizeSession, SESSION_BYTES, sessionPartitionBytes } from './session-memory.ts';
 
 /** The epoch of a request that begins a session. */
 const INITIAL_EPOCH = 0;
@@ -13,7 +15,7 @@ const INITIAL_EPOCH = 0;
 const FINAL_EPOCH = -1;
 const MAX_INT32 = 2 ** 31 - 1;
 const MAX_SESSIONS = 10_000;
-/** Maximum number of partitions in all sessions together. Each takes about 200 bytes. */
+/** Maximum number of partitions in all sessions together. */
 const MAX_PARTITIONS = 500_000;
 
 export interface ShareMember {
@@ -21,11 +23,17 @@ export interface ShareMember {
   readonly memberId: string;
 }
 
+/** Identifies a connection. Its sessions are charged to its account, if it has one. */
+export interface SessionConnection {
+  readonly memory?: MemoryAccount;
+}
+
 interface ShareSession extends ShareMember {
   /** The user that opened the session. No other user can use the session. */
   readonly principal: string;
   readonly namespace: string | undefined;
-  connection: object;
+  connection: SessionConnection;
+  memory?: MemoryAccount | undefined;
   /** The epoch of the next request. */
   epoch: number;
   readonly partitions: Map<string, PartitionRefOutput>;
@@ -71,7 +79,7 @@ export class ShareSessionCache {
    * Resolves the session of a ShareFetch request. For a request that opens a session, the caller must already
    * have authorized the client. Returns an error name if the client has to open a new session.
    */
-  fetch(connection: object, request: ShareSessionRequest): ResolvedShareRequest | ErrorName {
+  fetch(connection: SessionConnection, request: ShareSessionRequest): ResolvedShareRequest | ErrorName {
     const session =
       request.epoch === INITIAL_EPOCH ? this.#open(connection, request) : this.#use(connection, request);
     if (typeof session === 'string') return session;
@@ -86,11 +94,12 @@ export class ShareSessionCache {
       this.#remove(memberKey(request), before);
       return 'SHARE_SESSION_LIMIT_REACHED';
     }
+    if (!this.#charge(session)) return 'SHARE_SESSION_LIMIT_REACHED';
     return { partitions: [...session.partitions.values()], isFinal, isNew: request.epoch === INITIAL_EPOCH };
   }
 
   /** Resolves the session of a ShareAcknowledge request, which cannot open a session. */
-  acknowledge(connection: object, request: EpochRequest): ResolvedShareRequest | ErrorName {
+  acknowledge(connection: SessionConnection, request: EpochRequest): ResolvedShareRequest | ErrorName {
     if (request.epoch === INITIAL_EPOCH) return 'INVALID_SHARE_SESSION_EPOCH';
     const session = this.#use(connection, request);
     if (typeof session === 'string') return session;
@@ -98,7 +107,7 @@ export class ShareSessionCache {
   }
 
   /** Ends the sessions of a connection and returns their members. */
-  closed(connection: object): readonly ShareMember[] {
+  closed(connection: SessionConnection): readonly ShareMember[] {
     const ended = [...(this.#byConnection.get(connection) ?? [])];
     for (const session of ended) this.#remove(memberKey(session));
     return ended;
@@ -106,7 +115,7 @@ export class ShareSessionCache {
 
   /** A new session replaces the previous one of the member, which keeps its records. */
   #open(
-    connection: object,
+    connection: SessionConnection,
     { groupId, memberId, principal, namespace }: ShareSessionRequest,
   ): ShareSession | ErrorName {
     const key = memberKey({ groupId, memberId });
@@ -119,7 +128,7 @@ export class ShareSessionCache {
     return session;
   }
 
-  #use(connection: object, request: EpochRequest): ShareSession | ErrorName {
+  #use(connection: SessionConnection, request: EpochRequest): ShareSession | ErrorName {
     const key = memberKey(request);
     const session = this.#sessions.get(key);
     if (session?.principal !== request.principal) return 'SHARE_SESSION_NOT_FOUND';
@@ -129,8 +138,18 @@ export class ShareSessionCache {
     }
     if (request.epoch !== session.epoch) return 'INVALID_SHARE_SESSION_EPOCH';
     session.epoch = session.epoch === MAX_INT32 ? 1 : session.epoch + 1;
-    if (session.connection !== connection) this.#moveTo(connection, session);
-    return session;
+    if (session.connection === connection) return session;
+    this.#moveTo(connection, session);
+    return this.#charge(session) ? session : 'SHARE_SESSION_NOT_FOUND';
+  }
+
+  /** Ends the session and returns false if there is no memory for it. */
+  #charge(session: ShareSession): boolean {
+    let bytes = SESSION_BYTES + 4 * (session.groupId.length + session.memberId.length);
+    for (const partition of session.partitions.values()) bytes += sessionPartitionBytes(partition);
+    if (session.memory === undefined || resizeSession(session.memory, bytes)) return true;
+    this.#remove(memberKey(session));
+    return false;
   }
 
   /**
@@ -145,11 +164,14 @@ export class ShareSessionCache {
     this.#partitionSlots.release(namespace, heldSlots ?? partitions.size);
     this.#byConnection.get(session.connection)?.delete(session);
     this.#sessions.delete(key);
+    session.memory?.close();
   }
 
-  #moveTo(connection: object, session: ShareSession): void {
+  #moveTo(connection: SessionConnection, session: ShareSession): void {
     this.#byConnection.get(session.connection)?.delete(session);
     session.connection = connection;
+    session.memory?.close();
+    session.memory = connection.memory?.open();
     const used = this.#byConnection.get(connection);
     if (used === undefined) this.#byConnection.set(connection, new Set([session]));
     else used.add(session);

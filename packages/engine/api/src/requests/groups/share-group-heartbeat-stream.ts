@@ -13,7 +13,7 @@ import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { runRequest, type OnDenied } from '../../run-request.ts';
-import { StreamedCall } from '../../streamed-call.ts';
+import { STREAMED_CALL_BYTES, StreamedCall } from '../../streamed-call.ts';
 import { shareGroupHeartbeat } from './share-group-heartbeat.ts';
 
 /**
@@ -56,22 +56,25 @@ class HeartbeatStream implements StreamHandler {
     for (const call of this.#calls) call.end();
   }
 
-  #onMessage({ heartbeats }: ShareGroupHeartbeatStreamRequestOutput): void {
+  /** Resolves when the calls no longer need the message. */
+  #onMessage({ heartbeats }: ShareGroupHeartbeatStreamRequestOutput): Promise<unknown> {
     if (heartbeats.length > MAX_IN_FLIGHT) {
       throw new MalformedRequest(
         `a message has ${heartbeats.length} heartbeats, above the limit of ${MAX_IN_FLIGHT}`,
       );
     }
-    for (const { correlationId, request } of heartbeats) {
+    const running = heartbeats.map(({ correlationId, request }) => {
       if (request === null) throw new MalformedRequest('a heartbeat needs a request');
       const call = new StreamedCall(this.#stream, correlationId);
       this.#calls.add(call);
-      runRequest(this.#context, shareGroupHeartbeat, request, call, this.#onDenied).then(
+      if (!call.memory.demand(STREAMED_CALL_BYTES, 0)) throw call.memory.refusal(STREAMED_CALL_BYTES);
+      return runRequest(this.#context, shareGroupHeartbeat, request, call, this.#onDenied).then(
         (response) => this.#respond(call, { correlationId, response }),
         (thrown: unknown) => this.#stream.fail(thrown),
       );
-    }
+    });
     this.#flow();
+    return Promise.all(running);
   }
 
   #respond(call: StreamedCall, result: StreamedHeartbeatResult): void {

@@ -1,6 +1,7 @@
 // LogService.JobEventStream: queries on the event log of one queue. It needs `read` on that topic, which is
 // checked again for every response. Events count against `consumer_byte_rate`.
 
+import { MemoryMeter } from '@tidemark/async';
 import { queueNotFound } from '@tidemark/controller';
 import { failure, isFailure, jobEventsTopicName, type Failure } from '@tidemark/core';
 import { JobEventSession, type JobEventQuery, type JobEventResult } from '@tidemark/delivery';
@@ -24,6 +25,8 @@ import { jobEventResultMessage, parseJobEventQuery } from './job-event-messages.
 type Stream = MessageStream<JobEventStreamRequestOutput, JobEventStreamResponse>;
 
 const MAX_MESSAGE_QUERIES = 1_000;
+/** The heap of a query that waits, with the ID of its job. */
+const QUERY_BYTES = 1024;
 const BARRIER_MS = 2_000;
 
 export const jobEventStream = defineStream({
@@ -37,12 +40,14 @@ class JobEventStream implements StreamHandler {
   readonly #stream: Stream;
   /** The queue that the stream's first message has named. Undefined before that message. */
   #queue: { readonly name: string; readonly topicId: string } | undefined;
+  readonly #queries: MemoryMeter;
   #session: JobEventSession | undefined;
   #unregister: (() => void) | undefined;
 
   constructor(context: BrokerContext, stream: Stream) {
     this.#context = context;
     this.#stream = stream;
+    this.#queries = new MemoryMeter(stream.memory);
     stream.onMessage((message) => this.#receive(message));
     stream.onHalfClose(() => stream.end());
   }
@@ -52,7 +57,8 @@ class JobEventStream implements StreamHandler {
     this.#unregister?.();
   }
 
-  #receive(message: JobEventStreamRequestOutput): void {
+  /** Returns a promise if the queries of the message have to wait. */
+  #receive(message: JobEventStreamRequestOutput): Promise<void> | undefined {
     const count = message.queries.length + message.cancelled.length;
     if (count > MAX_MESSAGE_QUERIES)
       throw new MalformedRequest(`a message has ${count} queries; the limit is ${MAX_MESSAGE_QUERIES}`);
@@ -65,9 +71,16 @@ class JobEventStream implements StreamHandler {
     }
     for (const correlationId of message.cancelled) this.#session?.cancel(correlationId);
     if (message.queries.some(({ linearizable }) => linearizable))
-      this.#addAfterBarrier(queries).catch((thrown: unknown) => this.#stream.fail(thrown));
-    else if (queries.length > 0) this.#add(queries);
+      return this.#addAfterBarrier(queries).catch((thrown: unknown) => this.#stream.fail(thrown));
+    if (queries.length > 0) this.#add(queries);
     else if (count === 0 && !this.#stream.isBehind) this.#stream.send({});
+    return undefined;
+  }
+
+  #charge(queryCount: number): Failure | undefined {
+    if (this.#queries.set(queryCount * QUERY_BYTES, 0)) return undefined;
+    const { error, message } = this.#stream.memory.refusal(queryCount * QUERY_BYTES);
+    return failure(error, message);
   }
 
   /**
@@ -90,7 +103,9 @@ class JobEventStream implements StreamHandler {
   #add(queries: readonly JobEventQuery[]): void {
     const session = this.#session;
     if (session === undefined) return;
-    const full = this.#context.jobs.results.checkRoom(session, queries.length);
+    const full =
+      this.#context.jobs.results.checkRoom(session, queries.length) ??
+      this.#charge(session.size + queries.length);
     if (full === undefined) for (const query of queries) session.add(query);
     // If the client is not reading, reset the stream so that error responses do not pile up in memory.
     else if (this.#stream.isBehind) this.#stream.reset();
@@ -120,6 +135,7 @@ class JobEventStream implements StreamHandler {
       if (results === undefined || isFailure(results)) return results;
       const failed = this.#checkAccess() ?? (await this.#send(partition as Partition, results, quota));
       if (failed !== undefined) return failed;
+      this.#charge(session.size);
     }
   }
 

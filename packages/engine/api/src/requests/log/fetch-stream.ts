@@ -2,6 +2,7 @@
 // transport accepts one push, the next one is read, but no more. A reader that stops reading therefore holds
 // at most two pushes in memory.
 
+import { MemoryMeter } from '@tidemark/async';
 import { BufferLease, isFailure, type Failure } from '@tidemark/core';
 import {
   MalformedRequest,
@@ -44,9 +45,14 @@ export const fetchStream = defineStream({
     const permission = topicPermission(context, stream.caller, 'read');
     const quota = new ReadQuota(context.quotas.of(stream.caller));
     const filterOf = streamFilter(context, stream, quota);
+    const meter = new MemoryMeter(stream.memory);
+    let keptBytes = 0;
     stream.onMessage((message) => {
       const location = readerLocationOf(stream.caller, message.rackId);
       instruct(context, session, message, permission, filterOf(message), location);
+      // Errors that the session has pushed stay in memory until the reader has taken them.
+      keptBytes = stream.isBehind ? Math.max(keptBytes, 2 * session.heapBytes) : session.heapBytes;
+      if (!meter.set(keptBytes, 0)) throw stream.memory.refusal(keptBytes);
       // Answer a liveness probe with an empty message, unless data is already on its way to the reader and
       // serves as the answer.
       if (message.probe && !stream.isBehind) stream.send({ results: [] });
@@ -69,10 +75,12 @@ function streamFilter(context: BrokerContext, { caller }: Stream, quota: ReadQuo
   let first: FetchStreamRequestOutput | undefined;
   let filter: CheckedFilter;
   return (message: FetchStreamRequestOutput): CheckedFilter => {
+    const isFirst = first === undefined;
     if (first === undefined || (first.inlineBindings === null && message.add.length > 0)) {
-      filter = readerFilterOf(context, caller, (first ??= message), quota);
+      // The partitions of the first message are not kept.
+      filter = readerFilterOf(context, caller, (first ??= { ...message, add: [], remove: [] }), quota);
     }
-    if (message !== first && (message.inlineBindings !== null || (message.groupId ?? '') !== '')) {
+    if (!isFirst && (message.inlineBindings !== null || (message.groupId ?? '') !== '')) {
       throw new MalformedRequest(
         'only the first message can set group_id or inline_bindings: open another stream',
       );

@@ -15,7 +15,7 @@ import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { runRequest, type OnDenied } from '../../run-request.ts';
-import { StreamedCall } from '../../streamed-call.ts';
+import { STREAMED_CALL_BYTES, StreamedCall } from '../../streamed-call.ts';
 import { shareAcknowledge } from './share-acknowledge.ts';
 import { shareFetch } from './share-fetch.ts';
 
@@ -86,20 +86,23 @@ class ShareStream implements StreamHandler {
     });
   }
 
-  #onMessage({ calls, endsWaits }: ShareStreamRequestOutput): void {
+  /** Resolves when the calls no longer need the message. */
+  #onMessage({ calls, endsWaits }: ShareStreamRequestOutput): Promise<unknown> {
     if (calls.length > MAX_CALLS_PER_MESSAGE)
       throw new MalformedRequest(
         `a message has ${calls.length} calls; the limit is ${MAX_CALLS_PER_MESSAGE}`,
       );
     if (calls.some(({ fetch, acknowledge }) => (fetch === null) === (acknowledge === null)))
       throw new MalformedRequest('a call needs either fetch or acknowledge');
-    for (const request of calls) {
+    const running = calls.map((request) => {
       const call = new StreamedCall(this.#stream, request.correlationId);
       this.#calls.add(call);
-      this.#run(request, call).catch((thrown: unknown) => this.#stream.fail(thrown));
-    }
+      if (!call.memory.demand(STREAMED_CALL_BYTES, 0)) throw call.memory.refusal(STREAMED_CALL_BYTES);
+      return this.#run(request, call).catch((thrown: unknown) => this.#stream.fail(thrown));
+    });
     if (endsWaits) for (const call of this.#calls) call.endWait();
     this.#flow();
+    return Promise.all(running);
   }
 
   async #run({ correlationId, fetch, acknowledge }: ShareCallOutput, call: StreamedCall): Promise<void> {
