@@ -18,6 +18,7 @@ import { NodeClock } from '../../../packages/server/broker/src/process/node-cloc
 import { testConfig } from '../../../packages/server/broker/test/harness.ts';
 import type { TcpNetwork } from '../../../packages/transport/net/src/peer/tcp-network.ts';
 import { sendUntilHeard, until } from '../../../packages/transport/net/test/peer-scenario.ts';
+import { TestMemory } from '../../../packages/transport/net/test/test-memory.ts';
 import { Authority, type Identity } from '../certificates.ts';
 
 interface Node {
@@ -69,7 +70,11 @@ describe('the network between nodes with TLS', () => {
     };
     const readiness = new Readiness(new HealthRegistry());
     const http = { readiness, metrics: () => Promise.reject(new Error('unused')), onError: () => undefined };
-    const listeners = await Listeners.bind({ ...shared, http });
+    const listeners = await Listeners.bind({
+      memory: new TestMemory(1_000_000).node,
+      ...shared,
+      http,
+    });
     const peers = new PeerDirectory([]);
     peers.addressOf = (node) => endpoints.get(node);
     const metadata = () => ({ image: MetadataImage.empty(), addressOf: () => undefined });

@@ -31,6 +31,7 @@ const REQUEST_PART = 3 / 8;
  * displace ordinary clients.
  */
 const HEAVY_PART = 1 / 256;
+const MIN_HEAVY_BYTES = 256 * 1024;
 
 const SETTINGS = { heap: 'client.heap.max.bytes', buffers: 'client.buffer.max.bytes' } as const;
 
@@ -129,7 +130,7 @@ export class NodeMemory implements AccountRoot {
       const largest = this.#largest(level, kind, own === path[0]);
       if (
         largest !== undefined &&
-        largest.sumOf(kind) >= Math.max(2 * (own.sumOf(kind) + bytes), maxBytes * HEAVY_PART)
+        largest.sumOf(kind) >= Math.max(2 * (own.sumOf(kind) + bytes), maxBytes * HEAVY_PART, MIN_HEAVY_BYTES)
       )
         return largest;
       level = own.children;

@@ -25,7 +25,8 @@ import {
   type RecordsContext,
 } from '@tidemark/api';
 import { NodeMemory } from '@tidemark/async';
-import { invariant, VERSION } from '@tidemark/core';
+import type { BrokerConfig } from '@tidemark/config';
+import { invariant, VERSION, type Clock } from '@tidemark/core';
 import {
   CommitPacer,
   QueueGateway,
@@ -69,7 +70,16 @@ export type ServingProcess = Pick<
 > & {
   /** Carries gRPC calls between nodes. It may be omitted only if the server offers no gRPC services. */
   readonly peerCalls?: GatewayPeers;
+  /** The accounts that the listeners charge. Without listeners, the server has its own. */
+  readonly memory?: NodeMemory;
 };
+
+/** Returns the root of the memory accounts of a node's clients. */
+export const clientMemory = (config: BrokerConfig, clock: Clock): NodeMemory =>
+  new NodeMemory(clock, {
+    heapBytes: config.get('client.heap.max.bytes'),
+    bufferBytes: config.get('client.buffer.max.bytes'),
+  });
 
 /** How the gateway reaches the nodes of the cluster, and serves the gateways of the others. */
 export type GatewayPeers = Pick<PeerCalls, 'access' | 'reconnect' | 'serve'> & Pick<LocalNode, 'observeCall'>;
@@ -180,10 +190,7 @@ function contextOf(
     disk: node.disk,
     gateway,
     queueGateway: new QueueGateway({ clock, gateway, metadata, streamMemory }),
-    memory: new NodeMemory(clock, {
-      heapBytes: config.get('client.heap.max.bytes'),
-      bufferBytes: config.get('client.buffer.max.bytes'),
-    }),
+    memory: process.memory ?? clientMemory(config, clock),
     streamMemory,
     replicas: undefined,
     authorizer: authorizerOf({ config, metadata }),

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { deferred } from '@tidemark/async';
 import { Channel, defaultGrpcLimits, GrpcListener, healthService } from '@tidemark/grpc';
-import { ReceiveMemory } from '@tidemark/net';
+import { TestMemory } from '../../../transport/net/test/test-memory.ts';
 import { withAuthInterceptor } from '../src/security/auth-interceptor.ts';
 
 describe('calls that wait for their authentication', () => {
   it('count against the memory for requests, and do not run once they have been refused', async () => {
-    const listener = new GrpcListener(defaultGrpcLimits, undefined, new ReceiveMemory(200_000));
+    const listener = new GrpcListener(defaultGrpcLimits, undefined, new TestMemory(200_000));
     const channel = new Channel(`127.0.0.1:${await listener.listen('127.0.0.1', 0)}`);
     const decision = deferred();
     let arrival = deferred();
@@ -33,6 +33,6 @@ describe('calls that wait for their authentication', () => {
     channel.close();
     await listener.close(0);
     expect(handled).to.be.within(1, 3);
-    expect(outcomes.filter((each) => each.includes('no memory'))).to.have.length(10 - handled);
+    expect(outcomes.filter((each) => each.includes('client.buffer.max.bytes'))).to.have.length(10 - handled);
   });
 });

@@ -5,7 +5,7 @@ import { NodeMemory } from '@tidemark/async';
 import { BufferPool } from '@tidemark/core';
 import { Channel, defaultGrpcLimits, GrpcListener, logService, serverLogService } from '@tidemark/grpc';
 import type { ProduceStreamRequestOutput } from '@tidemark/messages';
-import { ReceiveMemory } from '@tidemark/net';
+import { TestMemory } from '../../../transport/net/test/test-memory.ts';
 import { GrpcStream, type StreamCall } from '../src/grpc/grpc-stream.ts';
 
 /** A call that completes a write only when the test says so. */
@@ -43,7 +43,7 @@ describe('GrpcStream', () => {
 
   it('releases a borrowed message after its listener has returned', async () => {
     const pool = new BufferPool({ poison: true });
-    const listener = new GrpcListener(defaultGrpcLimits, undefined, new ReceiveMemory(1_000_000, pool));
+    const listener = new GrpcListener(defaultGrpcLimits, undefined, new TestMemory(1_000_000, pool));
     const channel = new Channel(`127.0.0.1:${await listener.listen('127.0.0.1', 0)}`);
     const batches = Buffer.alloc(100_000, 7);
     let wasIntact = false;

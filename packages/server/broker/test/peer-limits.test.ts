@@ -3,6 +3,7 @@
 
 import { expect } from 'chai';
 import { ThreeNodes } from '../../../transport/net/test/peer-scenario.ts';
+import { TestMemory } from '../../../transport/net/test/test-memory.ts';
 import { createListenerMemoryPools } from '../src/listeners/listeners.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from '../src/network/peer-limits.ts';
 import { testConfig } from './harness.ts';
@@ -31,7 +32,7 @@ describe('the largest message of a leader', () => {
       const three = await ThreeNodes.start({
         maxQueuedBytes: peerQueueBytes(config),
         maxMessageBytes: largestPeerMessageBytes(config),
-        received: createListenerMemoryPools(config).PEER,
+        received: createListenerMemoryPools(config, new TestMemory(1).node).PEER,
       });
       const [leader, follower] = three.nodes;
       const arrived = new Promise<number>((resolve) => {

@@ -4,8 +4,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
-import { NodeMemory } from '@tidemark/async';
-import { ReceiveMemory } from '@tidemark/net';
+import { TestMemory } from '../../../transport/net/test/test-memory.ts';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
@@ -15,7 +14,7 @@ import { framed } from './raw-client.ts';
 
 describe('a Kafka connection', () => {
   it('releases its memory once if it is closed because the memory is full', async () => {
-    const received = new ReceiveMemory(1_000);
+    const received = new TestMemory(1_000);
     const socket = new Socket();
     const closed: string[] = [];
     new Connection({
@@ -26,7 +25,7 @@ describe('a Kafka connection', () => {
       sasl: undefined,
       context: {
         clock: { monotonicMs: () => 0 },
-        memory: new NodeMemory({} as never, { heapBytes: Infinity, bufferBytes: Infinity }),
+        memory: received.node,
         metadata: { image: { partitionCount: 0 } },
       } as unknown as BrokerContext,
       maxRequestBytes: 1_000_000,
@@ -41,7 +40,7 @@ describe('a Kafka connection', () => {
     socket.push(framed(Buffer.alloc(2_000), 500_000));
     await once(socket, 'close');
     expect(closed).to.have.length(1);
-    expect(closed[0]).to.contain('memory');
-    expect(received.usedBytes).to.equal(0);
+    expect(closed[0]).to.contain('client.buffer.max.bytes');
+    expect(received.bufferBytes).to.equal(0);
   });
 });

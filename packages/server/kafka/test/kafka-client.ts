@@ -5,7 +5,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { ANONYMOUS_CALLER, type BrokerContext, type Caller } from '@tidemark/api';
 import { RequestServer } from '@tidemark/broker';
 import { WireReader } from '@tidemark/codec';
-import { ReceiveMemory } from '@tidemark/net';
+import { TestMemory } from '../../../transport/net/test/test-memory.ts';
 import { TestBroker } from '../../broker/test/harness.ts';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
@@ -84,7 +84,7 @@ export class KafkaClient {
       onDenied: () => undefined,
       onMalformed: onFailure,
       onFatal: onFailure,
-      received: new ReceiveMemory(MAX_BYTES),
+      received: new TestMemory(MAX_BYTES),
       fetchSessions: new FetchSessionCache(1),
       shareSessions: new ShareSessionCache(),
     });

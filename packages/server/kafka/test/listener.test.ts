@@ -319,19 +319,20 @@ describe('the Kafka listener', () => {
   });
 
   it('reserves no memory for a request that is only announced', async () => {
+    const charged = async (): Promise<number> => {
+      const page = await (await globalThis.fetch(`http://${broker.broker.addresses['HTTP']}/metrics`)).text();
+      return Number(
+        /^tidemark_client_memory_bytes\{share="clients",kind="buffers"\} (\d+)$/m.exec(page)?.[1],
+      );
+    };
     const client = await connected();
     client.socket.write(Buffer.from('001e0000', 'hex'));
-    const page = async (): Promise<string> =>
-      (await globalThis.fetch(`http://${broker.broker.addresses['HTTP']}/metrics`)).text();
     client.socket.write(Buffer.alloc(100_000));
     let held = 0;
-    while (held < 100_000) {
-      held = Number(/^tidemark_request_bytes_arriving\{of="clients"\} (\d+)$/m.exec(await page())?.[1]);
-    }
-    expect(held).to.be.below(200_000);
+    while (held < 100_000) held = await charged();
+    expect(held).to.be.below(250_000);
     client.socket.destroy();
-    while (held > 0)
-      held = Number(/^tidemark_request_bytes_arriving\{of="clients"\} (\d+)$/m.exec(await page())?.[1]);
+    while (held >= 100_000) held = await charged();
   });
 
   it('closes idle connections', async () => {

@@ -1,11 +1,13 @@
 // The memory that requests hold while they wait.
 
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { WireReader } from '@tidemark/codec';
 import { BufferPool } from '@tidemark/core';
-import { ReceiveMemory } from '@tidemark/net';
+import { SMALL_MESSAGE } from '@tidemark/net';
 import { until } from '../../../../test/eventually.ts';
+import { TestMemory } from '../../../transport/net/test/test-memory.ts';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import { apiVersions, describeGroups, produce, syncGroup } from '../src/generated/apis.ts';
 import { handlers } from '../src/requests/index.ts';
@@ -27,7 +29,7 @@ const produceOf = (value: string): Buffer =>
   });
 
 /** The memory of 20,000 received bytes. */
-const ARRIVED_BYTES = new BufferPool().acquire(20_000).buffer.byteLength;
+const ARRIVED_BYTES = new BufferPool().acquire(20_000).buffer.byteLength - SMALL_MESSAGE.bufferBytes;
 
 describe('the memory of waiting Kafka requests', () => {
   let broker: TestBroker;
@@ -41,7 +43,7 @@ describe('the memory of waiting Kafka requests', () => {
 
   /** A connection whose client never reads. `responded` resolves with its first response. */
   function connect() {
-    const received = new ReceiveMemory(10_000_000, new BufferPool({ poison: true }));
+    const received = new TestMemory(10_000_000, new BufferPool({ poison: true }), 200_000_000);
     const ignore = (): void => undefined;
     const fail = (cause: unknown): void => expect.fail(String(cause));
     let receive!: (chunk: Buffer) => void;
@@ -57,7 +59,7 @@ describe('the memory of waiting Kafka requests', () => {
         destroy: ignore,
         onData: (listener) => (receive = listener),
       },
-      context,
+      context: { ...context, memory: received.node },
       handlers,
       received,
       caller: ANONYMOUS_CALLER,
@@ -86,7 +88,7 @@ describe('the memory of waiting Kafka requests', () => {
     const { connection, received, receive, responded } = connect();
     connection.pause();
     receive(large.subarray(0, 20_000));
-    expect(received.usedBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
+    expect(received.bufferBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
     connection.resume();
     receive(large.subarray(20_000));
     expect(errorCodeOf(await responded)).to.equal(0);
@@ -95,20 +97,32 @@ describe('the memory of waiting Kafka requests', () => {
   it('is only what has arrived behind a request that is being handled', () => {
     const { received, receive } = connect();
     receive(Buffer.concat([encoded(apiVersions, 0, {}), large.subarray(0, 20_000)]));
-    expect(received.usedBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
+    expect(received.bufferBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
   });
 
-  it('counts an assignment once, and small elements many times @extended', async () => {
-    const usedBy = async (request: Buffer): Promise<number> => {
-      const { received, receive, responded } = connect();
-      receive(request);
-      await responded;
-      return received.usedBytes / request.length;
-    };
+  const groups = Array.from({ length: 3_000 }, (_, at) => `group-${at}`);
+
+  it('counts an assignment once, and small elements many times', async () => {
     const assignments = [{ memberId: 'a', assignment: Buffer.alloc(1_500_000) }];
-    expect(await usedBy(encoded(syncGroup, 3, { groupId: 'g', assignments }))).to.be.within(0.9, 1.1);
-    const groups = Array.from({ length: 30_000 }, (_, at) => `group-${at}`);
-    expect(await usedBy(encoded(describeGroups, 5, { groups }))).to.be.within(8, 10);
+    const syncing = connect();
+    syncing.receive(encoded(syncGroup, 3, { groupId: 'g', assignments }));
+    await syncing.responded;
+    expect(syncing.received.bufferBytes).to.be.within(1_500_000, 1_600_000);
+    const { received, receive, responded } = connect();
+    const charges = mock.method(received.node.requests.heap, 'admits');
+    receive(encoded(describeGroups, 5, { groups }));
+    await responded;
+    expect(charges.mock.calls[0]!.arguments[0]).to.be.above(500 * groups.length);
+  });
+
+  it('is only the message while its objects do not fit', async () => {
+    const { received, receive, responded } = connect();
+    const other = received.node.open('another client', { shares: [received.node.requests] });
+    other.tryCharge(received.node.requests.heap.maxBytes);
+    receive(encoded(describeGroups, 5, { groups }));
+    await until(() => received.node.waiterCount === 1);
+    other.close();
+    expect(await responded).to.have.length(1);
   });
 
   it('is the whole buffer of the message while its batches are written', async () => {

@@ -5,7 +5,7 @@ import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { NodeMemory } from '@tidemark/async';
 import { WireReader } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { ReceiveMemory } from '@tidemark/net';
+import { TestMemory } from '../../../transport/net/test/test-memory.ts';
 import { apiVersions } from '../src/requests/api-versions.ts';
 import { findCoordinator } from '../src/requests/groups/find-coordinator.ts';
 import { heartbeat } from '../src/requests/groups/heartbeat.ts';
@@ -41,7 +41,7 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
       },
       context: context as unknown as BrokerContext,
       handlers,
-      received: new ReceiveMemory(1_000_000),
+      received: new TestMemory(1_000_000),
       caller: ANONYMOUS_CALLER,
       sasl: undefined,
       maxRequestBytes: 1_000_000,

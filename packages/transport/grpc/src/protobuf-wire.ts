@@ -280,6 +280,18 @@ export class MessageReader {
     return this.#bytes.toString('utf8', this.#skipContents(), this.#at);
   }
 
+  /** Skips a field that has a length, and returns that length. */
+  skipContents(): number {
+    const start = this.#skipContents();
+    return this.#at - start;
+  }
+
+  /** Skips a field that must have the wire type `wire`. */
+  skipAs(wire: number): void {
+    if (this.wire !== wire) throw malformed(`field ${this.field} has wire type ${this.wire}`);
+    this.skip();
+  }
+
   nested(): MessageReader {
     return new MessageReader(this.#bytes, this.#skipContents(), this.#at);
   }

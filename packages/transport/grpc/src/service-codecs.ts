@@ -22,6 +22,8 @@ export interface MessageShape {
     /** The name of a scalar type, an enum or a message. */
     readonly type: string;
     readonly kind: 'single' | 'list' | 'map';
+    /** The name of the oneof to which the field belongs. */
+    readonly oneof: string | undefined;
     readonly message: MessageShape | undefined;
   }[];
 }
@@ -74,11 +76,12 @@ export class ServiceCodecs {
 function shapeOf(message: protobuf.Type): MessageShape {
   return {
     name: message.name,
-    fields: message.fieldsArray.map(({ name, id, type, map, repeated, resolvedType }) => ({
+    fields: message.fieldsArray.map(({ name, id, type, map, repeated, partOf, resolvedType }) => ({
       name,
       id,
       type,
       kind: map ? 'map' : repeated ? 'list' : 'single',
+      oneof: partOf?.name,
       message: resolvedType instanceof protobuf.Type ? shapeOf(resolvedType) : undefined,
     })),
   };

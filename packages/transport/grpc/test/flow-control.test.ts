@@ -9,14 +9,15 @@ import {
   logService,
   type RequestSource,
 } from '@tidemark/grpc';
-import { MIN_WINDOW_BYTES, ReceiveMemory } from '@tidemark/net';
+import { MIN_WINDOW_BYTES } from '@tidemark/net';
+import { TestMemory } from '../../net/test/test-memory.ts';
 
 const MESSAGE = Buffer.alloc(10_000);
 MESSAGE.writeUInt32BE(MESSAGE.length - 5, 1);
 const method = { ...logService.ProduceStream, requestDeserialize: (bytes: Buffer) => bytes };
 
 describe('flow control of uploads', () => {
-  let memory: ReceiveMemory;
+  let memory: TestMemory;
   let listener: GrpcListener;
   let session: ClientHttp2Session;
   let calls: RequestSource[];
@@ -40,7 +41,7 @@ describe('flow control of uploads', () => {
   };
 
   beforeEach(async () => {
-    [memory, calls, received] = [new ReceiveMemory(2_000_000), [], 0];
+    [memory, calls, received] = [new TestMemory(8_000_000), [], 0];
     listener = new GrpcListener(defaultGrpcLimits, undefined, memory);
     const port = await listener.listen('127.0.0.1', 0);
     const handler = (call: ServerDuplexStream<unknown, unknown>): void => {
@@ -70,25 +71,26 @@ describe('flow control of uploads', () => {
     const upload = Buffer.concat(Array.from({ length: 60 }, () => MESSAGE));
     const paused = Array.from({ length: 6 }, () => openPaused().end(upload));
     await until(() => windowBytes() === MIN_WINDOW_BYTES);
-    expect(memory.usedBytes).to.be.above(8 * MIN_WINDOW_BYTES);
+    expect(memory.bufferBytes).to.be.above(8 * MIN_WINDOW_BYTES);
     for (const call of calls) call.resume();
     await Promise.all([busy.end(upload), ...paused].map((stream) => once(stream, 'response')));
-    expect([received - sent, memory.abandonedCount, memory.usedBytes]).to.deep.equal([7 * 60, 0, 0]);
+    expect([received - sent, memory.shortageCount]).to.deep.equal([7 * 60, 0]);
+    await until(() => memory.bufferBytes === 0);
   });
 
   it('ends paused calls whose unread data exceeds the memory', async () => {
-    const streams = Array.from({ length: 40 }, () => openPaused().end(Buffer.alloc(60_000)));
+    const streams = Array.from({ length: 150 }, () => openPaused().end(Buffer.alloc(60_000)));
     const [headers] = (await Promise.race(streams.map((each) => once(each, 'response')))) as [
       Record<string, string>,
     ];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
     await disconnect();
-    await until(() => memory.usedBytes === 0);
+    await until(() => memory.bufferBytes === 0);
   });
 
   it('counts the objects of tiny frames', async () => {
     const stream = openPaused();
     for (let sent = 0; sent < 100; sent++) await write(stream, Buffer.alloc(1));
-    await until(() => memory.usedBytes > 20_000);
+    await until(() => memory.heapBytes > 60_000);
   });
 });

@@ -1,10 +1,5 @@
-import { EventEmitter, once } from 'node:events';
-import {
-  connect as connectHttp2,
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  type ServerHttp2Session,
-} from 'node:http2';
+import { once } from 'node:events';
+import { connect as connectHttp2, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { createGunzip, gzipSync, type Gunzip } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
@@ -15,11 +10,10 @@ import {
   HealthRegistry,
   healthHandlers,
   healthService,
-  OpenCalls,
   reflectionHandlers,
   type GrpcLimits,
 } from '@tidemark/grpc';
-import { ReceiveMemory } from '@tidemark/net';
+import { TestMemory } from '../../net/test/test-memory.ts';
 
 /**
  * Counts the output of all decompression streams in this process, and reports when the last one has ended.
@@ -50,7 +44,7 @@ describe('listener limits', () => {
   let port: number;
   const sockets: Socket[] = [];
 
-  const start = async (limits: Partial<GrpcLimits>, received?: ReceiveMemory): Promise<void> => {
+  const start = async (limits: Partial<GrpcLimits>, received?: TestMemory): Promise<void> => {
     listener = new GrpcListener({ ...defaultGrpcLimits, ...limits }, undefined, received);
     port = await listener.listen('127.0.0.1', 0);
     const health = new HealthRegistry();
@@ -152,77 +146,56 @@ describe('listener limits', () => {
       .request({ ':method': 'POST', ':path': healthService.Check.path, 'content-type': 'application/grpc' })
       .on('error', () => undefined);
 
-  for (const [heap, spareCount, admittedCount, allowed] of [
-    ['has room for three more', 3, 0, 8],
-    ['is too full for any call', -100, 0, 6],
-    ['is too full, but four have their own limit', -100, 4, 10],
-    ['has room for more than the maximum', 100, 0, 20],
-  ] as const) {
-    it(`allow ${allowed} open calls if five are open and the heap ${heap}`, async () => {
-      const openCalls = new OpenCalls(6, 20);
-      await start({ openCalls });
-      const session = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
-      const open = async (count: number): Promise<void> => {
-        for (let opened = openCalls.count; opened < count; opened++) request(session);
-        while (openCalls.count < count && openCalls.abandonedCount === 0) await new Promise(setImmediate);
-      };
-      await open(5);
-      openCalls.limitGrowth(spareCount, () => admittedCount);
-      await open(allowed);
-      expect(openCalls.abandonedCount).to.equal(0);
-      await open(openCalls.count + 1);
-      expect(openCalls.abandonedCount).to.equal(1);
-      while (openCalls.count > 0) await new Promise(setImmediate);
-      await new Promise(setImmediate);
-      session.destroy();
-    });
-  }
+  const statusOf = async (stream: ClientHttp2Stream): Promise<number> => {
+    const [headers] = (await once(stream.resume(), 'response')) as [Record<string, string>];
+    const ending = headers['grpc-status'] === undefined ? await once(stream, 'trailers') : [headers];
+    return Number((ending[0] as Record<string, string>)['grpc-status']);
+  };
+  const openSession = (): ClientHttp2Session =>
+    connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
 
-  it('limit how much connections grow while aborted calls exceed the limit', () => {
-    const openCalls = new OpenCalls(4, 20);
-    const connect = (remoteAddress: string): (() => EventEmitter) => {
-      const session = Object.assign(new EventEmitter(), { socket: { remoteAddress }, destroyed: true });
-      openCalls.watch(session as unknown as ServerHttp2Session);
-      return () => {
-        const stream = new EventEmitter();
-        session.emit('stream', stream);
-        return stream;
-      };
-    };
-    const [greedy, steady, growing, bystander] = ['a', 'a', 'a', 'b'].map(connect);
-    for (const stream of Array.from({ length: 21 }, greedy!)) stream.emit('close');
-    expect(openCalls).to.include({ count: 21, abandonedCount: 1 });
-
-    for (let calls = 0; calls < 10; calls++) steady!().emit('close');
-    growing!();
-    for (let calls = 0; calls < 8; calls++) bystander!();
-    expect(openCalls.abandonedCount).to.equal(1);
-    growing!();
-    expect(openCalls.abandonedCount).to.equal(2);
-    bystander!();
-    expect(openCalls.abandonedCount).to.equal(3);
-  });
-
-  it('close the connection with the most open calls at their limit, and serve the others', async () => {
-    const openCalls = new OpenCalls(10, 10);
-    await start({ openCalls });
-    const greedy = connectHttp2(`http://127.0.0.1:${port}`).on('error', () => undefined);
-    const closed = new Promise((resolve) => greedy.once('close', resolve));
-    for (let count = 0; count < 10; count++) request(greedy);
-    while (openCalls.count < 10) await new Promise(setImmediate);
-
-    const modest = connectHttp2(`http://127.0.0.1:${port}`);
-    const check = request(modest).resume().end(Buffer.alloc(5));
-    expect((await once(check, 'trailers'))[0]).to.include({ 'grpc-status': '0' });
-    await closed;
-    while (openCalls.count > 0) await new Promise(setImmediate);
-    expect(openCalls.abandonedCount).to.equal(1);
+  it('refuse the calls of a connection that fills the heap, and serve the others', async () => {
+    const memory = new TestMemory(1_000_000, undefined, 2_000_000);
+    await start({}, memory);
+    const greedy = openSession();
+    let refused: Promise<number>;
+    do {
+      const before = memory.heapBytes;
+      refused = statusOf(request(greedy)).catch(() => status.UNAVAILABLE);
+      while (memory.heapBytes < before + 10_000 && memory.shortageCount === 0)
+        await new Promise(setImmediate);
+    } while (memory.shortageCount === 0);
+    expect(await refused).to.equal(status.RESOURCE_EXHAUSTED);
+    const modest = openSession();
+    expect(await statusOf(request(modest).end(Buffer.alloc(5)))).to.equal(status.OK);
+    expect(memory.node.endedCounts.heap).to.equal(0);
     await new Promise(setImmediate);
-    modest.destroy();
+    for (const session of [greedy, modest]) session.destroy();
+    while (memory.node.owners.size > 0) await new Promise(setImmediate);
+    expect([memory.heapBytes, memory.bufferBytes]).to.deep.equal([0, 0]);
   });
 
-  it('end the call that uses the most receive memory when it runs out', async () => {
-    const received = new ReceiveMemory(1_000_000);
+  it('close a connection that keeps opening streams for which there is no memory', async () => {
+    await start({}, new TestMemory(1_000_000, undefined, 200_000));
+    const greedy = openSession();
+    const closed = new Promise((resolve) => greedy.once('close', resolve));
+    for (let count = 0; count < 100; count++) request(greedy);
+    await closed;
+  });
+
+  it('refuse new connections before the heap is full, without ending ordinary ones', async () => {
+    const memory = new TestMemory(1_000_000, undefined, 100_000);
+    await start({}, memory);
+    const sessions = Array.from({ length: 20 }, openSession);
+    await Promise.race(sessions.map((session) => new Promise((resolve) => session.once('close', resolve))));
+    expect(memory.heapBytes).to.be.within(60_000, 87_500);
+    expect(memory.node.endedCounts.heap).to.equal(0);
+    await new Promise(setImmediate);
+    for (const session of sessions) session.destroy();
+  });
+
+  it('end the call that uses the most memory for its request when it runs out', async () => {
+    const received = new TestMemory(1_000_000);
     await start({}, received);
     const send = (session: ClientHttp2Session): ClientHttp2Stream => {
       const stream = session.request({
@@ -239,12 +212,12 @@ describe('listener limits', () => {
     const declared = (length: number): Buffer =>
       Buffer.from([0, 0, length >> 16, (length >> 8) & 255, length & 255]);
     modest!.write(Buffer.concat([declared(200_000), Buffer.alloc(100_000)]));
-    while (received.usedBytes < 100_000) await new Promise(setImmediate);
+    while (received.bufferBytes < 100_000) await new Promise(setImmediate);
     greedy!.write(Buffer.concat([declared(0xff_ffff), Buffer.alloc(1_040_000)]));
     const [headers] = (await once(greedy!, 'response')) as [Record<string, string>];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
-    expect(received.abandonedCount).to.equal(1);
-    expect(received.usedBytes).to.be.within(100_000, 200_005);
+    expect(received.shortageCount).to.equal(1);
+    expect(received.bufferBytes).to.be.within(100_000, 203_000);
     expect(modest!.closed).to.equal(false);
     // A complete message gets its response in the meantime and releases its memory.
     const whole = send(sessions[1]!);
@@ -252,11 +225,12 @@ describe('listener limits', () => {
     const [response] = (await once(whole, 'response')) as [Record<string, string>];
     expect(response[':status']).to.equal(200);
     for (const session of sessions) session.destroy();
-    while (received.usedBytes > 0) await new Promise(setImmediate);
+    while (received.bufferBytes > 0) await new Promise(setImmediate);
   });
 
   it('do not tell a call whose handler has begun that nothing was done', async () => {
-    await start({}, new ReceiveMemory(1_000_000));
+    const memory = new TestMemory(1_000_000);
+    await start({}, memory);
     const session = connectHttp2(`http://127.0.0.1:${port}`);
     const watch = (nameBytes: number): ClientHttp2Stream => {
       const { path, requestSerialize } = healthService.Watch;
@@ -266,16 +240,37 @@ describe('listener limits', () => {
         .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
         .end(frame);
     };
-    const running = watch(150_000);
+    const running = watch(700_000);
     await once(running, 'data');
-    watch(90_000);
+    memory.node.open('another client').demand(0, 310_000);
     const [trailers] = (await once(running, 'trailers')) as [Record<string, string>];
     expect(Number(trailers['grpc-status'])).to.equal(status.UNAVAILABLE);
     session.destroy();
   });
 
+  it('let a request wait, still encoded, until there is memory for its objects', async () => {
+    const memory = new TestMemory(1_000_000, undefined, 1_000_000);
+    await start({}, memory);
+    const other = memory.node.open('another client', { shares: [memory.node.requests] });
+    other.tryCharge(memory.node.requests.heap.maxBytes);
+    const session = openSession();
+    const check = (nameBytes: number): Promise<number> => {
+      const frame = Buffer.concat([
+        Buffer.alloc(5),
+        healthService.Check.requestSerialize({ service: 'x'.repeat(nameBytes) }),
+      ]);
+      frame.writeUInt32BE(frame.length - 5, 1);
+      return statusOf(request(session).end(frame));
+    };
+    const waiting = check(50_000);
+    while (memory.node.waiterCount === 0) await new Promise(setImmediate);
+    other.close();
+    expect([await waiting, await check(300_000)]).to.deep.equal([status.NOT_FOUND, status.INVALID_ARGUMENT]);
+    session.destroy();
+  });
+
   it('end a call that never half-closes, and count its message until then', async () => {
-    const received = new ReceiveMemory(1_000_000);
+    const received = new TestMemory(1_000_000);
     await start({ beginTimeoutMs: 200 }, received);
     const session = connectHttp2(`http://127.0.0.1:${port}`);
     const stream = session.request({
@@ -291,15 +286,15 @@ describe('listener limits', () => {
     message.set([0xfa, 0x01, 0xdb, 0xd4, 0x03], 5);
     // The whole message without END_STREAM, so the server cannot respond yet.
     stream.write(message);
-    while (received.usedBytes < 60_000) await new Promise(setImmediate);
+    while (received.bufferBytes < 60_000) await new Promise(setImmediate);
     const [headers] = await responded;
     expect(Number(headers['grpc-status'])).to.equal(status.DEADLINE_EXCEEDED);
-    expect(received.usedBytes).to.equal(0);
     session.destroy();
+    while (received.bufferBytes > 0) await new Promise(setImmediate);
   });
 
   it('count the decompressed size of messages @extended', async () => {
-    const received = new ReceiveMemory(1_000_000);
+    const received = new TestMemory(1_000_000);
     await start({}, received);
     const session = connectHttp2(`http://127.0.0.1:${port}`);
     const stream = session.request({
@@ -315,13 +310,13 @@ describe('listener limits', () => {
     stream.end(Buffer.concat([head, bomb]));
     const [headers] = (await once(stream, 'response')) as [Record<string, string>];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
-    expect([received.abandonedCount, received.usedBytes]).to.deep.equal([1, 0]);
+    expect([received.shortageCount, received.bufferBytes]).to.deep.equal([1, 0]);
     session.destroy();
   });
 
   it('stop decompressing all messages of a call that was ended', async () => {
     const limitBytes = 1_000_000;
-    const received = new ReceiveMemory(limitBytes);
+    const received = new TestMemory(limitBytes);
     await start({}, received);
     const counted = countInflated();
     const session = connectHttp2(`http://127.0.0.1:${port}`);
@@ -347,7 +342,7 @@ describe('listener limits', () => {
       expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
       await counted.idle();
       expect(counted.bytes()).to.be.below(limitBytes + 100_000);
-      expect(received.usedBytes).to.equal(0);
+      expect(received.bufferBytes).to.equal(0);
     } finally {
       counted.stop();
       session.destroy();

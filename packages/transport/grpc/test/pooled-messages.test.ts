@@ -7,8 +7,9 @@ import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { BufferPool } from '@tidemark/core';
 import { defaultGrpcLimits, directCallOf, GrpcListener, resetCall } from '@tidemark/grpc';
-import { ReceiveMemory } from '@tidemark/net';
+import { SMALL_MESSAGE } from '@tidemark/net';
 import { until } from '../../../../test/eventually.ts';
+import { TestMemory } from '../../net/test/test-memory.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
@@ -37,7 +38,7 @@ const areIntact = (got: readonly Buffer[]): boolean => Buffer.concat(got).equals
 
 describe('pooled gRPC messages', () => {
   let pool: BufferPool;
-  let memory: ReceiveMemory;
+  let memory: TestMemory;
   let listener: GrpcListener;
   let session: ClientHttp2Session;
   let stream: ClientHttp2Stream;
@@ -45,7 +46,7 @@ describe('pooled gRPC messages', () => {
 
   beforeEach(async () => {
     pool = new BufferPool({ poison: true });
-    memory = new ReceiveMemory(2_000_000, pool);
+    memory = new TestMemory(2_000_000, pool);
     listener = new GrpcListener(defaultGrpcLimits, undefined, memory);
     const port = await listener.listen('127.0.0.1', 0);
     const opened = new Promise<Call>((resolve) =>
@@ -84,7 +85,7 @@ describe('pooled gRPC messages', () => {
       }
       await halfClosed;
       expect(areIntact(got)).to.equal(true);
-      expect([pool.usedCount, memory.usedBytes]).to.deep.equal([0, 0]);
+      expect([pool.usedCount, memory.bufferBytes]).to.deep.equal([0, SMALL_MESSAGE.bufferBytes]);
       expect(pool.idleBytes).to.be.above(300_000);
     });
   }
@@ -99,18 +100,19 @@ describe('pooled gRPC messages', () => {
     const { requests } = directCallOf(call);
     requests.onMessage(() => requests.pause(), true);
     stream.write(Buffer.concat([3_000, 3_000, 3_000, 50_000].map((size) => framed(Buffer.alloc(size)))));
-    await until(() => memory.usedBytes > 6_000);
+    await until(() => memory.bufferBytes > 6_000);
     expect(pool.usedCount).to.equal(3);
     stream.close(constants.NGHTTP2_CANCEL);
     await once(call, 'cancelled');
-    expect([pool.usedCount, memory.usedBytes]).to.deep.equal([0, 0]);
+    await until(() => memory.bufferBytes === 0);
+    expect(pool.usedCount).to.equal(0);
   });
 
   it('releases a request that exceeds the memory limit', async () => {
     directCallOf(call).requests.onMessage(() => undefined, true);
     stream.write(framed(Buffer.alloc(3_000_000)));
     await once(call, 'cancelled');
-    expect([memory.abandonedCount, pool.usedCount, memory.usedBytes]).to.deep.equal([1, 0, 0]);
+    expect([memory.shortageCount, pool.usedCount, memory.bufferBytes]).to.deep.equal([1, 0, 0]);
   });
 
   it('reuses the frame of a response after it was written', async () => {
@@ -129,6 +131,15 @@ describe('pooled gRPC messages', () => {
     await once(stream.end(), 'readable');
     expect(Buffer.concat((await stream.toArray()) as Buffer[]).equals(allFramed())).to.equal(true);
     expect([areIntact(written), pool.usedCount]).to.deep.equal([true, 0]);
+  });
+
+  it('charges responses until they are written, and ends a call whose responses do not fit', async () => {
+    const send = (): void => directCallOf(call).sendMessage(Buffer.alloc(700_000), () => undefined);
+    send();
+    expect(memory.bufferBytes).to.be.above(700_000);
+    for (let count = 0; count < 3; count++) send();
+    expect(memory.shortageCount).to.equal(1);
+    await until(() => pool.usedCount === 0);
   });
 
   const interruptions = {

@@ -1,11 +1,9 @@
-// Limits the memory for incoming requests over all connections: incomplete messages, decompressed messages,
-// and complete ones that no handler has read yet. At the limit, the largest call is ended: first the address
-// with the most memory is determined, then its largest connection, then the largest call. Clients with
-// typical requests are therefore not affected. No call ever waits for memory, so that incomplete messages
-// cannot block each other.
+// Limits the memory for the incomplete messages of other nodes. It is separate from the accounts of clients,
+// so that client traffic cannot block Raft or replication. At the limit, the largest connection of the
+// address with the most memory is closed. No message ever waits for memory, so incomplete ones cannot block
+// each other.
 
 import { BufferPool } from '@tidemark/core';
-import { ReceiveWindows } from './receive-windows.ts';
 
 /** The memory of one call. `abandon` ends the call, which must call `end` immediately or later. */
 export interface ReceiveAllocation {
@@ -40,14 +38,9 @@ class Holder<Key> {
 const ALL = (): boolean => true;
 
 export class ReceiveMemory {
-  /**
-   * The pool of buffers in which incoming messages are assembled. The frames of gRPC responses use the same
-   * pool.
-   */
+  /** The pool of buffers in which incoming messages are assembled. */
   readonly buffers: BufferPool;
-  /** The flow control windows of gRPC connections, which share a quarter of the limit. */
-  readonly windows: ReceiveWindows;
-  #limitBytes: number;
+  readonly #limitBytes: number;
   readonly #addresses = new Holder<string>();
   readonly #connections = new Holder<object>();
   readonly #calls = new Holder<ReceiveAllocation>();
@@ -57,7 +50,6 @@ export class ReceiveMemory {
 
   constructor(limitBytes: number, buffers = new BufferPool()) {
     this.buffers = buffers;
-    this.windows = new ReceiveWindows(limitBytes / 4);
     this.#limitBytes = limitBytes;
   }
 
@@ -67,14 +59,6 @@ export class ReceiveMemory {
 
   get limitBytes(): number {
     return this.#limitBytes;
-  }
-
-  /**
-   * Changes the limit, in bytes. A lower one ends calls only when the next call grows. The flow control
-   * windows keep their size.
-   */
-  setLimit(limitBytes: number): void {
-    this.#limitBytes = limitBytes;
   }
 
   /** Number of calls that were ended at the limit. */

@@ -1,7 +1,7 @@
 // Sizes the HTTP/2 flow control windows of incoming connections. For full throughput, a sender needs a window
 // that covers one round trip's data, but a paused call may have to buffer a whole window. So only busy
-// connections get large windows, from a shared budget. This keeps well-behaved senders below the limit of
-// `ReceiveMemory`, which ends the calls of senders that exceed it.
+// connections get large windows, from a shared budget. This keeps well-behaved senders far from the
+// limit of the node's memory, at which their calls would be ended.
 
 /** The window with which HTTP/2 begins (RFC 9113, section 6.9.2). */
 export const MIN_WINDOW_BYTES = 65_535;
@@ -45,6 +45,11 @@ export class ReceiveWindows {
     this.#budgetBytes = budgetBytes;
   }
 
+  /** True if much received data waits in paused calls. */
+  get isBehind(): boolean {
+    return this.#unreadBytes > this.#budgetBytes / 2;
+  }
+
   /** Creates the window for a new connection. `announce` is called to tell the sender about each new size. */
   open(announce: (sizeBytes: number) => void): ReceiveWindow {
     const window: WindowState = {
@@ -83,7 +88,7 @@ export class ReceiveWindows {
     window.busyAtMs = nowMs;
     // If much received data is still unread, the bottleneck is this node and not the link, so a larger window
     // would not help.
-    const isBehind = window.unreadBytes > window.sizeBytes / 2 || this.#unreadBytes > this.#budgetBytes / 2;
+    const isBehind = window.unreadBytes > window.sizeBytes / 2 || this.isBehind;
     if (isBehind || window.isClosed || window.sizeBytes === MAX_WINDOW_BYTES) return;
     if (this.#makeRoom(window.sizeBytes, nowMs)) this.#resize(window, 2 * window.sizeBytes);
   }

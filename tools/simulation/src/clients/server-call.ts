@@ -53,7 +53,6 @@ export class ServerCall extends EventEmitter {
       },
       onHalfClose: (listener) => void this.on('end', listener),
       onArriving: () => undefined,
-      setWaiting: () => undefined,
       takeTurn: (start) => start(),
       pause: () => {
         this.#isPaused = true;

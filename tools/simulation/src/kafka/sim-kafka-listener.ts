@@ -4,7 +4,6 @@ import { WorkScheduler } from '@tidemark/async';
 import { createLogger, type RequestMetrics, RequestServer, Tracing } from '@tidemark/broker';
 import { HealthRegistry } from '@tidemark/grpc';
 import { type ByteStream, FetchSessionCache, KafkaServer } from '@tidemark/kafka';
-import { ReceiveMemory } from '@tidemark/net';
 import type { ClientFacingServer } from '@tidemark/node';
 import type { ReportViolation } from '../cluster/checkers/violations.ts';
 import { kafkaListenerAt, type ServingBroker } from '../cluster/nodes/simulated-node.ts';
@@ -33,7 +32,7 @@ export class SimKafkaListener implements ClientFacingServer {
     this.#requests = new RequestServer(node, { config, clock, scheduler, tracing, log, metrics, onFatal });
     const options = {
       limits,
-      received: new ReceiveMemory(4 * limits.maxRequestBytes, env.buffers),
+      received: { buffers: env.buffers },
       fetchSessions: new FetchSessionCache(FETCH_SESSIONS, undefined, () => 1 + prng.below(2 ** 30)),
     };
     // Simulated clients send only valid requests.

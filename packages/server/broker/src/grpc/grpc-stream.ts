@@ -20,7 +20,7 @@ import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
 import { serveStream } from './serve-stream.ts';
-import { errorToGrpcStatus } from './unary-call.ts';
+import { errorToGrpcStatus, paidAccountOf } from './unary-call.ts';
 
 type Duplex = ServerDuplexStream<unknown, unknown>;
 type SingleRequestCall = ServerWritableStream<unknown, unknown>;
@@ -56,7 +56,10 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
     this.#context = context;
     this.#call = call;
     this.caller = callerOf(call) ?? ANONYMOUS_CALLER;
-    this.memory = context.memory.open(ownerOf(this.caller), { end: () => this.reset() });
+    // The handler has an account of its own, because unsent responses stay charged after it has closed.
+    this.memory =
+      paidAccountOf(call, this.caller)?.open() ??
+      context.memory.open(ownerOf(this.caller), { end: () => this.reset() });
     this.traceParent = traceParentOf(call.metadata);
     this.#direct = directCallOf(call);
     this.#requests = hasRequestStream(call) ? this.#direct.requests : undefined;
@@ -75,14 +78,15 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
     return this.#unwrittenCount > 0;
   }
 
-  onMessage(listener: (message: Received) => void): void {
+  onMessage(listener: (message: Received) => unknown): void {
     const call = this.#call;
-    const receive = (message?: unknown): void => {
+    const receive = (message?: unknown): unknown => {
       try {
         if (message instanceof UndecodableRequest) throw message.error;
-        listener((message ?? takeRequest(call as SingleRequestCall)) as Received);
+        return listener((message ?? takeRequest(call as SingleRequestCall)) as Received);
       } catch (thrown) {
         this.fail(thrown);
+        return undefined;
       }
     };
     if (this.#requests === undefined) receive();

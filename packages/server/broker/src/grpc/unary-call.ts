@@ -8,11 +8,13 @@ import {
   ownerOf,
   runRequest,
   type ApiCall,
+  type Caller,
   type OnDenied,
   type RequestDefinition,
 } from '@tidemark/api';
+import type { MemoryAccount } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
-import { errorStatus, grpcStatus, resetCall, takeRequest } from '@tidemark/grpc';
+import { directCallOf, errorStatus, grpcStatus, resetCall, takeRequest } from '@tidemark/grpc';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
@@ -35,6 +37,16 @@ export function errorToGrpcStatus(
   return errorStatus(new TidemarkError('UNKNOWN_SERVER_ERROR', details));
 }
 
+/**
+ * Returns the account that the transport has opened for a call, after moving it to the caller. The simulated
+ * transport opens none.
+ */
+export function paidAccountOf(call: object, caller: Caller): MemoryAccount | undefined {
+  const { memory } = directCallOf(call);
+  memory?.assignTo(ownerOf(caller));
+  return memory;
+}
+
 class UnaryCall implements ApiCall {
   readonly #call: ServerUnaryCall<unknown, unknown>;
   readonly caller;
@@ -46,8 +58,9 @@ class UnaryCall implements ApiCall {
     this.deadlineMs = leftMs === Infinity ? undefined : clock.monotonicMs() + leftMs;
     this.#call = call;
     this.caller = callerOf(call) ?? ANONYMOUS_CALLER;
-    this.memory = memory.open(ownerOf(this.caller), { end: () => this.reset() });
-    this.onEnd(() => this.memory.close());
+    const paid = paidAccountOf(call, this.caller);
+    this.memory = paid ?? memory.open(ownerOf(this.caller), { end: () => this.reset() });
+    if (paid === undefined) this.onEnd(() => this.memory.close());
   }
 
   get traceParent(): string | undefined {

@@ -5,8 +5,8 @@
 import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import type { Logger } from 'pino';
-import { isUrgent, STREAM_BYTES, STREAM_MEMORY_SHARES } from '@tidemark/api';
-import type { WorkScheduler } from '@tidemark/async';
+import { isUrgent } from '@tidemark/api';
+import type { NodeMemory, WorkScheduler } from '@tidemark/async';
 import {
   advertisedListeners,
   brokerAdvertisedListeners,
@@ -18,19 +18,14 @@ import {
   listenerConfig,
 } from '@tidemark/config';
 import { BufferPool, type Clock } from '@tidemark/core';
-import {
-  defaultGrpcLimits,
-  GrpcListener,
-  OpenCalls,
-  type GrpcLimits,
-  type ServiceRegistration,
-} from '@tidemark/grpc';
+import { defaultGrpcLimits, GrpcListener, type GrpcLimits, type ServiceRegistration } from '@tidemark/grpc';
 import { FetchSessionCache, KafkaListener, type KafkaService } from '@tidemark/kafka';
 import {
   type ConnectionAcceptorOptions,
   type ConnectionLimits,
   type ConnectionThrottle,
   normalizeIpAddress,
+  ListenerMemory,
   ReceiveMemory,
   type ListenerTls,
   type PeerConnection,
@@ -49,12 +44,6 @@ import { SocketListener } from './socket-listener.ts';
 
 const NOT_ACCEPTED = 'a connection could not be accepted; check the limits for open files and memory';
 
-/**
- * In addition to the streams of the public API, one open gRPC call is allowed per this many bytes of heap.
- * Half of them are allowed even if the heap is too full for more streams. They take up to 5 % of it.
- */
-const HEAP_BYTES_PER_CALL = 128 * 1024;
-
 /** Connection limits of the web console. One browser opens up to six connections. */
 const MAX_CONSOLE_CONNECTIONS = { total: 512, perIp: 128 };
 
@@ -72,6 +61,7 @@ export interface ListenersOptions {
   readonly config: BrokerConfig;
   readonly clock: Clock;
   readonly scheduler: WorkScheduler;
+  readonly memory: NodeMemory;
   readonly log: Logger;
   readonly http: Omit<HttpListenerOptions, 'onNotAccepted'>;
   readonly metrics: SecurityMetrics;
@@ -81,9 +71,10 @@ export interface ListenersOptions {
  * Memory for requests that are being received. CLIENT includes the Kafka protocol. Peers have a separate
  * budget, so that client traffic cannot block traffic between nodes.
  */
-export type ListenerMemoryPools = Readonly<
-  Record<'CLIENT' | 'PEER', ReceiveMemory> & { openCalls: OpenCalls }
->;
+export interface ListenerMemoryPools {
+  readonly CLIENT: ListenerMemory;
+  readonly PEER: ReceiveMemory;
+}
 
 /** Returns the connection on which a call arrived; see `GrpcListener.connectionOf`. */
 export type ConnectionLookup = (peer: string) => PeerConnection | undefined;
@@ -110,27 +101,14 @@ function clientLimits(config: BrokerConfig): GrpcLimits {
   };
 }
 
-/**
- * Returns the limit for open gRPC calls of clients. It exceeds the number of public streams that
- * `record.streams.max.bytes` and the free heap allow, so that streams hit their own limit first. Their
- * clients then get an error status instead of losing the connection.
- */
-function createOpenCalls(config: BrokerConfig): OpenCalls {
-  const publicStreams =
-    (config.get('record.streams.max.bytes') * STREAM_MEMORY_SHARES.streams) / STREAM_BYTES;
-  const otherCalls = Math.floor(oldSpaceLimitBytes() / HEAP_BYTES_PER_CALL);
-  return new OpenCalls(Math.floor(otherCalls / 2), Math.floor(publicStreams) + otherCalls);
-}
-
 /** The memory for PEER listeners holds at least one message of the maximum size. */
-export function createListenerMemoryPools(config: BrokerConfig): ListenerMemoryPools {
+export function createListenerMemoryPools(config: BrokerConfig, memory: NodeMemory): ListenerMemoryPools {
   const limitBytes = config.get('queued.max.request.bytes');
   const peerBytes = Math.max(limitBytes, largestPeerMessageBytes(config));
   const buffers = new BufferPool();
   return {
-    CLIENT: new ReceiveMemory(limitBytes, buffers),
+    CLIENT: new ListenerMemory(memory, buffers),
     PEER: new ReceiveMemory(peerBytes, buffers),
-    openCalls: createOpenCalls(config),
   };
 }
 
@@ -181,7 +159,7 @@ export class Listeners {
   static async bind(options: ListenersOptions): Promise<Listeners> {
     const { config } = options;
     const bound: Bound[] = [];
-    const received = createListenerMemoryPools(config);
+    const received = createListenerMemoryPools(config, options.memory);
     const fetchSessions = new FetchSessionCache(config.get('max.incremental.fetch.session.cache.slots'));
     try {
       for (const listener of brokerListeners(config)) {
@@ -400,7 +378,7 @@ function protocolOf(
   }
   return {
     grpc: new GrpcListener(
-      { ...limits, openCalls: received.openCalls, scheduling: { scheduler, isUrgent } },
+      { ...limits, scheduling: { scheduler, isUrgent } },
       accepting.tls,
       received.CLIENT,
       accepting.onNotAccepted,

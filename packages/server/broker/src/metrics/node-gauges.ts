@@ -5,6 +5,7 @@ import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { ListenerMemoryPools } from '../listeners/listeners.ts';
 import type { Readiness } from '../listeners/readiness.ts';
 import { NodeClock } from '../process/node-clock.ts';
+import { addClientMemoryGauges } from './client-memory-gauges.ts';
 import { addDiskGauges } from './disk-gauges.ts';
 import { singleSample, type AddGauge } from './gauge.ts';
 import { followerLag } from './partition-metrics.ts';
@@ -47,29 +48,18 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
     context.clock instanceof NodeClock ? singleSample(context.clock.timerCount) : [],
   );
   add(
-    'tidemark_request_bytes_arriving',
-    'Size of requests that are still being received. The limit is queued.max.request.bytes for clients and for nodes.',
-    ['of'],
-    () => [
-      { labels: { of: 'clients' }, value: received.CLIENT.usedBytes },
-      { labels: { of: 'nodes' }, value: received.PEER.usedBytes },
-    ],
-  );
-  add(
-    'tidemark_requests_abandoned',
-    'Number of calls ended since the start because the requests being received exceeded queued.max.request.bytes.',
-    ['of'],
-    () => [
-      { labels: { of: 'clients' }, value: received.CLIENT.abandonedCount },
-      { labels: { of: 'nodes' }, value: received.PEER.abandonedCount },
-    ],
-  );
-  add(
-    'tidemark_connections_abandoned',
-    'Number of connections closed since the start because clients had more open gRPC calls than the heap allows.',
+    'tidemark_peer_bytes_arriving',
+    'Size of the messages from other nodes that are still being received.',
     [],
-    () => [{ labels: {}, value: received.openCalls.abandonedCount }],
+    () => singleSample(received.PEER.usedBytes),
   );
+  add(
+    'tidemark_peer_connections_abandoned',
+    'Number of connections from other nodes closed since the start because their incomplete messages exceeded the memory for them.',
+    [],
+    () => singleSample(received.PEER.abandonedCount),
+  );
+  addClientMemoryGauges(add, context);
   addStreamMemoryGauges(add, context.streamMemory);
   addDiskGauges(add, disk, folder);
   if (context.replicas !== undefined) addReplicaGauges(add, context.replicas, context);

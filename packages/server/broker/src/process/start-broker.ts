@@ -5,7 +5,6 @@
 import { join, resolve } from 'node:path';
 import type { Tracer } from '@opentelemetry/api';
 import type { Logger } from 'pino';
-import { STREAM_BYTES } from '@tidemark/api';
 import { WorkScheduler } from '@tidemark/async';
 import { nodeCodecs } from '@tidemark/compression';
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
@@ -35,7 +34,7 @@ import { RequestMetrics } from '../metrics/request-metrics.ts';
 import { StorageMetrics } from '../metrics/storage-metrics.ts';
 import { PeerCalls } from '../network/peer-calls.ts';
 import { openPeerNetwork, peerIdentifier } from '../network/peer-network.ts';
-import { RequestServer } from '../request-server.ts';
+import { clientMemory, RequestServer } from '../request-server.ts';
 import { checkPeerCertificate } from '../security/peer-certificate-check.ts';
 import { openTokenVerifier } from '../security/token-verifier.ts';
 import { registeredTracer, Tracing } from '../tracing.ts';
@@ -144,6 +143,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     config,
     clock,
     scheduler,
+    memory: clientMemory(config, clock),
     log,
     metrics: requests.security,
     http: httpOptions(readiness, log, () => page),
@@ -191,6 +191,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       config,
       clock,
       scheduler,
+      memory: listeners.received.CLIENT.node,
       tracing,
       log,
       metrics: requests,
@@ -218,7 +219,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     await serveConsole(server, listeners);
     const lifecycle = node.broker?.lifecycle;
     const serving = new ReadinessMonitor({ ...node, clock, config, readiness, lifecycle });
-    const stopHeapWatch = limitCallsToFreeHeap(server, listeners);
+    const stopHeapWatch = limitCallsToFreeHeap(server);
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {
@@ -317,9 +318,8 @@ function followConnectionLimits(
 }
 
 /** Keeps streams and other gRPC calls from filling the heap. Returns the function that ends the watch. */
-function limitCallsToFreeHeap({ context }: RequestServer, { received }: Listeners): () => void {
+function limitCallsToFreeHeap({ context }: RequestServer): () => void {
   return watchFreeHeap((bytes) => {
     context.streamMemory.limitGrowth(bytes);
-    received.openCalls.limitGrowth(bytes / STREAM_BYTES, () => context.publicCalls.streamCount);
   });
 }

@@ -55,7 +55,7 @@ function interceptHandler(
 
 /**
  * Holds a call until its authentication has been decided. Because the client is not authenticated yet, the
- * request keeps counting against the listener's receive memory, and is dropped as soon as the call is
+ * request stays encoded, and is dropped as soon as the call is
  * cancelled.
  */
 function proceedLater(
@@ -69,12 +69,10 @@ function proceedLater(
     waiting.request = undefined;
   };
   waiting.once('cancelled', dropRequest);
-  requests.setWaiting(true);
   // Thousands of calls can wait for the same password, and must not start together.
   void decision.then((error) =>
     requests.takeTurn(() => {
       waiting.off('cancelled', dropRequest);
-      requests.setWaiting(false);
       if (!waiting.cancelled) proceed(error);
     }),
   );

@@ -14,16 +14,38 @@ import {
   type Caller,
   type OnDenied,
 } from '@tidemark/api';
-import { MAX_QUEUE_MS, MAX_URGENT_BYTES, type MemoryAccount, type Priority } from '@tidemark/async';
+import {
+  MAX_QUEUE_MS,
+  MAX_URGENT_BYTES,
+  MemoryMeter,
+  type MemoryAccount,
+  type Priority,
+} from '@tidemark/async';
 import { ProtocolError, WireReader, skipTaggedFields, WireWriter } from '@tidemark/codec';
-import { MessageProgress, releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
+import {
+  MessageProgress,
+  occupiedBytesOf,
+  releaseBytes,
+  TidemarkError,
+  unpoolBytes,
+  writeInt32,
+} from '@tidemark/core';
 import {
   errorDetail,
   MalformedRequest,
   errorDetailFromThrown,
   type ResponseError as ErrorDetail,
 } from '@tidemark/messages';
-import { entryLimits, LENGTH_PREFIX_BYTES, type ReceiveAllocation, type ReceiveMemory } from '@tidemark/net';
+import {
+  CHUNK_HEAP_BYTES,
+  entryLimits,
+  LENGTH_PREFIX_BYTES,
+  openRequestAccount,
+  RESERVED_PARTS,
+  reservedForRequests,
+  SMALL_MESSAGE,
+  type ListenerMemory,
+} from '@tidemark/net';
 import { apiVersions } from '../requests/api-versions.ts';
 import { fetch } from '../requests/fetch.ts';
 import { metadata } from '../requests/metadata.ts';
@@ -36,7 +58,6 @@ import {
   responseHeaderVersion,
 } from '../wire/header.ts';
 import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
-import { decodedBytes } from './decoded-bytes.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { FrameDecoder } from './frame-decoder.ts';
 import type { Handler, KafkaCall } from './handler.ts';
@@ -52,11 +73,10 @@ const PRODUCE = produce.key;
 const API_VERSIONS = apiVersions.key;
 /** Frequent requests that are pointless when the client has disconnected. */
 const ONLY_READ: ReadonlySet<number> = new Set([apiVersions.key, fetch.key, metadata.key]);
-/**
- * The decoded form of requests up to this size does not count against the receive memory.
- * Record batches always stay encoded.
- */
-const USUAL_REQUEST_BYTES = 64 * 1024;
+/** The heap of a socket and of this object, with its stream for Produce requests. */
+const CONNECTION_BYTES = 8 * 1024;
+/** The heap of an array element of a request: as decoded, as translated for `api`, and in the response. */
+const ELEMENT_BYTES = 512;
 /**
  * Size of the pooled buffer for a response, which fits most responses apart from their large batches. Produce
  * responses do not use this buffer, because many of them can be waiting for a client to read them.
@@ -76,8 +96,8 @@ export interface ConnectionOptions {
   readonly maxRequestBytes: number;
   /** See `entryLimits`. */
   readonly heapBytes: number;
-  /** Memory for requests that are being received, shared by all connections. */
-  readonly received: ReceiveMemory;
+  /** Shared by all connections. */
+  readonly received: Pick<ListenerMemory, 'buffers'>;
   /** Shared by all connections. */
   readonly fetchSessions: FetchSessionCache;
   /** Shared by all connections. */
@@ -109,11 +129,10 @@ interface Slot {
 
 type ProduceMessage = RequestOf<typeof produce>;
 
-export class Connection implements ReceiveAllocation {
-  readonly address: string;
-  /** A connection receives one request at a time. */
-  readonly connection = this;
+export class Connection {
   readonly memory: MemoryAccount;
+  readonly #received: MemoryMeter;
+  readonly #unsent: MemoryMeter;
   readonly #options: ConnectionOptions;
   readonly #stream: ByteStream;
   readonly #frames: FrameDecoder;
@@ -136,8 +155,10 @@ export class Connection implements ReceiveAllocation {
   #isPaused = false;
   #isDraining = false;
   #isClosed = false;
-  /** Memory of the decoded request that is being handled. */
-  #decodedBytes = 0;
+  /** The memory of the message that waits for the memory to be decoded, or 0. */
+  #waitingBytes = 0;
+  #unsentCount = 0;
+  #unsentBytes = 0;
   /** Time of the connection's latest activity, on the monotonic clock. */
   #activeAtMs: number;
 
@@ -145,8 +166,9 @@ export class Connection implements ReceiveAllocation {
     this.#options = options;
     this.#stream = options.stream;
     this.#caller = options.caller;
-    this.address = options.caller.host;
-    this.memory = options.context.memory.open(ownerOf(options.caller), { end: () => this.abandon() });
+    this.memory = options.context.memory.open(ownerOf(options.caller), { end: (error) => this.fail(error) });
+    this.#received = new MemoryMeter(this.memory, SMALL_MESSAGE);
+    this.#unsent = new MemoryMeter(this.memory, SMALL_MESSAGE);
     this.#frames = new FrameDecoder(options.maxRequestBytes, options.received.buffers);
     this.#activeAtMs = options.context.clock.monotonicMs();
     const progress = new MessageProgress();
@@ -193,18 +215,16 @@ export class Connection implements ReceiveAllocation {
   /** Closes the connection without handling the rest of what has been received. */
   destroy(): void {
     this.#frames.clear();
+    this.#received.set(0, 0);
     this.#stream.destroy();
   }
 
-  /**
-   * Called by `ReceiveMemory` when the memory for requests is full and this connection uses the most. Closes
-   * the connection.
-   */
-  abandon(): void {
-    this.#options.onMalformed(
-      'the node has no memory for more incoming requests, and this client uses the most',
-    );
-    this.destroy();
+  /** Charges the fixed price of a new connection, and closes it if the node has no memory for it. */
+  payPrice(): void {
+    const heapBytes = CONNECTION_BYTES + 2 * SMALL_MESSAGE.heapBytes;
+    const bufferBytes = 2 * SMALL_MESSAGE.bufferBytes;
+    if (!this.memory.demand(heapBytes, bufferBytes, RESERVED_PARTS.connection))
+      this.fail(this.memory.refusal(heapBytes, bufferBytes));
   }
 
   pause(): void {
@@ -230,7 +250,14 @@ export class Connection implements ReceiveAllocation {
   }
 
   get #mustWait(): boolean {
-    return this.#isClosed || this.#isPaused || this.#isBusy || this.#isQueued || this.#isDraining;
+    return (
+      this.#isClosed ||
+      this.#isPaused ||
+      this.#isBusy ||
+      this.#isQueued ||
+      this.#waitingBytes > 0 ||
+      this.#isDraining
+    );
   }
 
   /**
@@ -285,13 +312,12 @@ export class Connection implements ReceiveAllocation {
     return bytes <= MAX_URGENT_BYTES && isUrgent(name) ? 'urgent' : 'new';
   }
 
-  /**
-   * Reports this connection's memory use to `ReceiveMemory`: the buffered input and the decoded request that
-   * is being handled.
-   */
+  /** Charges the received data, and closes the connection if there is no memory for it. */
   #hold(): void {
-    const bytes = this.#isClosed ? 0 : this.#frames.heldBytes + this.#decodedBytes;
-    this.#options.received.hold(this, bytes);
+    const bytes = this.#frames.heldBytes + this.#waitingBytes;
+    const heapBytes = this.#frames.chunkCount * CHUNK_HEAP_BYTES;
+    if (!this.#received.set(heapBytes, bytes, reservedForRequests(bytes)) && !this.memory.isClosed)
+      this.fail(this.memory.refusal(heapBytes, bytes));
   }
 
   #takeNext(): void {
@@ -303,7 +329,8 @@ export class Connection implements ReceiveAllocation {
     }
   }
 
-  #onMessage(message: Buffer): void {
+  /** `paid` is the account for the objects of a message that has waited for it. */
+  #onMessage(message: Buffer, paid?: MemoryAccount): void {
     this.#activeAtMs = this.#options.context.clock.monotonicMs();
     const { sasl } = this.#options;
     if (sasl?.expectsBareMessage === true) {
@@ -339,18 +366,54 @@ export class Connection implements ReceiveAllocation {
     const request = handler.api.request.read(reader, header.apiVersion);
     const { disk } = this.#options.context;
     const action = disk?.isWithdrawn === true ? actionWhileWithdrawn(header.apiKey) : 'serve';
+    if (action !== 'serve') paid?.close();
     if (action === 'close') this.destroy();
     else if (action === 'not-coordinator') {
       const rejected = handler.errorResponse(request, WITHDRAWN, header.apiVersion);
       this.#sendResponse(this.#busySlot(), handler, header, rejected);
     } else if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
     else {
-      // Byte fields are views of the message, and handlers may keep them, so the buffer must not return to
-      // the pool. A Fetch request has no byte fields.
-      if (header.apiKey !== fetch.key) unpoolBytes(message);
-      this.#decodedBytes = decodedBytes(Math.max(0, message.length - USUAL_REQUEST_BYTES), reader);
-      void this.#handle(header, handler, request);
+      const { count, stringBytes } = reader.decoded;
+      const heapBytes = Math.ceil(ELEMENT_BYTES * count) + 2 * stringBytes;
+      const decoded = paid ?? openRequestAccount(this.memory, heapBytes);
+      if (paid !== undefined || decoded === undefined || decoded.tryCharge(heapBytes))
+        void this.#handle(header, handler, request, this.#keep(header, message), decoded);
+      else this.#awaitMemory(message, decoded, heapBytes);
     }
+  }
+
+  /**
+   * Byte fields are views of the message, and handlers may keep them, so the buffer must not return to the
+   * pool. A Fetch request has no byte fields. Returns the memory that is kept.
+   */
+  #keep({ apiKey }: Header, message: Buffer): number {
+    if (apiKey === fetch.key) return 0;
+    const bytes = occupiedBytesOf(message);
+    unpoolBytes(message);
+    return bytes;
+  }
+
+  /**
+   * Kafka's format reveals the number of entries only while it is decoded. So the objects are dropped, and
+   * the message is decoded again when they have been charged.
+   */
+  #awaitMemory(message: Buffer, decoded: MemoryAccount, heapBytes: number): void {
+    if (this.#isClosed) throw decoded.refusal(heapBytes);
+    this.#waitingBytes = occupiedBytesOf(message);
+    unpoolBytes(message);
+    const decodeAgain = (): void => {
+      this.#waitingBytes = 0;
+      try {
+        if (!this.#isClosed) this.#onMessage(message, decoded);
+      } catch (thrown) {
+        this.fail(thrown);
+      }
+      this.#proceed();
+    };
+    void decoded.wait(heapBytes).then((isGranted) => {
+      if (isGranted) this.#options.context.scheduler.enqueue(flowOf(this.caller), 'new', decodeAgain);
+      else this.destroy();
+    });
   }
 
   #produce(header: Header, handler: Handler, request: ProduceMessage): void {
@@ -374,7 +437,6 @@ export class Connection implements ReceiveAllocation {
       // The request may have completed the authentication.
       this.#identify();
       this.#isBusy = false;
-      this.#decodedBytes = 0;
       this.#activeAtMs = this.#options.context.clock.monotonicMs();
       if (this.#options.sasl?.isRejected === true) this.#stream.end();
       else if (this.#frames.heldBytes === 0) this.#proceed();
@@ -402,7 +464,13 @@ export class Connection implements ReceiveAllocation {
     }
   }
 
-  async #handle(header: Header, handler: Handler, request: unknown): Promise<void> {
+  async #handle(
+    header: Header,
+    handler: Handler,
+    request: unknown,
+    keptBytes: number,
+    decoded: MemoryAccount | undefined,
+  ): Promise<void> {
     const call = new RequestCall(this, header.correlationId);
     this.#handled = call;
     this.#endListeners.add(call.end);
@@ -410,7 +478,13 @@ export class Connection implements ReceiveAllocation {
       this.#endListeners.delete(call.end);
       call.end();
     });
+    // The request stays in memory until its handler has settled, even if the connection ends first.
+    call.memory.hold();
+    decoded?.hold();
+    decoded?.close();
     try {
+      if (keptBytes > SMALL_MESSAGE.bufferBytes && !call.memory.demand(0, keptBytes))
+        throw call.memory.refusal(0, keptBytes);
       let response: unknown;
       try {
         response = await handler.handle(this.#kafkaCall(header, call), request);
@@ -429,6 +503,9 @@ export class Connection implements ReceiveAllocation {
       );
     } catch (thrown) {
       this.fail(thrown);
+    } finally {
+      decoded?.unhold();
+      call.memory.unhold();
     }
   }
 
@@ -464,13 +541,28 @@ export class Connection implements ReceiveAllocation {
     const writer = frameWriter(buffer);
     responseHeader.write(writer, responseHeaderVersion(api, apiVersion), { correlationId });
     api.response.write(writer, apiVersion, throttled(response, this.#overloadMs));
-    this.#respond(slot, writer);
+    this.#respond(slot, writer, buffer?.length);
   }
 
-  #respond(slot: Slot, writer: WireWriter): void {
+  /** `bufferBytes` is the size of the pooled buffer with which the writer has begun. */
+  #respond(slot: Slot, writer: WireWriter, bufferBytes = 0): void {
+    const bytes = bufferBytes + writer.length;
+    const { taken } = slot;
+    if (!this.#chargeUnsent(1, bytes)) {
+      if (!this.memory.isClosed) this.fail(this.memory.refusal(CHUNK_HEAP_BYTES, bytes));
+      return;
+    }
+    slot.taken = () => {
+      this.#chargeUnsent(-1, -bytes);
+      taken?.();
+    };
     slot.parts = writer.finish();
     writeInt32(slot.parts[0]!, 0, writer.length - LENGTH_PREFIX_BYTES);
     this.#send();
+  }
+
+  #chargeUnsent(count: number, bytes: number): boolean {
+    return this.#unsent.set((this.#unsentCount += count) * CHUNK_HEAP_BYTES, (this.#unsentBytes += bytes));
   }
 
   /** Sends the responses whose predecessors have been sent. */
@@ -500,7 +592,7 @@ export class Connection implements ReceiveAllocation {
   #finish(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    if (this.#isDraining) this.#end();
+    if (this.#isDraining || this.#waitingBytes > 0) this.#end();
     else this.#takeRest();
   }
 
@@ -532,7 +624,6 @@ export class Connection implements ReceiveAllocation {
 
   #end(): void {
     this.#frames.clear();
-    this.#hold();
     this.#producer?.close();
     const { context, fetchSessions, shareSessions } = this.#options;
     fetchSessions.closed(this.memory);

@@ -4,12 +4,6 @@ import { ProtocolError } from '@tidemark/codec';
 import { BufferPool, occupiedBytesOf, releaseBytes } from '@tidemark/core';
 import { FrameAssembler, LengthPrefix } from '@tidemark/net';
 
-/**
- * Estimated memory of a chunk besides its bytes. Counts for clients that send a large message in tiny
- * packets.
- */
-const CHUNK_OVERHEAD_BYTES = 256;
-
 /** The maximum length of a message, and the setting that it comes from. */
 export interface FrameLimit {
   readonly bytes: number;
@@ -71,9 +65,12 @@ export class FrameDecoder {
    * not count.
    */
   get heldBytes(): number {
-    return (
-      (this.#message?.occupiedBytes ?? 0) + this.#backlogBytes + CHUNK_OVERHEAD_BYTES * this.#backlog.length
-    );
+    return (this.#message?.occupiedBytes ?? 0) + this.#backlogBytes;
+  }
+
+  /** The number of chunks in the backlog. Each takes heap, however small it is. */
+  get chunkCount(): number {
+    return this.#backlog.length;
   }
 
   /**

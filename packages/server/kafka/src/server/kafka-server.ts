@@ -3,7 +3,7 @@
 
 import type { BrokerContext, OnDenied } from '@tidemark/api';
 import type { Timer } from '@tidemark/core';
-import { type PeerConnection, normalizeIpAddress, type ReceiveMemory } from '@tidemark/net';
+import { type PeerConnection, normalizeIpAddress, type ListenerMemory } from '@tidemark/net';
 import { handlers } from '../requests/index.ts';
 import type { ByteStream } from './byte-stream.ts';
 import { Connection } from './connection.ts';
@@ -25,8 +25,8 @@ export interface RequestLimits {
 
 export interface KafkaServerOptions {
   readonly limits: RequestLimits;
-  /** Memory for requests that are being received, shared with other listeners. */
-  readonly received: ReceiveMemory;
+  /** Shared with other listeners. Its accounts must be those of the context. */
+  readonly received: Pick<ListenerMemory, 'buffers'>;
   /** Shared with other listeners, because their clients read the same partitions. */
   readonly fetchSessions: FetchSessionCache;
 }
@@ -114,6 +114,7 @@ export class KafkaServer {
       this.#connections.delete(connection);
       context.connections.remove(client);
     });
+    connection.payPrice();
   }
 
   /** Stops the server's timer. Connections stay open. */

@@ -2,6 +2,7 @@
 
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { ServerInterceptingCall, ServerInterceptor } from '@grpc/grpc-js';
+import type { MemoryAccount } from '@tidemark/async';
 import { invariant } from '@tidemark/core';
 
 export type CallStatus = Parameters<ServerInterceptingCall['sendStatus']>[0];
@@ -17,20 +18,15 @@ export interface BaseCallListener {
 export interface RequestSource {
   /**
    * Starts reading. With `borrows`, the bytes of a message are pooled, and only valid until the listener
-   * returns. It must not throw.
+   * returns. It must not throw. If it returns a promise, the message stays charged until that has settled.
    */
-  onMessage(listener: (message: unknown) => void, borrows: boolean): void;
+  onMessage(listener: (message: unknown) => unknown, borrows: boolean): void;
   onHalfClose(listener: () => void): void;
   /** Calls the listener repeatedly while a large message arrives. */
   onArriving(listener: () => void): void;
   /** Both are idempotent. A paused call reads nothing from its client. */
   pause(): void;
   resume(): void;
-  /**
-   * Marks a call with a single request as waiting for its handler. While it waits, the whole request counts
-   * against the listener's memory, which can end the call if that memory is full.
-   */
-  setWaiting(isWaiting: boolean): void;
   /** Calls `start` when the node's scheduler gives the call another turn. */
   takeTurn(start: () => void): void;
 }
@@ -44,6 +40,10 @@ export interface RequestSource {
 export interface DirectCall {
   /** Set by `CallServer`. */
   requests: RequestSource;
+  /**
+   * Set by `CallServer`, which has charged the call and its request, and closes the account with the stream.
+   */
+  memory?: MemoryAccount;
   /**
    * Serializes and sends the message immediately. `written` is called when the HTTP/2 write has completed, in
    * the order of the messages. It is not called if the write fails.

@@ -4,7 +4,7 @@
 // Contract: a refused call gets RESOURCE_EXHAUSTED with a retry pushback, and no handler has seen it. The
 // time that a call waits here counts against its deadline.
 
-import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import {
   ConcurrencyLimits,
@@ -19,7 +19,7 @@ import { CLIENT_ID_HEADER } from '../client/index.ts';
 import { nodeClock } from '../client/node-clock.ts';
 import type { CallStatus } from '../grpc-internals/server-call.ts';
 import { isPublicPath } from '../service-codecs.ts';
-import { errorStatus } from './grpc-status.ts';
+import { errorStatus, trailersOnly } from './grpc-status.ts';
 import type { HeldConnections } from './held-connections.ts';
 
 export interface CallScheduling {
@@ -55,15 +55,7 @@ const OVERLOADED =
 const REFUSALS = PUSHBACKS_MS.map((pushbackMs) => {
   const status = errorStatus(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', OVERLOADED));
   status.metadata.set('grpc-retry-pushback-ms', `${pushbackMs}`);
-  const headers: OutgoingHttpHeaders = {
-    ':status': 200,
-    'content-type': 'application/grpc+proto',
-    'grpc-status': status.code,
-    'grpc-message': encodeURI(status.details),
-  };
-  for (const [name, values] of Object.entries(status.metadata.toHttp2Headers()))
-    headers[name] = String(values);
-  return { status, headers };
+  return { status, headers: trailersOnly(status) };
 });
 const END_STREAM = { endStream: true, sendDate: false };
 const ignore = (): void => undefined;
@@ -173,7 +165,7 @@ export class CallGate {
     // A stream that the client resets emits an error, which needs a listener.
     stream.on('error', ignore);
     const refuse = (): void => {
-      if (stream.closed || stream.destroyed) return;
+      if (stream.closed || stream.destroyed || stream.headersSent) return;
       this.#held.onRefused(stream.session!);
       stream.respond(this.nextRefusal().headers, END_STREAM);
     };

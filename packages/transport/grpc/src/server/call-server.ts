@@ -13,14 +13,15 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { WorkScheduler } from '@tidemark/async';
-import type { PeerConnection, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
+import type { ListenerMemory, PeerConnection, ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { baseCallOf, peerName } from '../grpc-internals/server-call.ts';
 import { onServerSession, takeOverStreams } from '../grpc-internals/server-sessions.ts';
 import { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
+import { ConnectionMemory, type CallMemory } from './connection-memory.ts';
+import type { PricedMethod } from './decode-limits.ts';
 import { HeldConnections } from './held-connections.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
-import type { OpenCalls } from './open-calls.ts';
 import { poolResponses } from './pooled-responses.ts';
 import { requestReaders } from './request-reader.ts';
 import { openSessionWindow } from './session-window.ts';
@@ -43,10 +44,6 @@ export interface CallLimits extends KeepaliveLimits {
   readonly maxStreamsPerConnection: number;
   /** Maximum memory of one HTTP/2 session in MB, as measured by Node. Above it, new streams are rejected. */
   readonly maxSessionMemoryMb: number;
-  /**
-   * Counts the open calls of all connections, and can be shared by servers. Without it, they have no limit.
-   */
-  readonly openCalls?: OpenCalls;
   /** Without it, the server has a scheduler of its own, and no call is urgent. */
   readonly scheduling?: CallScheduling;
 }
@@ -65,18 +62,26 @@ export class CallServer {
   readonly #connections = new Map<string, PeerConnection>();
 
   /** Belongs to the call that grpc-js is building. */
-  #turns: CallTurns | undefined;
+  #building: { readonly turns: CallTurns; readonly memory: CallMemory } | undefined;
 
-  /** `received` is the memory for incoming requests, which servers can share. */
-  constructor(limits: CallLimits, received: ReceiveMemory, services: readonly ServiceRegistration[]) {
+  /** Servers can share their `memory`. */
+  constructor(limits: CallLimits, memory: ListenerMemory, services: readonly ServiceRegistration[]) {
     this.#limits = limits;
     this.#held = new HeldConnections(nodeClock, limits.maxStreamsPerConnection);
     const windows = new WeakMap<object, ReceiveWindow>();
-    const readRequests = requestReaders(received, windows, limits);
+    const readRequests = requestReaders(memory, windows, limits);
+    // grpc-js tells an interceptor only some properties of a method.
+    const methods = new Map<string, PricedMethod>(
+      services.flatMap(([definition]) =>
+        Object.values(definition).map((method) => [method.path, method] as const),
+      ),
+    );
     const interceptor: ServerInterceptor = (method, intercepted) => {
       const call = baseCallOf(intercepted);
-      call.requests = readRequests(method, call, this.#turns!);
-      poolResponses(call, method.responseSerialize, received.buffers);
+      const { turns, memory: callMemory } = this.#building!;
+      call.memory = callMemory.account;
+      call.requests = readRequests(methods.get(method.path)!, call, turns, callMemory);
+      poolResponses(call, method.responseSerialize, memory.buffers, callMemory);
       return new ServerInterceptingCall(intercepted);
     };
     this.#server = new Server({
@@ -91,10 +96,12 @@ export class CallServer {
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
-    this.#gateCalls(services.map(([definition]) => definition));
-    onServerSession(this.#server, (session) => limits.openCalls?.watch(session));
+    this.#gateCalls(
+      memory,
+      services.map(([definition]) => definition),
+    );
     onServerSession(this.#server, (session) =>
-      windows.set(session, openSessionWindow(received.windows, session)),
+      windows.set(session, openSessionWindow(memory.windows, session)),
     );
     onServerSession(this.#server, (session) => keepAlive(nodeClock, limits, session, session.socket));
   }
@@ -131,7 +138,7 @@ export class CallServer {
     this.#server.forceShutdown();
   }
 
-  #gateCalls(services: readonly ServiceDefinition[]): void {
+  #gateCalls({ node }: ListenerMemory, services: readonly ServiceDefinition[]): void {
     const { scheduling = ownScheduling() } = this.#limits;
     const gate = new CallGate(scheduling, services, this.#held);
     const buildCall = takeOverStreams(this.#server);
@@ -141,13 +148,17 @@ export class CallServer {
         remoteAddress,
         certificate: undefined,
       };
-      session.on('stream', (stream, headers) =>
+      const accounts = new ConnectionMemory(node, session, connection, gate.isForwarded);
+      session.on('stream', (stream, headers) => {
+        const memory = accounts.openStream(stream, headers);
+        if (memory === undefined) return;
         gate.accept(stream, headers, connection, (turns) => {
-          this.#turns = turns;
+          if (!memory.payForCall()) return;
+          this.#building = { turns, memory };
           buildCall(stream, headers);
-          this.#turns = undefined;
-        }),
-      );
+          this.#building = undefined;
+        });
+      });
     });
   }
 

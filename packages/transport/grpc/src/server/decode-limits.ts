@@ -7,8 +7,7 @@ import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
 import { entryLimits, type EntryLimits } from '@tidemark/net';
 import { requestShape } from '../definitions.ts';
-import { MessageReader, WIRE_BYTES } from '../protobuf-wire.ts';
-import type { MessageShape } from '../service-codecs.ts';
+import { requestSizer, type RequestSize } from './request-size.ts';
 
 /** Maximum size of a request other than a produce request, in bytes. Enough for about 10,000 partitions. */
 export const MAX_CONTROL_REQUEST_BYTES = 1024 * 1024;
@@ -35,6 +34,12 @@ export class UndecodableRequest {
 
 type AnyMethod = MethodDefinition<unknown, unknown>;
 
+/** A method that can tell the heap of a request before it is decoded. */
+export interface PricedMethod extends AnyMethod {
+  /** May stop counting above `maxBytes`. Throws INVALID_REQUEST if the request is malformed. */
+  readonly requestHeapBytes?: (request: Buffer, maxBytes: number) => number;
+}
+
 export interface DecodeLimits {
   /** The current limits for entries. The default is those of the smallest node. */
   readonly entries?: (() => EntryLimits) | undefined;
@@ -44,52 +49,24 @@ export interface DecodeLimits {
   readonly contentMethods?: readonly string[];
 }
 
-interface Structure {
-  /** The size of the strings and bytes, which do not grow when they are decoded. */
-  contentBytes: number;
-  /** The elements of lists and maps at all levels. Numbers are left out, because they stay small. */
-  entryCount: number;
-}
-
-/** Adds a message to `totals` without decoding it. Returns the number of entries at its own level. */
-function measure(reader: MessageReader, shape: MessageShape, totals: Structure): number {
-  let ownCount = 0;
-  while (reader.next()) {
-    const field = reader.wire === WIRE_BYTES ? shape.fields.find(({ id }) => id === reader.field) : undefined;
-    if (field?.kind === 'map') reader.skip();
-    else if (field?.message !== undefined) measure(reader.nested(), field.message, totals);
-    else if (field?.type === 'string' || field?.type === 'bytes')
-      totals.contentBytes += reader.bytes().length;
-    else {
-      reader.skip();
-      continue;
-    }
-    if (field.kind !== 'single') ownCount += 1;
-  }
-  totals.entryCount += ownCount;
-  return ownCount;
-}
-
 function checkEntryCount(count: number, maxCount: number): void {
   if (count > maxCount)
     throw new Error(`the request has ${count} entries, above this node's limit of ${maxCount}; divide it`);
 }
 
 function checkStructure(
-  shape: MessageShape,
   request: Buffer,
+  totals: RequestSize,
   limits: EntryLimits,
   hasContent: boolean,
 ): void {
-  const totals = { contentBytes: 0, entryCount: 0 };
-  // Responses have their results for the lists at the top level of a request.
-  const answeredCount = measure(new MessageReader(request), shape, totals);
   const bytes = request.length - totals.contentBytes;
   if (bytes > MAX_CONTROL_REQUEST_BYTES)
     throw new Error(
       `the request has ${bytes} bytes besides its strings and bytes, above the limit of ${MAX_CONTROL_REQUEST_BYTES}`,
     );
-  if (!hasContent) checkEntryCount(answeredCount, limits.answered);
+  // Responses have their results for the lists at the top level of a request.
+  if (!hasContent) checkEntryCount(totals.topEntryCount, limits.answered);
   checkEntryCount(totals.entryCount, limits.total);
 }
 
@@ -112,21 +89,33 @@ export function withDecodeLimits(
   service: object,
   { entries = () => SMALLEST_LIMITS, recordMethods = [], contentMethods = [] }: DecodeLimits = {},
 ): ServiceDefinition {
-  const checkFor = (name: string, path: string): ((request: Buffer) => void) => {
-    if (recordMethods.includes(name)) return () => undefined;
+  const limited = (name: string, method: AnyMethod): PricedMethod => {
+    let sizer: ReturnType<typeof requestSizer> | undefined;
+    const measure = (request: Buffer, maxBytes: number): RequestSize =>
+      (sizer ??= requestSizer(requestShape(method.path.replace('.v1alpha.', '.v1.'))))(request, maxBytes);
+    const hasRecords = recordMethods.includes(name);
     const hasContent = contentMethods.includes(name);
-    const maxBytes = hasContent ? MAX_CONTENT_REQUEST_BYTES : MAX_CONTROL_REQUEST_BYTES;
-    return (request) => {
+    const maxBytes = hasRecords
+      ? Infinity
+      : hasContent
+        ? MAX_CONTENT_REQUEST_BYTES
+        : MAX_CONTROL_REQUEST_BYTES;
+    const check = (request: Buffer): void => {
       if (request.length > maxBytes)
         throw new Error(`the request has ${request.length} bytes, above the limit of ${maxBytes}`);
-      if (request.length > UNCHECKED_BYTES)
-        checkStructure(requestShape(path), request, entries(), hasContent);
+      if (!hasRecords && request.length > UNCHECKED_BYTES)
+        checkStructure(request, measure(request, Infinity), entries(), hasContent);
+    };
+    return {
+      ...guarded(method, check),
+      requestHeapBytes: (request, maxHeapBytes) =>
+        request.length > maxBytes ? 0 : measure(request, maxHeapBytes).heapBytes,
     };
   };
   return Object.fromEntries(
     Object.entries(service as ServiceDefinition).map(([name, method]) => [
       name,
-      guarded(method as AnyMethod, checkFor(name, method.path)),
+      limited(name, method as AnyMethod),
     ]),
   );
 }

@@ -2,6 +2,7 @@
 // server provides what grpc-js lacks: the error code if the port is in use, a limit on connections, and a
 // port that is bound and known before the services are ready.
 
+import { NodeMemory } from '@tidemark/async';
 import {
   type TlsMaterial,
   ConnectionAcceptor,
@@ -10,8 +11,9 @@ import {
   type ConnectionLimits,
   type ListenerTls,
   type PeerConnection,
-  ReceiveMemory,
+  ListenerMemory,
 } from '@tidemark/net';
+import { nodeClock } from '../client/node-clock.ts';
 import { CallServer, type CallLimits, type ServiceRegistration } from './call-server.ts';
 
 export type GrpcLimits = ConnectionLimits & CallLimits;
@@ -29,28 +31,28 @@ export const defaultGrpcLimits: GrpcLimits = {
   keepaliveTimeoutMs: 10_000,
 };
 
-/** Memory for incoming requests if the listener does not share it with others, in bytes. */
-const OWN_RECEIVE_BYTES = 128 * 1024 * 1024;
+/** The memory of a listener that does not share it with others. */
+const OWN_MEMORY = { heapBytes: 256 * 1024 * 1024, bufferBytes: 256 * 1024 * 1024 };
 
 export class GrpcListener {
   readonly #limits: GrpcLimits;
-  readonly #received: ReceiveMemory;
+  readonly #memory: ListenerMemory;
   readonly #acceptor: ConnectionAcceptor;
   #server: CallServer | undefined;
 
   /**
-   * `received` is the memory for incoming requests, which listeners can share. `onNotAccepted` is called if
+   * Listeners can share their `memory`. `onNotAccepted` is called if
    * the system cannot accept a connection, for example because the process has no file descriptors left. The
    * listener keeps accepting connections.
    */
   constructor(
     limits: GrpcLimits,
     tls?: ListenerTls,
-    received = new ReceiveMemory(OWN_RECEIVE_BYTES),
+    memory = new ListenerMemory(new NodeMemory(nodeClock, OWN_MEMORY)),
     onNotAccepted: (cause: Error) => void = () => undefined,
   ) {
     this.#limits = limits;
-    this.#received = received;
+    this.#memory = memory;
     this.#acceptor = new ConnectionAcceptor({ limits, tls, alpn: ['h2'], onNotAccepted });
   }
 
@@ -84,7 +86,7 @@ export class GrpcListener {
 
   /** Starts to serve calls, including those on existing connections. */
   serve(services: readonly ServiceRegistration[]): void {
-    const server = new CallServer(this.#limits, this.#received, services);
+    const server = new CallServer(this.#limits, this.#memory, services);
     this.#server = server;
     this.#acceptor.serve((socket, peer) => server.accept(socket, peer));
   }

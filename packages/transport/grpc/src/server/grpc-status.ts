@@ -1,6 +1,7 @@
 // Converts errors thrown by request handlers into gRPC statuses. Errors of single items are part of the
 // response. docs/reference/grpc.md tells applications what to do after each status.
 
+import type { OutgoingHttpHeaders } from 'node:http2';
 import { status, type StatusObject } from '@grpc/grpc-js';
 import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { MalformedRequest } from '@tidemark/messages';
@@ -78,6 +79,18 @@ export function errorStatus({ error, message, retriable }: TidemarkError): Statu
   const code = CODES.get(error) ?? (retriable ? status.UNAVAILABLE : status.FAILED_PRECONDITION);
   const details = shorten(message);
   return { code, details, metadata: errorTrailers(code, details, error) };
+}
+
+/** Returns the HTTP/2 headers that end a stream with this status, without grpc-js. */
+export function trailersOnly({ code, details, metadata }: StatusObject): OutgoingHttpHeaders {
+  const headers: OutgoingHttpHeaders = {
+    ':status': 200,
+    'content-type': 'application/grpc+proto',
+    'grpc-status': code,
+    'grpc-message': encodeURI(details),
+  };
+  for (const [name, values] of Object.entries(metadata.toHttp2Headers())) headers[name] = String(values);
+  return headers;
 }
 
 /** A message is long if it quotes a long value. Its end is kept, because that has the next step. */

@@ -13,7 +13,6 @@ export {
   MAX_PRODUCE_ITEMS,
 } from './produce-codec.ts';
 export { GatheredMessage } from '../protobuf-wire.ts';
-export * from './open-calls.ts';
 export * from './queue-service.ts';
 export * from './record-service.ts';
 export * from './reflection.ts';

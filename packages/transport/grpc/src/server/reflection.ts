@@ -11,6 +11,7 @@ import {
 import { descriptorSet, reflectionService } from '../definitions.ts';
 import type { ServerReflectionRequestOutput } from '../generated/grpc/reflection/v1/ServerReflectionRequest.ts';
 import type { ServerReflectionResponse } from '../generated/grpc/reflection/v1/ServerReflectionResponse.ts';
+import { directCallOf } from '../grpc-internals/server-call.ts';
 import { withDecodeLimits, UndecodableRequest } from './decode-limits.ts';
 import { DescriptorIndex, type DescriptorFile } from './descriptor-index.ts';
 
@@ -95,21 +96,21 @@ export function reflectionHandlers(
     index ??= new DescriptorIndex(descriptorSet);
     const descriptors = index;
     const sent = new Set<string>();
-    call.on('data', (request: ServerReflectionRequestOutput | UndecodableRequest) => {
+    const direct = directCallOf(call);
+    const { requests } = direct;
+    requests.onMessage((message) => {
+      const request = message as ServerReflectionRequestOutput | UndecodableRequest;
+      requests.pause();
       if (request instanceof UndecodableRequest) {
         call.emit('error', { code: status.INVALID_ARGUMENT, details: request.reason });
         return;
       }
       const response = handleReflectionRequest(descriptors, services(), request, sent);
-      const taken = call.write({ validHost: request.host, originalRequest: request, ...response });
-      if (!taken) {
-        call.pause();
-        call.once('drain', () => call.resume());
-      }
-    });
-    call.on('end', () => {
-      call.end();
-    });
+      direct.sendMessage({ validHost: request.host, originalRequest: request, ...response }, () =>
+        requests.resume(),
+      );
+    }, false);
+    requests.onHalfClose(() => call.end());
   };
   const implementation: UntypedServiceImplementation = { serverReflectionInfo };
   return [

@@ -1,10 +1,11 @@
 // Reads the requests of a call from its HTTP/2 stream, in place of grpc-js, which has no limit for their
 // memory and pauses the stream for each of them. Contract: a request is passed on in the event that completes
-// it, unless the node's scheduler delays it. Whatever remains after an event counts against the listener's
-// memory. RESOURCE_EXHAUSTED tells a client to repeat its call, so it is returned only if that is safe and
-// can help.
+// it, unless the node's scheduler delays it. Whatever remains after an event is charged to the call, and so
+// are the objects of a request before it is decoded. RESOURCE_EXHAUSTED tells a client to repeat its call, so
+// it is returned only if that is safe and can help.
 
-import { status, type ServerMethodDefinition } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
+import { MemoryMeter, type MemoryAccount } from '@tidemark/async';
 import {
   BufferPool,
   MessageProgress,
@@ -13,12 +14,20 @@ import {
   TidemarkError,
   unpoolBytes,
 } from '@tidemark/core';
-import type { ReceiveAllocation, ReceiveMemory, ReceiveWindow } from '@tidemark/net';
+import {
+  CHUNK_HEAP_BYTES,
+  openRequestAccount,
+  reservedForRequests,
+  SMALL_MESSAGE,
+  type ListenerMemory,
+  type ReceiveWindow,
+} from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
-import { queueService, recordService } from '../definitions.ts';
 import type { BaseCall, CallStatus, RequestSource } from '../grpc-internals/server-call.ts';
 import { abortSession } from './abort-session.ts';
 import type { CallTurns } from './call-gate.ts';
+import type { CallMemory } from './connection-memory.ts';
+import type { PricedMethod } from './decode-limits.ts';
 import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
@@ -27,37 +36,19 @@ import { UnreadData } from './unread-data.ts';
 import { uploadPings, type OnUpload } from './upload-pings.ts';
 
 /**
- * Decoded requests take much more memory than their encoded form, and keep it until the call ends: a long
- * poll with 10,000 partitions takes 0.5 MB on the wire and 5 MB in memory. Requests of a typical size are not
- * counted.
- */
-const OBJECTS_FACTOR = 10;
-const USUAL_REQUEST_BYTES = 64 * 1024;
-/**
- * Replaces `OBJECTS_FACTOR` for RPCs whose handlers account for the memory of their records themselves. The
- * handlers for jobs do not account for the padding of a message, so their encoded request is still counted
- * once.
- */
-const LOWER_FACTORS = new Map([
-  [recordService.ProduceRecords.path, 0],
-  [recordService.CommitTransaction.path, 0],
-  [queueService.AddJobs.path, 1],
-  [queueService.AddFlow.path, 1],
-]);
-
-/**
  * Returns a function that takes over the reading of a call. `windows` has the window of each HTTP/2 session.
  */
 export function requestReaders(
-  memory: ReceiveMemory,
+  memory: ListenerMemory,
   windows: WeakMap<object, ReceiveWindow>,
   { maxRequestBytes, beginTimeoutMs }: { readonly maxRequestBytes: number; readonly beginTimeoutMs: number },
-): (method: ServerMethodDefinition<unknown, unknown>, call: BaseCall, turns: CallTurns) => RequestSource {
+): (method: PricedMethod, call: BaseCall, turns: CallTurns, callMemory: CallMemory) => RequestSource {
   const unpooled = new BufferPool({ maxIdleBytes: 0 });
   const onUpload = uploadPings(nodeClock);
-  return (method, call, turns) =>
+  return (method, call, turns, callMemory) =>
     new RequestReader(call, {
       turns,
+      callMemory,
       memory,
       windows,
       unpooled,
@@ -66,13 +57,14 @@ export function requestReaders(
       decode: method.requestDeserialize,
       timeoutMs: beginTimeoutMs,
       isSingle: !method.requestStream,
-      keptFactor: method.requestStream ? 0 : (LOWER_FACTORS.get(method.path) ?? OBJECTS_FACTOR),
+      heapBytesOf: method.requestHeapBytes,
     });
 }
 
 interface RequestReaderOptions {
   readonly turns: CallTurns;
-  readonly memory: ReceiveMemory;
+  readonly callMemory: CallMemory;
+  readonly memory: ListenerMemory;
   readonly windows: WeakMap<object, ReceiveWindow>;
   /**
    * A pool that never reuses a buffer. It is used unless the handler only borrows its messages, so that
@@ -92,16 +84,11 @@ interface RequestReaderOptions {
    * limit.
    */
   readonly timeoutMs: number;
-  /**
-   * Until the call ends, the part of its request above `USUAL_REQUEST_BYTES` counts against the memory limit
-   * with this factor.
-   */
-  readonly keptFactor: number;
+  readonly heapBytesOf: PricedMethod['requestHeapBytes'];
 }
 
-class RequestReader implements ReceiveAllocation, RequestSource {
-  readonly address: string;
-  readonly connection: object;
+class RequestReader implements RequestSource {
+  readonly #meter: MemoryMeter;
   readonly #call: BaseCall;
   readonly #options: RequestReaderOptions;
   readonly #assembler: MessageAssembler;
@@ -111,7 +98,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   readonly #queue: AssembledMessage[] = [];
   readonly #progress = new MessageProgress();
   #onArriving: (() => void) | undefined;
-  #onMessage: (message: unknown) => void = () => undefined;
+  #onMessage: (message: unknown) => unknown = () => undefined;
   #onHalfClose: () => void = () => undefined;
   /**
    * How many messages may be passed on. grpc-js asks for one at a time, and a handler that reads directly
@@ -126,34 +113,34 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   /** Set while the first message of the queue is decompressed. */
   #stopInflating: (() => void) | undefined;
   #queuedBytes = 0;
-  /** Estimated size of the decoded message of a call with a `keptFactor`. */
+  /** The memory of the messages that were passed on and are still in use. */
   #keptBytes = 0;
-  /** Size of the single message, as far as `#keptBytes` does not cover it. */
-  #singleBytes = 0;
-  /** Encoded size of the single message. */
-  #singleLength = 0;
+  /** The single message, until it may start. */
+  #single: Buffer | undefined;
+  /** Whether the objects of the next request have been charged. */
+  #payment: 'none' | 'waiting' | 'paid' = 'none';
+  /** The account for those objects. A small request needs none. */
+  #decoded: MemoryAccount | undefined;
   /** Whether the next request waits in the scheduler, or is being started by it. */
   #turn: 'none' | 'waiting' | 'granted' = 'none';
   /** No message of the stream has been passed on yet. */
   #isFirst = true;
-  /**
-   * True while the call's single request has not reached its handler. grpc-js holds the request until the
-   * request stream ends, and authentication may hold it longer.
-   */
-  #isSingleWaiting = true;
   /** The handler has received the whole request, so it may have stored something. */
   #mayHaveBegun = false;
   #isDone = false;
 
   constructor(call: BaseCall, options: RequestReaderOptions) {
     const { session } = call.stream;
-    this.address = session?.socket.remoteAddress ?? '';
-    this.connection = session ?? call;
+    this.#meter = new MemoryMeter(options.callMemory.account, SMALL_MESSAGE);
+    options.callMemory.abandon = (error) => this.#abandon(error);
     this.#call = call;
     this.#options = options;
     this.#assembler = new MessageAssembler(options.unpooled, options.maxBytes);
-    this.#unread = new UnreadData(call.stream, options.memory, options.windows.get(this.connection), () =>
-      this.#count(),
+    this.#unread = new UnreadData(
+      call.stream,
+      options.memory.windows,
+      session && options.windows.get(session),
+      () => this.#count(),
     );
     this.#deadline = options.isSingle ? setTimeout(() => this.#onTimeout(), options.timeoutMs) : undefined;
     call.handleDataFrame = (data) => this.#onData(data);
@@ -183,7 +170,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     call.stream.on('close', () => this.#end());
   }
 
-  onMessage(listener: (message: unknown) => void, borrows: boolean): void {
+  onMessage(listener: (message: unknown) => unknown, borrows: boolean): void {
     if (borrows) this.#assembler.pool = this.#options.memory.buffers;
     this.#onMessage = listener;
     this.#flowLater();
@@ -209,20 +196,15 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#flowLater();
   }
 
-  setWaiting(isWaiting: boolean): void {
-    this.#isSingleWaiting = isWaiting;
-    this.#count();
-  }
-
   takeTurn(start: () => void): void {
     this.#options.turns.wait('new', start);
   }
 
-  abandon(): void {
-    const details =
-      'the node has no memory for more incoming requests, and this one uses the most; try again later';
-    const name = this.#mayHaveBegun ? 'NETWORK_EXCEPTION' : 'THROTTLING_QUOTA_EXCEEDED';
-    this.#fail(errorStatus(new TidemarkError(name, details)));
+  #abandon(error: TidemarkError): void {
+    // A status cannot overtake responses that the client has not read, so `CallMemory` also resets the
+    // stream.
+    const cause = this.#mayHaveBegun ? new TidemarkError('NETWORK_EXCEPTION', error.message) : error;
+    this.#fail(errorStatus(cause));
   }
 
   /**
@@ -274,7 +256,7 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     while (this.#wanted > 0 && queue.length > 0 && this.#stopInflating === undefined) {
       const next = queue[0]!;
       if (next.isCompressed && this.#call.incomingEncoding !== 'identity') this.#inflate(next);
-      else if (this.#options.isSingle || this.#mayStart(next.bytes.length)) this.#passOn(queue.shift()!);
+      else if (this.#options.isSingle || this.#mayDecode(next.bytes)) this.#passOn(queue.shift()!);
       else break;
     }
     this.#isDelivering = false;
@@ -282,8 +264,8 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     const isComplete = isWaiting && this.#isHalfClosePending;
     if (isComplete) clearTimeout(this.#deadline);
     // A single request is decoded and handled only at the end of its stream, so that is where it waits.
-    const isHalfClosed = isComplete && this.#mayStart(this.#singleLength);
-    if (isHalfClosed) this.#isSingleWaiting = false;
+    const isHalfClosed = isComplete && this.#mayDecode(this.#single);
+    if (isHalfClosed) this.#single = undefined;
     this.#count();
     if (this.#isDone) return;
     this.#setStreamPaused(!isWaiting);
@@ -291,6 +273,30 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     this.#isHalfClosePending = false;
     this.#mayHaveBegun = true;
     this.#onHalfClose();
+  }
+
+  /** Returns true if the request has its turn and its memory. Otherwise it waits, or the call has ended. */
+  #mayDecode(request: Buffer | undefined): boolean {
+    if (this.#payment === 'waiting' || !this.#mayStart(request?.length ?? 0)) return false;
+    if (request === undefined || this.#payment === 'paid') return true;
+    const { callMemory, heapBytesOf, memory } = this.#options;
+    let heapBytes: number;
+    try {
+      heapBytes = heapBytesOf?.(request, memory.node.requests.heap.maxBytes) ?? 0;
+      this.#decoded = openRequestAccount(callMemory.account, heapBytes);
+    } catch (thrown) {
+      this.#fail(errorStatus(TidemarkError.wrap(thrown)));
+      return false;
+    }
+    const decoded = this.#decoded;
+    if (decoded === undefined || decoded.tryCharge(heapBytes)) return true;
+    this.#payment = 'waiting';
+    void decoded.wait(heapBytes).then((isGranted) => {
+      this.#payment = 'paid';
+      if (isGranted) this.#deliver();
+      else if (!this.#isDone) callMemory.end(decoded.refusal(heapBytes));
+    });
+    return false;
   }
 
   /** Returns true if the next request may start now. Otherwise it starts in a later turn, or is refused. */
@@ -317,13 +323,11 @@ class RequestReader implements ReceiveAllocation, RequestSource {
   };
 
   #passOn({ bytes, occupiedBytes }: AssembledMessage): void {
-    const { decode, isSingle, keptFactor } = this.#options;
-    const keptBytes = Math.max(0, occupiedBytes - USUAL_REQUEST_BYTES) * keptFactor;
+    const { decode, isSingle } = this.#options;
     this.#queuedBytes -= occupiedBytes;
-    this.#keptBytes += keptBytes;
     if (isSingle) {
-      this.#singleBytes += Math.max(0, occupiedBytes - keptBytes);
-      this.#singleLength = bytes.length;
+      this.#keptBytes += occupiedBytes;
+      this.#single = bytes;
     }
     this.#wanted -= 1;
     this.#isFirst = false;
@@ -333,8 +337,27 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     } catch {
       this.#fail({ code: status.INTERNAL, details: 'Error deserializing request' });
     }
-    if (!this.#isDone) this.#onMessage(message);
+    const inUse = this.#isDone ? undefined : this.#onMessage(message);
     releaseBytes(bytes);
+    if (!isSingle) this.#releaseAfter(inUse, occupiedBytes);
+  }
+
+  /** Releases a message of a stream now, or when the promise that its listener has returned has settled. */
+  #releaseAfter(inUse: unknown, occupiedBytes: number): void {
+    const decoded = this.#decoded;
+    this.#decoded = undefined;
+    this.#payment = 'none';
+    if (!(inUse instanceof Promise)) {
+      decoded?.close();
+      return;
+    }
+    const release = (): void => {
+      decoded?.close();
+      this.#keptBytes -= occupiedBytes;
+      this.#count();
+    };
+    this.#keptBytes += occupiedBytes;
+    inUse.then(release, release);
   }
 
   /**
@@ -358,16 +381,15 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     });
   }
 
-  /** Reports this call's memory use to `ReceiveMemory`, which may end the call if the limit is exceeded. */
+  /** Charges the received data, and ends the call if there is no memory for it. */
   #count(): void {
     if (this.#isDone) return;
+    const heapBytes = this.#unread.heapBytes + this.#queue.length * CHUNK_HEAP_BYTES;
     const bytes =
-      this.#unread.bytes +
-      this.#assembler.occupiedBytes +
-      this.#queuedBytes +
-      this.#keptBytes +
-      (this.#isSingleWaiting ? this.#singleBytes : 0);
-    this.#options.memory.hold(this, bytes);
+      this.#unread.bufferBytes + this.#assembler.occupiedBytes + this.#queuedBytes + this.#keptBytes;
+    if (this.#meter.set(heapBytes, bytes, reservedForRequests(heapBytes + bytes))) return;
+    const { callMemory } = this.#options;
+    callMemory.end(callMemory.account.refusal(heapBytes, bytes));
   }
 
   #setStreamPaused(isPaused: boolean): void {
@@ -393,7 +415,8 @@ class RequestReader implements ReceiveAllocation, RequestSource {
     if (this.#isDone) return;
     this.#isDone = true;
     clearTimeout(this.#deadline);
-    this.#options.memory.end(this);
+    this.#meter.set(0, this.#keptBytes);
+    if (this.#payment === 'waiting') this.#decoded?.close();
     this.#unread.discard();
     this.#assembler.drop();
     this.#stopInflating?.();

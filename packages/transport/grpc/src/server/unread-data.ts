@@ -2,22 +2,16 @@
 // such stream, and neither reports that nor counts it as memory of the session.
 
 import type { Readable } from 'node:stream';
-import type { ReceiveMemory, ReceiveWindow } from '@tidemark/net';
-
-/**
- * Estimated memory of the objects for one buffered DATA frame. It is counted because a frame may carry as
- * little as one byte.
- */
-const CHUNK_OVERHEAD_BYTES = 400;
+import { CHUNK_HEAP_BYTES, type ReceiveWindow, type ReceiveWindows } from '@tidemark/net';
 
 /**
  * Returns whether a chunk can be buffered without copying it. A chunk is a view that keeps the socket's whole
  * read buffer alive, and the rest of that buffer is not counted. The copy is skipped only if the chunk fills
- * at least a quarter of its buffer and less than an eighth of the limit is in use. The uncounted memory is
- * therefore at most three eighths of the limit.
+ * at least a quarter of its buffer and the node is not behind. The memory that is not counted is therefore
+ * less than a tenth of `client.buffer.max.bytes`.
  */
-const mayStayView = (chunk: Buffer, { usedBytes, limitBytes }: ReceiveMemory): boolean =>
-  4 * chunk.length >= chunk.buffer.byteLength && 8 * usedBytes < limitBytes;
+const mayStayView = (chunk: Buffer, windows: ReceiveWindows): boolean =>
+  4 * chunk.length >= chunk.buffer.byteLength && !windows.isBehind;
 
 export class UnreadData {
   readonly #stream: Readable;
@@ -28,7 +22,7 @@ export class UnreadData {
   /** `window` is undefined if the connection is already closed. */
   constructor(
     stream: Readable,
-    memory: ReceiveMemory,
+    windows: ReceiveWindows,
     window: ReceiveWindow | undefined,
     onGrown: () => void,
   ) {
@@ -37,16 +31,20 @@ export class UnreadData {
     const push = stream.push.bind(stream);
     stream.push = (chunk: Buffer | null) => {
       if (chunk === null || !stream.isPaused()) return push(chunk);
-      const wantsMore = push(mayStayView(chunk, memory) ? chunk : new Uint8Array(chunk));
+      const wantsMore = push(mayStayView(chunk, windows) ? chunk : new Uint8Array(chunk));
       this.#setChunks(this.#chunks + 1);
       onGrown();
       return wantsMore;
     };
   }
 
-  /** The memory of the waiting data. */
-  get bytes(): number {
-    return this.#bytes;
+  /** The heap of the waiting chunks. A chunk may carry as little as one byte. */
+  get heapBytes(): number {
+    return this.#chunks * CHUNK_HEAP_BYTES;
+  }
+
+  get bufferBytes(): number {
+    return this.#bytes - this.heapBytes;
   }
 
   /** Call this for each chunk that the stream emits. */
@@ -63,7 +61,7 @@ export class UnreadData {
   }
 
   #setChunks(chunks: number): void {
-    const bytes = chunks === 0 ? 0 : this.#stream.readableLength + chunks * CHUNK_OVERHEAD_BYTES;
+    const bytes = chunks === 0 ? 0 : this.#stream.readableLength + chunks * CHUNK_HEAP_BYTES;
     this.#window?.addUnread(bytes - this.#bytes);
     this.#chunks = chunks;
     this.#bytes = bytes;

@@ -1,0 +1,133 @@
+// Charges the fixed prices of an HTTP/2 connection and of its calls. A stream takes memory from the moment
+// at which Node announces it until it is closed, even if its call has sent nothing or has already failed.
+
+import {
+  constants,
+  type IncomingHttpHeaders,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from 'node:http2';
+import type { MemoryAccount, NodeMemory } from '@tidemark/async';
+import type { TidemarkError } from '@tidemark/core';
+import { normalizeIpAddress, RESERVED_PARTS, SMALL_MESSAGE, type PeerConnection } from '@tidemark/net';
+import { abortSession } from './abort-session.ts';
+import { errorStatus, trailersOnly } from './grpc-status.ts';
+
+/** The heap of a socket and its session. */
+const CONNECTION_BYTES = 12 * 1024;
+/** The heap of Node's stream, without its headers. */
+const STREAM_BYTES = 2560;
+/** The heap of the call that grpc-js and the `RequestReader` build on a stream. */
+const CALL_BYTES = 8 * 1024;
+/** The heap of a header besides its text, in Node's object and in the metadata of grpc-js. */
+const HEADER_BYTES = 128;
+/** A connection is closed if it has more open streams for which the node had no memory at all. */
+const MAX_UNPAID_STREAMS = 8;
+/** How long the client of an ended call has to receive its status, before the stream is reset. */
+const STATUS_MS = 200;
+
+const ignore = (): void => undefined;
+
+export class ConnectionMemory {
+  readonly #account: MemoryAccount;
+  readonly #session: ServerHttp2Session;
+  readonly #connection: PeerConnection;
+  readonly #isShared: boolean;
+  #hasOwner = false;
+  #unpaidCount = 0;
+
+  /**
+   * Closes the session if the node has no memory for it. A connection `isShared` if another node forwards the
+   * calls of all its clients on it. Only its calls are ever ended.
+   */
+  constructor(node: NodeMemory, session: ServerHttp2Session, connection: PeerConnection, isShared: boolean) {
+    this.#session = session;
+    this.#connection = connection;
+    this.#isShared = isShared;
+    const address = normalizeIpAddress(connection.remoteAddress);
+    this.#account = node.open(address, { end: isShared ? undefined : () => this.#abort() });
+    session.once('close', () => this.#account.close());
+    if (this.#account.demand(CONNECTION_BYTES, 0, isShared ? 0 : RESERVED_PARTS.connection) || isShared)
+      return;
+    this.#account.refusal(CONNECTION_BYTES);
+    this.#abort();
+  }
+
+  /** Returns undefined if the stream is refused. */
+  openStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): CallMemory | undefined {
+    const { owner } = this.#connection;
+    if (!this.#hasOwner && owner !== undefined && !this.#isShared) {
+      this.#hasOwner = true;
+      this.#account.assignTo(owner);
+    }
+    const call = new CallMemory(this.#account, stream);
+    const bytes = STREAM_BYTES + headerBytes(headers);
+    if (call.account.demand(bytes, 0, RESERVED_PARTS.refusal)) return call;
+    // Node frees a closed stream two turns of the event loop later.
+    stream
+      .on('error', ignore)
+      .on('close', () => setImmediate(() => setImmediate(() => (this.#unpaidCount -= 1))));
+    stream.close(constants.NGHTTP2_REFUSED_STREAM);
+    if (++this.#unpaidCount <= MAX_UNPAID_STREAMS || this.#isShared || this.#account.isClosed)
+      return undefined;
+    this.#account.refusal(bytes);
+    this.#abort();
+    return undefined;
+  }
+
+  #abort(): void {
+    abortSession(this.#session);
+    this.#account.close();
+  }
+}
+
+/** The account of one stream. It is closed with the stream. */
+export class CallMemory {
+  readonly account: MemoryAccount;
+  /** Sends the status of a call that the node ends. It is set when grpc-js has built the call. */
+  abandon: ((error: TidemarkError) => void) | undefined;
+  readonly #stream: ServerHttp2Stream;
+
+  constructor(connection: MemoryAccount, stream: ServerHttp2Stream) {
+    this.#stream = stream;
+    this.account = connection.open({ end: (error) => this.end(error) });
+    stream.on('close', () => this.account.close());
+  }
+
+  /**
+   * Charges the price of a call before grpc-js builds it. Returns false if the stream has been refused
+   * instead.
+   */
+  payForCall(): boolean {
+    if (this.account.isClosed) return false;
+    const heapBytes = CALL_BYTES + SMALL_MESSAGE.heapBytes;
+    if (this.account.demand(heapBytes, SMALL_MESSAGE.bufferBytes, RESERVED_PARTS.call)) return true;
+    this.#refuse(this.account.refusal(heapBytes, SMALL_MESSAGE.bufferBytes));
+    return false;
+  }
+
+  /** Ends the call for lack of memory. A client that does not read cannot keep its stream open. */
+  end(error: TidemarkError): void {
+    const stream = this.#stream;
+    if (this.abandon === undefined) this.#refuse(error);
+    else this.abandon(error);
+    this.account.close();
+    setTimeout(() => stream.close(constants.NGHTTP2_CANCEL), STATUS_MS).unref();
+  }
+
+  #refuse(error: TidemarkError): void {
+    const stream = this.#stream.on('error', ignore);
+    if (!stream.closed && !stream.destroyed && !stream.headersSent)
+      stream.respond(trailersOnly(errorStatus(error)), { endStream: true });
+  }
+}
+
+function headerBytes(headers: IncomingHttpHeaders): number {
+  let bytes = 0;
+  for (const name in headers) {
+    const value = headers[name]!;
+    bytes +=
+      HEADER_BYTES + 2 * (name.length + (typeof value === 'string' ? value.length : String(value).length));
+  }
+  return bytes;
+}
