@@ -5,6 +5,7 @@
 // ones, so that clients watch another broker. It still serves GetMetadata, which keeps clients working while
 // there is no controller.
 
+import { MemoryMeter } from '@tidemark/async';
 import { havePermissionsChanged } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
 import type { WatchMetadataRequestOutput, WatchMetadataResponse } from '@tidemark/messages';
@@ -37,14 +38,15 @@ export const watchMetadata = defineStream({
     /** The brokers and the controller that were last sent, as JSON. */
     let shownNodes = '';
     let controllerId = -1;
-    const show = async (topicsOfStream: WatchedTopics): Promise<void> => {
+    // This function does not wait, so that only the encoded message stays in memory until it is sent.
+    const show = (topicsOfStream: WatchedTopics): Promise<void> | undefined => {
       const { topics, onlyChanges } = topicsOfStream.take(context, stream.caller);
       const metadata = metadataResponse(context, topics);
       controllerId = controllerOf(context);
       const nodes = JSON.stringify([controllerId, metadata.brokers]);
-      if (onlyChanges && topics.length === 0 && nodes === shownNodes) return;
+      if (onlyChanges && topics.length === 0 && nodes === shownNodes) return undefined;
       shownNodes = nodes;
-      await stream.sent({ metadata, onlyChanges });
+      return stream.sent({ metadata, onlyChanges });
     };
     const showChanges = async (): Promise<void> => {
       const flow = flowOf(stream.caller);
@@ -71,10 +73,14 @@ export const watchMetadata = defineStream({
       if (haveNodesChanged || watched.hasOutdated) changed();
     });
     const stopCutOff = replicas?.onCutOff(endCutOff);
+    const meter = new MemoryMeter(stream.memory);
     stream.onMessage((message) => {
       if (message.allTopics && !(watched instanceof AllTopics)) watched = new AllTopics();
       watched ??= new NamedTopics();
-      if (watched instanceof NamedTopics) watched.add(message.topics);
+      if (watched instanceof NamedTopics) {
+        watched.add(message.topics);
+        if (!meter.set(watched.heapBytes, 0)) throw stream.memory.refusal(watched.heapBytes);
+      }
       if (replicas?.isCutOff === true) endCutOff();
       else changed();
     });

@@ -27,7 +27,9 @@ export const MAX_OUTDATED_NAMES = 64;
 
 interface Watched {
   readonly reference: TopicRefOutput;
-  /** The code of the error that was last sent, or 0. It is undefined if the topic must be sent in any case. */
+  /**
+   * The code of the error that was last sent, or 0. It is undefined if the topic must be sent in any case.
+   */
   shownError: number | undefined;
 }
 
@@ -50,6 +52,14 @@ export class NamedTopics implements WatchedTopics {
    * Starts watching the topics. The next response includes their metadata, even for topics that were already
    * watched.
    */
+  /**
+   * An upper bound for the heap of the watched topics. A name is kept twice, with up to two bytes for a
+   * character.
+   */
+  get heapBytes(): number {
+    return 320 * this.#watched.size + 4 * this.#sizeBytes;
+  }
+
   add(references: readonly TopicRefOutput[]): void {
     for (const reference of references) {
       const known = this.#watched.get(watchKey(reference));

@@ -1,21 +1,31 @@
 // LogService.FindJobs: looks up the positions of jobs by ID. The permission `describe` is enough, because the
 // response has no job content, and a producer could also find out whether an ID is taken by adding a job.
 
-import { isFailure } from '@tidemark/core';
+import { isFailure, type TopicId } from '@tidemark/core';
 import type { DerivedJobIds } from '@tidemark/delivery';
 import type { FindJobsRequestOutput, FindJobsResponse, JobToFindOutput } from '@tidemark/messages';
 import { parseDerivedJobId } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import { perEntry } from '../../cost.ts';
+import { HANDLER_BYTES, type CostContext } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { forEachJob } from './job-id-requests.ts';
 
+/** The lookup of an ID asks every partition of its topic. */
+function lookupsCost({ jobs }: FindJobsRequestOutput, { metadata: { image } }: CostContext): number {
+  let bytes = HANDLER_BYTES;
+  for (const { topic, topicId } of jobs) {
+    const found = image.topicByName(topic) ?? image.topicById(topicId as TopicId);
+    bytes += found === undefined ? 1024 : 8192 + 128 * found.partitions.length;
+  }
+  return bytes;
+}
+
 export const findJobs = defineRequest({
   name: 'FindJobs',
-  cost: perEntry,
+  cost: lookupsCost,
   allow: onTopics('jobs', 'describe'),
   async handle(
     context: BrokerContext,
