@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import { Level } from 'level';
 import { DiskError, type KeyValueStore } from '@tidemark/core';
 import { keyValueConformance, type KeyValueStoreUnderTest } from '@tidemark/simulation';
-import { LevelDbStore } from '../src/disk/leveldb-store.ts';
+import { LevelDbStore, OPERATIONS_PER_TURN } from '../src/disk/leveldb-store.ts';
 
 async function inFolder(work: (folder: string) => Promise<void>): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'tidemark-level-'));
@@ -59,6 +59,24 @@ describe('LevelDbStore', () => {
       await store.close();
       const again = await LevelDbStore.open(path);
       await again.close();
+    }));
+
+  it('fills a large write over several turns, and applies it before later reads', () =>
+    inFolder(async (folder) => {
+      const store = await LevelDbStore.open(folder);
+      const keys = Array.from({ length: 3 * OPERATIONS_PER_TURN }, (_, at) => Uint8Array.of(1, at >> 8, at));
+      const puts = keys.map((each) => ({ key: each, value: each }));
+      let largestCount = 0;
+      const restore = wrapped('batch', (batch) => (...given) => {
+        largestCount = Math.max(largestCount, (given[0] as unknown[] | undefined)?.length ?? 0);
+        return batch(...given);
+      });
+      const written = store.write([...puts, { key: keys[0]!, value: undefined }], { sync: false });
+      const found = await Promise.all([store.get(keys[0]!), store.get(keys.at(-1)!), written]).finally(
+        restore,
+      );
+      expect([found[0], found[1], largestCount]).to.deep.equal([undefined, keys.at(-1), 0]);
+      await store.close();
     }));
 
   it('reports why it cannot open a folder', () =>

@@ -9,7 +9,7 @@
 //
 // Loading the library takes about 25 ms once. Opening a store with 10,000 small entries takes a few ms.
 
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import type { Iterator, Level as Database } from 'level';
 import {
   DiskError,
@@ -38,6 +38,13 @@ const READ_AHEAD_ENTRIES = 1000;
 /** The lowest limit that LevelDB accepts. Its default is 1,000. */
 const MAX_OPEN_FILES = 74;
 const NO_DESCRIPTOR_BACKOFF_MS = 100;
+
+/** The library takes about 8 µs of the event loop's time for each put or deletion. */
+export const OPERATIONS_PER_TURN = 1_000;
+
+type Operation =
+  | (KeyValueEntry & { readonly type: 'put' })
+  | { readonly type: 'del'; readonly key: Uint8Array };
 
 interface WaitingWrite {
   readonly kind: 'write';
@@ -232,11 +239,23 @@ export class LevelDbStore implements KeyValueStore {
         await this.#level.close();
         await opened(this.#level, this.#folder);
       }
-      await this.#level.batch(operations, { sync });
+      if (operations.length <= OPERATIONS_PER_TURN) await this.#level.batch(operations, { sync });
+      else await this.#writeInTurns(operations, sync);
       return undefined;
     } catch (error) {
       return fromLevelDbError(error, this.#folder, 'write');
     }
+  }
+
+  /** Fills one batch over several turns of the event loop. LevelDB still writes it atomically. */
+  async #writeInTurns(operations: readonly Operation[], sync: boolean): Promise<void> {
+    const batch = this.#level.batch();
+    for (const [at, operation] of operations.entries()) {
+      if (at % OPERATIONS_PER_TURN === 0) await setImmediate();
+      if (operation.type === 'put') batch.put(operation.key, operation.value);
+      else batch.del(operation.key);
+    }
+    await batch.write({ sync });
   }
 
   #track<T>(work: Promise<T>): Promise<T> {
