@@ -12,6 +12,7 @@ import {
   type TimestampMs,
   type TopicIdPartition,
 } from '@tidemark/core';
+import type { EventLoopBudget } from '@tidemark/log';
 import { batchBaseOffset, batchIsControl, isScheduledBatch, readBatchHeader } from '@tidemark/record';
 import {
   type PartitionWatcher,
@@ -54,6 +55,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
   readonly #options: ScheduleForwarderOptions;
   readonly #destination: TopicIdPartition;
   readonly #sleeper: Sleeper;
+  readonly #budget: EventLoopBudget;
   /**
    * The offset at which forwarding continues. `__schedules` has accepted everything below it. Undefined until
    * the coordinator has reported its position.
@@ -72,7 +74,9 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
   /** Why `__schedules` did not accept the last request. */
   #error: Failure | undefined;
 
-  constructor(partition: Partition, options: ScheduleForwarderOptions) {
+  /** All partitions of the broker share `budget`, because one request can bring records to all of them. */
+  constructor(partition: Partition, options: ScheduleForwarderOptions, budget: EventLoopBudget) {
+    this.#budget = budget;
     this.#partition = partition;
     this.#options = options;
     this.#destination = { topicId: partition.topicId, partition: partition.index };
@@ -208,7 +212,11 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     let bytes = 0;
     for (const batch of fetchedBatches(read)) {
       if (!batchIsControl(batch) || !isScheduledBatch(readBatchHeader(batch))) continue;
+      while (this.#budget.pause !== undefined) await this.#budget.pause;
+      if (this.#sleeper.isClosed) return;
+      const startedMs = this.#options.clock.monotonicMs();
       const found = readStagedRecords(batch, this.#options.codecs);
+      this.#budget.spend(startedMs);
       if (isFailure(found)) {
         if (records.length > 0 && (await this.#accept(records)) === undefined) return;
         this.#from = Math.max(from, batchBaseOffset(batch)) as Offset;
@@ -333,14 +341,14 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     const sinceAppendMs = this.#options.clock.monotonicMs() - this.#appends.of(record.offset);
     // Send the due time as an absolute time if another broker has appended the record, because the difference
     // between that broker's clock and the coordinator's is not known.
-    if (delayMs === undefined || sinceAppendMs === Infinity) return { ...record, isDelay: false, dueMs };
+    if (delayMs === undefined || sinceAppendMs === Infinity) return { isDelay: false, dueMs, ...record };
     const longestMs = Math.floor(sinceAppendMs);
     // In a transaction, the delay starts at the commit instead of the append.
     const passedMs =
       transactionOf === undefined
         ? longestMs
         : Math.min(longestMs, Math.max(0, sentAtMs - (dueMs - delayMs)));
-    return { ...record, isDelay: true, dueMs: sentAtMs + delayMs - passedMs };
+    return { isDelay: true, dueMs: sentAtMs + delayMs - passedMs, ...record };
   }
 
   /** Retries until the records are accepted. Returns undefined if the leadership has ended. */

@@ -5,6 +5,7 @@
 // Partitions without scheduled records cost nothing.
 
 import { failure, isInternalTopic, partitionName, type Failure, type Offset } from '@tidemark/core';
+import { EventLoopBudget } from '@tidemark/log';
 import type { ValidatedBatch } from '@tidemark/record';
 import type {
   LeadershipListener,
@@ -19,11 +20,13 @@ import type { ScheduleForwarderOptions } from './schedule-admission.ts';
 export class ScheduleForwarder implements LeadershipListener, ScheduleLimit, RetentionHolder {
   readonly name = 'scheduled records that are not in __schedules yet';
   readonly #options: ScheduleForwarderOptions;
+  readonly #budget: EventLoopBudget;
   readonly #led = new Map<Partition, PartitionScheduleForwarder>();
   #isClosed = false;
 
   constructor(options: ScheduleForwarderOptions) {
     this.#options = options;
+    this.#budget = new EventLoopBudget(options.clock, Infinity);
   }
 
   began(partition: Partition): void {
@@ -74,7 +77,7 @@ export class ScheduleForwarder implements LeadershipListener, ScheduleLimit, Ret
     if (this.#isClosed) return undefined;
     let forwarded = this.#led.get(partition);
     if (forwarded === undefined) {
-      forwarded = new PartitionScheduleForwarder(partition, this.#options);
+      forwarded = new PartitionScheduleForwarder(partition, this.#options, this.#budget);
       this.#led.set(partition, forwarded);
     }
     return forwarded;

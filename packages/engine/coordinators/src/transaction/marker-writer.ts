@@ -44,6 +44,8 @@ interface MarkerRequest extends TransactionPartition {
 
 const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 10_000;
+/** A marker takes about 50 µs, and a transaction can have thousands of partitions. */
+const MARKERS_PER_TURN = 256;
 const RETRY = { firstMs: 20, maxMs: 1_000 };
 
 const markerFields = struct<Omit<TransactionMarker, 'committed' | 'participants'>>({
@@ -115,12 +117,12 @@ export class MarkerWriter {
       marker.committed && image.usesObjectStore && partitions.some(isTiered)
         ? { ...marker, participants: encodeParticipants(image, partitions, decidedMs) }
         : undefined;
-    const written = await Promise.all(
-      partitions.map((each) =>
-        this.write(each, detailed !== undefined && isTiered(each) ? detailed : marker, sleeper),
-      ),
-    );
-    return !written.includes(false);
+    const writes: Promise<boolean>[] = [];
+    for (const each of partitions) {
+      if (writes.length > 0 && writes.length % MARKERS_PER_TURN === 0) await sleeper.sleep(0);
+      writes.push(this.write(each, detailed !== undefined && isTiered(each) ? detailed : marker, sleeper));
+    }
+    return !(await Promise.all(writes)).includes(false);
   }
 
   write(topicPartition: TopicPartition, marker: TransactionMarker, sleeper: Sleeper): Promise<boolean> {
