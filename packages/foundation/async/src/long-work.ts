@@ -8,6 +8,8 @@ import type { Flow, WorkScheduler } from './work-scheduler.ts';
 /** The scheduler is asked after this many items, each of which should take less than half a millisecond. */
 export const ITEMS_PER_STEP = 32;
 
+const ITEMS_PER_SLICE = 256;
+
 export class LongWork {
   readonly #scheduler: WorkScheduler;
   readonly #flow: Flow;
@@ -45,6 +47,26 @@ export class LongWork {
       if (wait !== undefined) await wait;
       visit(item);
     }
+  }
+
+  /**
+   * Calls `start` for one slice of the items after the other, without waiting for its results. Resolves with
+   * the results of all slices, in order.
+   */
+  async inSlices<T, R>(
+    items: readonly T[],
+    start: (slice: readonly T[]) => Promise<readonly R[]>,
+  ): Promise<readonly R[]> {
+    if (items.length <= ITEMS_PER_SLICE) return start(items);
+    const slices: Promise<readonly R[]>[] = [];
+    for (let at = 0; at < items.length; at += ITEMS_PER_SLICE) {
+      if (at > 0) await this.pause();
+      const results = start(items.slice(at, at + ITEMS_PER_SLICE));
+      // `Promise.all` reports a rejection, which must not count as unhandled until then.
+      results.catch(() => undefined);
+      slices.push(results);
+    }
+    return (await Promise.all(slices)).flat();
   }
 
   /** Like `Array.map`. */

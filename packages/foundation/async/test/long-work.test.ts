@@ -45,6 +45,19 @@ describe('long work', () => {
     expect(await results).to.deep.equal(items.map((item) => 2 * item));
   });
 
+  it('starts slices in separate turns, without waiting for their results', async () => {
+    const items = Array.from({ length: 5_000 }, (_, at) => at);
+    const finish: (() => void)[] = [];
+    const results = work.inSlices(items, (slice) => {
+      nowMs += slice.length / 64;
+      return new Promise<readonly number[]>((resolve) => finish.unshift(() => resolve(slice)));
+    });
+    await new Promise(setImmediate);
+    expect(Math.max(...(await turns()))).to.be.below(2 * TURN_MS);
+    for (const each of finish) each();
+    expect(await results).to.deep.equal(items);
+  });
+
   it('stops at an exception', async () => {
     const visited: number[] = [];
     const failed = work.forEach([1, 2, 3], (item) => {

@@ -9,7 +9,8 @@ import {
 import { onTopics } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { handlePartitions, checkOffset } from '../partition-validation.ts';
 import { requestTimeoutOf } from '../request-timeout.ts';
 
@@ -17,7 +18,11 @@ export const deleteRecords = defineRequest({
   name: 'DeleteRecords',
   cost: perEntry,
   allow: onTopics('partitions', 'delete'),
-  async handle(context: BrokerContext, request: DeleteRecordsRequestOutput): Promise<DeleteRecordsResponse> {
+  async handle(
+    context: BrokerContext,
+    request: DeleteRecordsRequestOutput,
+    call: ApiCall,
+  ): Promise<DeleteRecordsResponse> {
     const results = await handlePartitions(
       request.partitions,
       (wire, address) => {
@@ -25,7 +30,10 @@ export const deleteRecords = defineRequest({
         const beforeOffset = checkOffset(wire.beforeOffset, 'before_offset');
         return isFailure(beforeOffset) ? beforeOffset : { address, beforeOffset };
       },
-      (accepted) => context.replicas.deleteRecords(accepted, requestTimeoutOf(request)),
+      (accepted) =>
+        longWork(context, call.caller).inSlices(accepted, (slice) =>
+          context.replicas.deleteRecords(slice, requestTimeoutOf(request)),
+        ),
       ({ topic, topicId, partition }, result) =>
         isFailure(result)
           ? { topic, topicId, partition, error: failureDetail(result), logStartOffset: -1 }

@@ -7,6 +7,7 @@ import { onTopics } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { handlePartitions, checkEpoch } from '../partition-validation.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { checkReaderGroup } from './reader-filter.ts';
@@ -58,7 +59,8 @@ export const listOffsets = defineRequest({
           ? requested
           : { address, currentLeaderEpoch, query: requested, isolationLevel, groupId };
       },
-      (accepted) => context.replicas.listOffsets(accepted),
+      (accepted) =>
+        longWork(context, call.caller).inSlices(accepted, (slice) => context.replicas.listOffsets(slice)),
       ({ topic, topicId, partition }, result) =>
         isFailure(result)
           ? {

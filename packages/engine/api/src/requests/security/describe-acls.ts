@@ -23,7 +23,9 @@ export const describeAcls = defineRequest({
       [acl.resourceType, acl.resourceName, acl.principal, acl.operation].join(' ');
     const acls = [...context.metadata.image.access.acls.values()]
       .filter((acl) => matchesAclFilter(acl, filter))
-      .sort((a, b) => (order(a) < order(b) ? -1 : 1));
+      .map((acl) => ({ acl, key: order(acl) }))
+      .sort((a, b) => (a.key < b.key ? -1 : 1))
+      .map(({ acl }) => acl);
     return { acls };
   },
 });
