@@ -26,6 +26,8 @@ export interface MemberAssignment {
 interface PartitionRef {
   readonly topic: DirectoryTopic;
   readonly partition: number;
+  /** The racks of the replicas, once they were needed. */
+  racks?: readonly string[];
 }
 
 export type PartitionsByKey = ReadonlyMap<PartitionKey, PartitionRef>;
@@ -110,8 +112,10 @@ function assignFree(
   }
 }
 
-function isNear({ rack }: MemberAssignment, { topic, partition }: PartitionRef): boolean {
-  return rack !== undefined && topic.racksOf(partition).includes(rack);
+const racksOf = (ref: PartitionRef): readonly string[] => (ref.racks ??= ref.topic.racksOf(ref.partition));
+
+function isNear({ rack }: MemberAssignment, ref: PartitionRef): boolean {
+  return rack !== undefined && racksOf(ref).includes(rack);
 }
 
 export function leastLoadedMember(assignments: readonly MemberAssignment[]): MemberAssignment | undefined {
@@ -129,9 +133,10 @@ export function balanceAssignments(
 ): void {
   const bySize = (one: MemberAssignment, other: MemberAssignment): number =>
     one.partitions.size - other.partitions.size;
+  const mover = new PartitionMover(assignments, partitions);
   for (;;) {
     const sorted = [...assignments].sort(bySize);
-    if (!sorted.some((to) => moveTo(to, sorted, partitions))) return;
+    if (!sorted.some((to) => moveTo(to, sorted, mover))) return;
   }
 }
 
@@ -139,41 +144,92 @@ export function balanceAssignments(
  * Moves one partition to `to` from the most loaded member that has a suitable one, if this makes the
  * assignment more even.
  */
-function moveTo(
-  to: MemberAssignment,
-  sorted: readonly MemberAssignment[],
-  partitions: PartitionsByKey,
-): boolean {
+function moveTo(to: MemberAssignment, sorted: readonly MemberAssignment[], mover: PartitionMover): boolean {
   for (let at = sorted.length - 1; at >= 0; at--) {
     const from = sorted[at]!;
     if (from.partitions.size <= to.partitions.size + 1) return false;
-    const moved = choose(from, to, partitions);
-    if (moved === undefined) continue;
-    from.partitions.delete(moved);
-    to.partitions.add(moved);
-    return true;
+    if (mover.move(from, to)) return true;
   }
   return false;
 }
 
+interface OwnedPartition {
+  readonly key: PartitionKey;
+  /** Higher for partitions that the member got later. */
+  readonly order: number;
+}
+
 /**
- * Chooses the partition to move. It prefers a partition that has a replica in the rack of `to` but not in the
- * rack of `from`, and then a partition whose rack locality stays the same.
+ * Moves partitions between members. Partitions with the same subscribers and racks are of one kind, and equally
+ * good for every move. So a move looks at the kinds that a member has, not at its thousands of partitions.
  */
-function choose(
-  from: MemberAssignment,
-  to: MemberAssignment,
-  partitions: PartitionsByKey,
-): PartitionKey | undefined {
-  let best: PartitionKey | undefined;
-  let bestGain = -Infinity;
-  for (const key of from.partitions) {
-    const topicPartition = partitions.get(key)!;
-    // Members of a share group can have the same partition.
-    if (!to.topics.has(topicPartition.topic.name) || to.partitions.has(key)) continue;
-    const gain = Number(isNear(to, topicPartition)) - Number(isNear(from, topicPartition));
-    // Among equally good partitions, take the last, so that the first partitions stay together.
-    if (gain >= bestGain) [best, bestGain] = [key, gain];
+class PartitionMover {
+  readonly #assignments: readonly MemberAssignment[];
+  readonly #partitions: PartitionsByKey;
+  readonly #hasRacks: boolean;
+  /** Map from a topic to a number that topics with the same subscribers share. */
+  readonly #audiences = new Map<DirectoryTopic, number>();
+  readonly #audienceNumbers = new Map<string, number>();
+  /** The partitions of the members that were asked for one, by kind and in order. */
+  readonly #owned = new Map<MemberAssignment, Map<string, OwnedPartition[]>>();
+  #nextOrder = 0;
+
+  constructor(assignments: readonly MemberAssignment[], partitions: PartitionsByKey) {
+    this.#assignments = assignments;
+    this.#partitions = partitions;
+    this.#hasRacks = assignments.some(({ rack }) => rack !== undefined);
   }
-  return best;
+
+  /**
+   * Returns false if `to` can take no partition of `from`. It prefers a partition that has a replica in the
+   * rack of `to` but not in the rack of `from`, and then a partition whose rack locality stays the same.
+   */
+  move(from: MemberAssignment, to: MemberAssignment): boolean {
+    let best:
+      | { readonly kind: OwnedPartition[]; readonly owned: OwnedPartition; readonly gain: number }
+      | undefined;
+    for (const kind of this.#kindsOf(from).values()) {
+      // Members of a share group can have the same partition.
+      const owned = kind.findLast(({ key }) => !to.partitions.has(key));
+      const ref = owned && this.#partitions.get(owned.key)!;
+      if (ref === undefined || !to.topics.has(ref.topic.name)) continue;
+      const gain = Number(isNear(to, ref)) - Number(isNear(from, ref));
+      // Among equally good partitions, take the last, so that the first partitions stay together.
+      if (best === undefined || gain > best.gain || (gain === best.gain && owned!.order > best.owned.order))
+        best = { kind, owned: owned!, gain };
+    }
+    if (best === undefined) return false;
+    const { kind, owned } = best;
+    kind.splice(kind.lastIndexOf(owned), 1);
+    from.partitions.delete(owned.key);
+    to.partitions.add(owned.key);
+    const kinds = this.#owned.get(to);
+    if (kinds !== undefined) this.#add(kinds, owned.key);
+    return true;
+  }
+
+  #kindsOf(member: MemberAssignment): ReadonlyMap<string, OwnedPartition[]> {
+    let kinds = this.#owned.get(member);
+    if (kinds !== undefined) return kinds;
+    this.#owned.set(member, (kinds = new Map<string, OwnedPartition[]>()));
+    for (const key of member.partitions) this.#add(kinds, key);
+    return kinds;
+  }
+
+  #add(kinds: Map<string, OwnedPartition[]>, key: PartitionKey): void {
+    const ref = this.#partitions.get(key)!;
+    const name = JSON.stringify([this.#audienceOf(ref.topic), this.#hasRacks && racksOf(ref).toSorted()]);
+    if (!kinds.has(name)) kinds.set(name, []);
+    kinds.get(name)!.push({ key, order: this.#nextOrder++ });
+  }
+
+  #audienceOf(topic: DirectoryTopic): number {
+    let number = this.#audiences.get(topic);
+    if (number !== undefined) return number;
+    const subscribers = this.#assignments.map(({ topics }) => Number(topics.has(topic.name))).join('');
+    number = this.#audienceNumbers.get(subscribers) ?? this.#audienceNumbers.size;
+    this.#audienceNumbers.set(subscribers, number);
+    this.#audiences.set(topic, number);
+    return number;
+  }
 }

@@ -69,6 +69,28 @@ describe('the uniform assignor', () => {
     });
   });
 
+  it('does not look at all partitions of a member for each one that it moves', () => {
+    const count = 300;
+    const racks = Array.from({ length: count }, (_, at) => [at % 2 === 0 ? 'x' : 'y']);
+    const topic = testTopics({ t: { partitions: count, racks } }).byName('t')!;
+    let lookupCount = 0;
+    const topics = new Set(['t']);
+    topics.has = () => ++lookupCount > 0;
+    const member = (rack: string, owns: readonly string[]): ServerAssignorMember => {
+      return { memberId: rack as MemberId, instanceId: undefined, rack, topics, previous: keysOf(owns) };
+    };
+    const members = [
+      member(
+        'x',
+        racks.map((_, at) => `t-${at}`),
+      ),
+      member('y', []),
+    ];
+    const assigned = serverAssignors[0]!.assign(members, [topic], () => true);
+    expect([...assigned].map(([, { size }]) => size)).to.deep.equal([count / 2, count / 2]);
+    expect(lookupCount).to.be.within(1, 2 * count);
+  });
+
   it('gives every partition one subscriber, evenly, and does not change its own result', () => {
     const names = ['p', 'q', 'r'];
     const someTopics = fc.subarray(names, { minLength: 1 });
