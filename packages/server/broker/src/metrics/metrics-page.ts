@@ -3,6 +3,8 @@
 // controller, so that sums over all nodes are correct. Other nodes list them without values.
 
 import type * as PromClientModule from 'prom-client';
+import type { Clock } from '@tidemark/core';
+import { EventLoopBudget } from '@tidemark/log';
 import type { TcpNetwork } from '@tidemark/net';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { Readiness } from '../listeners/readiness.ts';
@@ -100,7 +102,7 @@ export class MetricsPage {
     for (const { name } of await registry.getMetricsAsJSON()) {
       if (UNWANTED.test(name)) registry.removeSingleMetric(name);
     }
-    const add = gaugeAdder(client, registry);
+    const add = gaugeAdder(client, registry, this.#sources.context.clock);
     addClusterGauges(add, this.#sources.context);
     addQuorumGauges(add, this.#sources.context);
     addNodeGauges(add, this.#sources);
@@ -114,7 +116,9 @@ export class MetricsPage {
   }
 }
 
-function gaugeAdder(client: PromClient, registry: Registry): AddGauge {
+function gaugeAdder(client: PromClient, registry: Registry, clock: Clock): AddGauge {
+  // The registry collects all gauges at once, and many of them look at every partition or group.
+  const budget = new EventLoopBudget(clock, Infinity);
   return (name, help, labelNames, read) => {
     new client.Gauge({
       name,
@@ -122,7 +126,11 @@ function gaugeAdder(client: PromClient, registry: Registry): AddGauge {
       labelNames: [...labelNames],
       registers: [registry],
       async collect() {
-        const readings = await read();
+        while (budget.pause !== undefined) await budget.pause;
+        const startedMs = clock.monotonicMs();
+        const reading = read();
+        budget.spend(startedMs);
+        const readings = await reading;
         this.reset();
         // After a reset, a gauge without labels has the value 0. It is removed, so that a gauge without a
         // reading has no sample.
