@@ -10,7 +10,7 @@ import type { RebalanceHistoryEntry } from '../rebalance-history.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import { assignorOf } from './group-reconciliation.ts';
 import { parsePartitionKey, type PartitionKey } from './partition-key.ts';
-import type { TopicDirectory } from './topic-directory.ts';
+import type { DirectoryTopic, TopicDirectory } from './topic-directory.ts';
 
 /** The protocol type that Kafka reports for share groups. */
 const SHARE_PROTOCOL_TYPE = 'share';
@@ -71,13 +71,14 @@ function describeMember(group: ConsumerGroup, memberId: MemberId, topics: TopicD
 
 /** Partitions of deleted topics are left out. */
 function placesOf(partitions: Iterable<PartitionKey>, topics: TopicDirectory): readonly OffsetPartition[] {
-  return [...partitions]
-    .flatMap((key) => {
-      const { topicId, partition } = parsePartitionKey(key);
-      const topic = topics.byId(topicId)?.name;
-      return topic === undefined ? [] : [{ topic, topicId, partition }];
-    })
-    .sort((one, other) =>
-      one.topic === other.topic ? one.partition - other.partition : one.topic < other.topic ? -1 : 1,
-    );
+  const places: OffsetPartition[] = [];
+  let known: DirectoryTopic | undefined;
+  for (const key of partitions) {
+    const { topicId, partition } = parsePartitionKey(key);
+    if (known?.id !== topicId) known = topics.byId(topicId);
+    if (known !== undefined) places.push({ topic: known.name, topicId, partition });
+  }
+  return places.sort((one, other) =>
+    one.topic === other.topic ? one.partition - other.partition : one.topic < other.topic ? -1 : 1,
+  );
 }

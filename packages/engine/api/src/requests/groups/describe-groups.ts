@@ -35,17 +35,19 @@ export const describeGroups = defineRequest({
   ): Promise<DescribeGroupsResponse> {
     const { groups, replicas, clock } = context;
     const error = checkGroupIds(groupIds);
-    return {
-      groups: await longWork(context, call.caller).map(groupIds, (groupId): GroupDescription => {
-        const described = error ?? groups.describe(groupIdOf(groupId));
-        return described.ok
-          ? {
-              ...descriptionResponse(described.group, clock.monotonicMs()),
-              filtered: replicas.groupSelectors.isFiltered(groupId),
-            }
-          : { groupId, error: failureDetail(described) };
-      }),
-    };
+    const work = longWork(context, call.caller);
+    const results: GroupDescription[] = [];
+    for (const groupId of groupIds) {
+      const described = error ?? groups.describe(groupIdOf(groupId));
+      if (described.ok) {
+        const filtered = replicas.groupSelectors.isFiltered(groupId);
+        results.push(Object.assign(descriptionResponse(described.group, clock.monotonicMs()), { filtered }));
+      } else results.push({ groupId, error: failureDetail(described) });
+      // One group can have thousands of members and partitions.
+      const wait = results.length === groupIds.length ? undefined : work.pause();
+      if (wait !== undefined) await wait;
+    }
+    return { groups: results };
   },
 });
 
