@@ -222,6 +222,14 @@ tests:
         values: '0x20 1x9'
       - series: 'tidemark_prepared_transactions_abandoned{instance="b"}'
         values: '1x20 0x9'
+      - series: 'tidemark_state_bytes{instance="a",kind="groups"}'
+        values: '50x30'
+      - series: 'tidemark_state_bytes{instance="a",kind="replicas"}'
+        values: '45x30'
+      - series: 'tidemark_state_limit_bytes{instance="a"}'
+        values: '100x30'
+      - series: 'tidemark_state_unloaded_partitions{instance="a"}'
+        values: '2x30'
       - series: 'tidemark_stream_memory_bytes{instance="a"}'
         values: '95x30'
       - series: 'tidemark_stream_memory_bytes{instance="b"}'
@@ -323,6 +331,20 @@ tests:
             exp_annotations:
               summary: 'a is overloaded'
               description: 'It refuses or delays calls. `tidemark cluster health` and tidemark_overload_share name the clients that cause it. See docs/operations/overload.md.'
+      - eval_time: 30m
+        alertname: TidemarkStateMemoryFull
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'a has almost no memory left for new topics, groups and other stored state'
+              description: 'Delete unused ones, or give the brokers more memory (docs/operations/memory.md).'
+      - eval_time: 30m
+        alertname: TidemarkPartitionsUnloaded
+        exp_alerts:
+          - exp_labels: { instance: a, severity: critical }
+            exp_annotations:
+              summary: 'a lacks the memory to load 2 partitions'
+              description: 'Their groups, transactions or schedules are not served. Nothing is lost. Give the broker more memory (docs/operations/memory.md).'
       - eval_time: 30m
         alertname: TidemarkAuthorityExpires
         exp_alerts:

@@ -256,6 +256,20 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} refuses gRPC calls for lack of memory'
           description: 'The part "{{ $labels.part }}" of record.streams.max.bytes is full. See docs/operations/memory.md.'
+      - alert: TidemarkStateMemoryFull
+        expr: sum without (kind) (tidemark_state_bytes) / tidemark_state_limit_bytes > 0.9
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has almost no memory left for new topics, groups and other stored state'
+          description: 'Delete unused ones, or give the brokers more memory (docs/operations/memory.md).'
+      - alert: TidemarkPartitionsUnloaded
+        expr: tidemark_state_unloaded_partitions > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} lacks the memory to load {{ $value }} partitions'
+          description: 'Their groups, transactions or schedules are not served. Nothing is lost. Give the broker more memory (docs/operations/memory.md).'
       - alert: TidemarkDiskHangs
         expr: tidemark_disk_hanging == 1
         labels: { severity: critical }

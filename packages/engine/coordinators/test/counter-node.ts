@@ -2,7 +2,12 @@
 // `runtime/coordinator` needs only a shard and a topic. Replica 2 exists only in the metadata, so the test
 // controls when the high watermark advances.
 
-import { CoordinatedPartition, Coordinator, defaultCoordinatorLimits } from '@tidemark/coordinators';
+import {
+  CoordinatedPartition,
+  Coordinator,
+  defaultCoordinatorLimits,
+  StateMemory,
+} from '@tidemark/coordinators';
 import {
   DeadlineQueue,
   failure,
@@ -57,12 +62,16 @@ class CounterShard implements Shard<CounterTypes> {
   readonly skipsReplaced: boolean;
   /** The names in all replayed records. */
   readonly replayed: string[] = [];
-  readonly #counts = new TimelineMap<Count>();
+  readonly #counts = new TimelineMap<Count>(() => 64);
   /** In wall clock time. */
   readonly #deadlines = new DeadlineQueue();
 
   constructor(skipsReplaced: boolean) {
     this.skipsReplaced = skipsReplaced;
+  }
+
+  get sizeBytes(): number {
+    return this.#counts.sizeBytes;
   }
 
   encode({ name, count }: CounterRecord): EncodedRecord {
@@ -191,6 +200,12 @@ export class CounterNode extends ReplicaNode {
       clock: this.clock,
       codecs: {} as Codecs,
       limits: defaultCoordinatorLimits,
+      memory: new StateMemory({
+        self: SELF,
+        clock: this.clock,
+        image: () => this.replicas.image,
+        capacityBytes: Infinity,
+      }),
       topic: COUNTERS,
       keyName: 'counter',
       commitTimeout: { ms: COMMIT_TIMEOUT_MS, setting: 'counter.timeout.ms' },

@@ -342,7 +342,13 @@ describe('a broker that becomes group coordinator', () => {
     node.decide({ isr: [1] });
     await node.clock.advance(10);
     expect(node.committed('g')).to.deep.equal({ 't-0': 2 });
-    expect(node.groups.status.partitions).to.deep.equal({ loading: 0, active: 1, failed: 0, over: 0 });
+    expect(node.groups.status.partitions).to.deep.equal({
+      loading: 0,
+      unloaded: 0,
+      active: 1,
+      failed: 0,
+      over: 0,
+    });
   });
 
   it('has lost no acknowledged commit after a power failure', async () => {

@@ -7,6 +7,7 @@ import {
   type PendingGroupResponse,
   type CoordinatorLimits,
   type ShareStatePort,
+  StateMemory,
 } from '@tidemark/coordinators';
 import { OFFSETS_TOPIC, type BrokerId, type PartitionIndex, type TopicId } from '@tidemark/core';
 import {
@@ -27,6 +28,9 @@ const CHECK_MS = 600_000;
 export class GroupNode extends ReplicaNode {
   settings: GroupSettings = { ...defaultGroupSettings, offsetsRetentionMs: RETENTION_MS };
   limits: CoordinatorLimits = defaultCoordinatorLimits;
+  /** Takes effect after a restart. */
+  capacityBytes = Infinity;
+  memory!: StateMemory;
   offsetsId: TopicId | undefined;
   readonly bugs: unknown[] = [];
   shareStates: ShareStatePort | undefined;
@@ -53,6 +57,8 @@ export class GroupNode extends ReplicaNode {
   }
 
   protected override beforeStart(): void {
+    const { clock, capacityBytes } = this;
+    this.memory = new StateMemory({ self: SELF, clock, image: () => this.replicas.image, capacityBytes });
     this.#groups = new GroupCoordinator({
       self: SELF,
       clock: this.clock,
@@ -60,6 +66,7 @@ export class GroupNode extends ReplicaNode {
       codecs: {} as Codecs,
       settings: this.settings,
       limits: this.limits,
+      memory: this.memory,
       retentionCheckMs: CHECK_MS,
       image: () => this.replicas.image,
       currentImage: () => Promise.resolve(this.replicas.image),

@@ -4,6 +4,7 @@ import {
   defaultCoordinatorLimits,
   ScheduleCoordinator,
   schedulesTopicSettings,
+  StateMemory,
 } from '@tidemark/coordinators';
 import {
   encodeUtf8,
@@ -49,6 +50,12 @@ class DeliveringNode extends ReplicaNode {
       image,
       producer,
       limits: defaultCoordinatorLimits,
+      memory: new StateMemory({
+        self: SELF,
+        clock: this.clock,
+        image: () => this.replicas.image,
+        capacityBytes: Infinity,
+      }),
       commitTimeout: { ms: 5_000, setting: 'offsets.commit.timeout.ms' },
       settings: { aheadMs: 20, maxDeliveryBytes: 262_144, maxDeliveryRecords: 1_000 },
       currentImage: () => Promise.resolve(this.replicas.image),

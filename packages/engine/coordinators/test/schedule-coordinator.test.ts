@@ -3,6 +3,7 @@ import {
   defaultCoordinatorLimits,
   ScheduleCoordinator,
   schedulesTopicSettings,
+  StateMemory,
 } from '@tidemark/coordinators';
 import {
   type LeaderEpoch,
@@ -27,6 +28,12 @@ class ScheduleNode extends ReplicaNode {
       clock: this.clock,
       codecs,
       limits: defaultCoordinatorLimits,
+      memory: new StateMemory({
+        self: SELF,
+        clock: this.clock,
+        image: () => this.replicas.image,
+        capacityBytes: Infinity,
+      }),
       commitTimeout: { ms: 5_000, setting: 'offsets.commit.timeout.ms' },
       settings: {
         aheadMs: 0,

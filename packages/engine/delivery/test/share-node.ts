@@ -2,7 +2,12 @@
 // 2 of the latter exists only in the metadata, so the test controls when changes are stored.
 
 import { ListeningClock } from '@tidemark/async';
-import { defaultCoordinatorLimits, ShareStateCoordinator, ShareStateClient } from '@tidemark/coordinators';
+import {
+  defaultCoordinatorLimits,
+  ShareStateCoordinator,
+  ShareStateClient,
+  StateMemory,
+} from '@tidemark/coordinators';
 import {
   failure,
   isFailure,
@@ -98,6 +103,12 @@ export class ShareNode extends ReplicaNode {
       rateLimit: () => this.settings.rateLimit,
       maxActive: () => this.settings.maxActive,
       limits: defaultCoordinatorLimits,
+      memory: new StateMemory({
+        self: SELF,
+        clock: this.clock,
+        image: () => this.replicas.image,
+        capacityBytes: Infinity,
+      }),
       pageBatches: 256,
       currentImage: () => Promise.resolve(this.replicas.image),
       cleaningMs: 600_000,

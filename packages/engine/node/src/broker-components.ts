@@ -1,5 +1,8 @@
 // Creates the parts that only a broker has, and reports their events to the process.
 
+import { stateCapacityBytes } from '@tidemark/config';
+import { ImageSize, REPLICA_BYTES } from '@tidemark/controller';
+import { StateMemory } from '@tidemark/coordinators';
 import { TidemarkError, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import type { LogManager } from '@tidemark/log';
 import { BrokerLifecycle, ProducerIdManager, type MetadataNode, peerChannels } from '@tidemark/quorum';
@@ -30,10 +33,12 @@ export function createBrokerLifecycle(
     logManager,
     identity: { clusterId, nodeId, directoryId },
     wantsFence,
+    partitionStateBytes,
     withdrawnUntilMs,
   }: Pick<BrokerParts, 'metadata' | 'logManager'> & {
     readonly identity: MetaProperties;
     readonly wantsFence: () => boolean;
+    readonly partitionStateBytes: () => number;
     readonly withdrawnUntilMs: () => number;
   },
 ): BrokerLifecycle {
@@ -44,6 +49,7 @@ export function createBrokerLifecycle(
     listening: metadata.listening,
     prng,
     wantsFence,
+    partitionStateBytes,
     withdrawnUntilMs,
     identity: {
       clusterId,
@@ -51,6 +57,7 @@ export function createBrokerLifecycle(
       endpoints: advertised.map(({ name, host, port }) => ({ name, host, port })),
       rack: config.get('broker.rack'),
       hostId: config.get('host.id') || undefined,
+      stateCapacityBytes: stateCapacityBytes(config),
       directoryId,
       previousBrokerEpoch: logManager.cleanShutdown?.brokerEpoch ?? -1,
       flushPolicy: config.get('flush.policy'),
@@ -122,8 +129,11 @@ export function createReplicaManager(
     epoch,
   }: Pick<BrokerParts, 'epoch' | 'logManager' | 'lifecycle' | 'metadata' | 'self'>,
 ): ReplicaManager {
+  const imageSize = new ImageSize();
+  const capacityBytes = stateCapacityBytes(settings.config);
   return new ReplicaManager({
     ...settings.replicas,
+    maxReplicas: (image) => Math.floor((capacityBytes - imageSize.metadataBytes(image)) / REPLICA_BYTES),
     self,
     clock,
     listening: metadata.listening,
@@ -143,6 +153,8 @@ export function createReplicaManager(
   });
 }
 
+const LOG_REJECTIONS_EVERY_MS = 60_000;
+
 export function createFeatureContext(
   { backupCipher, buffers, clock, codecs, failure, log, objectStore, prng }: NodePorts,
   { config, lifecycle: { requestTimeoutMs } }: NodeSettings,
@@ -150,7 +162,20 @@ export function createFeatureContext(
 ): FeatureContext {
   const calls = { self, clock, requests: metadata.peerRequests, image: () => metadata.image };
   const readBarrier = () => metadata.readBarrier(requestTimeoutMs);
+  let rejectionLoggedMs = -Infinity;
+  const stateMemory = new StateMemory({
+    ...calls,
+    capacityBytes: stateCapacityBytes(config),
+    logBytes: (topic, partition) => replicas.partition(topic, partition)?.log.sizeBytes ?? 0,
+    // Many responses of Kafka's protocol have no text, so only this log names the remedy.
+    onRejected: ({ message }) => {
+      if (clock.monotonicMs() - rejectionLoggedMs < LOG_REJECTIONS_EVERY_MS) return;
+      rejectionLoggedMs = clock.monotonicMs();
+      log.warn({ cause: message }, 'rejecting requests because the memory for stored state is full');
+    },
+  });
   return {
+    stateMemory,
     backupCipher,
     buffers,
     clock,

@@ -135,6 +135,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     logManager,
     identity,
     wantsFence: () => diskHealth.isWithdrawn || isFull(),
+    partitionStateBytes: () => parts.features?.services.stateMemory.partitionStateBytes ?? 0,
     withdrawnUntilMs: () => diskHealth.withdrawnUntilMs,
   });
   parts.lifecycle = lifecycle;

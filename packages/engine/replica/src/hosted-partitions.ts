@@ -20,6 +20,7 @@ import {
   TidemarkError,
   type TopicId,
   type TopicName,
+  STATE_REMEDY,
 } from '@tidemark/core';
 import {
   ACCEPT_LOSS_FILE,
@@ -75,11 +76,17 @@ export interface HostedPartitionsOptions {
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
   /** See `FirstSequenceValidator.formerProducersEnd`. */
   readonly formerProducersEnd: (topic: TopicName) => ProducerId;
+  /** The number of replicas that fit into memory beside this metadata. Further ones are not opened. */
+  readonly maxReplicas: (image: MetadataImage) => number;
   /** Called when a log could not be opened, reconfigured or deleted. */
   readonly onError: (cause: unknown, partition: string) => void;
 }
 
 const OPENING = failure('LEADER_NOT_AVAILABLE', 'the partition is being opened on this broker: try again');
+const NO_MEMORY = failure(
+  'KAFKA_STORAGE_ERROR',
+  `this broker has more replicas than fit into its memory: ${STATE_REMEDY}`,
+);
 
 export class HostedPartitions {
   readonly #options: HostedPartitionsOptions;
@@ -92,9 +99,12 @@ export class HostedPartitions {
   readonly #openable = new Map<Failure, ReopenCondition>();
   /** The failures of logs that have lost records. */
   readonly #damaged = new WeakSet<Failure>();
+  /** The replicas that count against `maxReplicas`, by topic ID and partition. */
+  readonly #admitted = new Set<string>();
   #image: MetadataImage;
   /** Whether `#topics` reflects `#image`. */
   #isApplied = false;
+  #hasLackedMemory = false;
   #closed = false;
 
   constructor(options: HostedPartitionsOptions) {
@@ -135,7 +145,7 @@ export class HostedPartitions {
   openAgain(when: ReopenCondition): void {
     if (this.#closed) return;
     for (const { topicId, partition, failure: why } of [...this.unopened()]) {
-      if (this.#openable.get(why) !== when) continue;
+      if ((why === NO_MEMORY ? 'later' : this.#openable.get(why)) !== when) continue;
       const topic = this.#topics.get(topicId);
       const image = this.#partitionImage(topicId, partition);
       if (topic !== undefined && image !== undefined) this.#open(topic, image, why);
@@ -237,6 +247,7 @@ export class HostedPartitions {
   #open(topic: HostedTopic, image: PartitionImage, previous?: Failure): void {
     const name = partitionName(topic.name, image.partition);
     if (previous !== undefined) this.#openable.delete(previous);
+    if (!this.#admit(topic, image.partition)) return;
     const opening = new Opening(previous);
     topic.partitions.set(image.partition, opening);
     opening.done = this.#step(name, () => this.#openLog(topic, image, opening)).catch((cause: unknown) => {
@@ -262,6 +273,20 @@ export class HostedPartitions {
       if (isDataLossError(cause)) this.#damaged.add(failed);
       if (retry !== undefined) this.#openable.set(failed, retry);
     });
+  }
+
+  /** Counts a replica, or leaves it closed and returns false. Its files are not touched. */
+  #admit(topic: HostedTopic, index: PartitionIndex): boolean {
+    const key = partitionName(topic.id, index);
+    if (this.#admitted.has(key) || this.#admitted.size < this.#options.maxReplicas(this.#image)) {
+      this.#admitted.add(key);
+      return true;
+    }
+    if (!this.#hasLackedMemory)
+      this.#options.onError(TidemarkError.from(NO_MEMORY), partitionName(topic.name, index));
+    this.#hasLackedMemory = true;
+    topic.partitions.set(index, NO_MEMORY);
+    return false;
   }
 
   async #openLog(topic: HostedTopic, image: PartitionImage, opening: Opening): Promise<void> {
@@ -356,6 +381,7 @@ export class HostedPartitions {
     const name = partitionName(topic.name, index);
     const open = topic.partitions.get(index);
     topic.partitions.delete(index);
+    this.#admitted.delete(partitionName(topic.id, index));
     const why = failure(
       'NOT_LEADER_OR_FOLLOWER',
       `${name} was moved to other brokers; its leader is broker ${leader}`,
@@ -377,6 +403,7 @@ export class HostedPartitions {
     const why = failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic.name} was deleted`);
     for (const [index, partition] of topic.partitions) {
       if (partition instanceof Partition) partition.close(why);
+      this.#admitted.delete(partitionName(topic.id, index));
       this.#deleteFolder(partitionName(topic.name, index));
     }
     topic.partitions.clear();

@@ -82,6 +82,8 @@ export interface ReplicaManagerOptions {
   /** Worker for large batches. If there is none, all batches are validated during the call of `produce`. */
   readonly batchWorker?: BatchWorker | undefined;
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
+  /** See `HostedPartitionsOptions`. Default: no limit. */
+  readonly maxReplicas?: (image: MetadataImage) => number;
   /**
    * `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second;
    * Infinity if unlimited.

@@ -183,6 +183,7 @@ export class ReplicaManager implements TransactionPartitions {
       logManager: options.logManager,
       image: options.metadata.image,
       settings: options.settings,
+      maxReplicas: options.maxReplicas ?? (() => Infinity),
       formerProducersEnd: (topic) => this.#firstSequences.formerProducersEnd(topic),
       onError: (cause, partition) => options.onError(cause, `partition ${partition}`),
     });

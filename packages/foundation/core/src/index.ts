@@ -5,6 +5,7 @@ export * from './internal-topics.ts';
 export * from './coordinator/shard.ts';
 export * from './coordinator/timeline-map.ts';
 export * from './coordinator/write-errors.ts';
+export * from './stored-state.ts';
 export * from './buffer-pool.ts';
 export * from './errors.ts';
 export { uuidCache } from './uuid-cache.ts';

@@ -33,7 +33,7 @@ describe('a timeline', () => {
   it('tracks the latest and the committed state through writes, commits and reverts', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const timeline = new TimelineMap<number>();
+        const timeline = new TimelineMap<number>((value) => value);
         const log: Written[] = [];
         let highWatermark = 0;
         for (const one of steps) {

@@ -62,8 +62,17 @@ describe('defaults that follow the memory', () => {
     expect(composeFile('docker-compose.yml').config.get('client.heap.max.bytes')).to.equal(128 * MIB);
   });
 
-  it('give job IDs a quarter of the heap', () => {
-    expect(fitted(1024).get('job.ids.max.bytes')).to.equal(128 * MIB);
+  it('give stored state three eighths of the old generation, including job IDs and producers', () => {
+    const { config } = composeFile('docker-compose.yml');
+    expect(config.get('state.max.bytes')).to.equal(144 * MIB);
+    expect(config.get('job.ids.max.bytes')).to.equal(72 * MIB);
+    expect(config.get('producer.ids.max.bytes')).to.equal(24 * MIB);
+  });
+
+  it('leave room for stored state beside an explicit limit for producers', () => {
+    expect(fitted(1024, { 'producer.ids.max.bytes': `${200 * MIB}` }).get('state.max.bytes')).to.equal(
+      400 * MIB,
+    );
   });
 
   for (const limitMib of [1024, 2048, 3072]) {

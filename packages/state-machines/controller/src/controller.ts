@@ -8,6 +8,7 @@ import { commandSchemaOf, type ControllerCommand, type ResponseTo } from './cont
 import { recordSchemaOf } from './metadata-record.ts';
 import { findUnsupportedFormat, metadataVersionTooLowMessage } from './metadata-version.ts';
 import { finishedThrottleRecords } from './partitions/finished-throttles.ts';
+import { StateAdmission } from './state-admission.ts';
 import { withUnusedLeaderEpoch } from './unused-numbers.ts';
 
 export class Controller {
@@ -16,6 +17,7 @@ export class Controller {
    */
   readonly highestLevel: number;
   readonly #config: BrokerConfig;
+  readonly #admission = new StateAdmission();
 
   /** `config` is the controller node's own. Its defaults and limits apply to new topics. */
   constructor(config: BrokerConfig, highestLevel = METADATA_VERSION_LEVEL) {
@@ -26,7 +28,8 @@ export class Controller {
   /**
    * Returns the records and the response of a command. Without records, because nothing changes or the
    * command only validates, the response is valid at once. A command whose format is above the cluster's
-   * `metadata.version` fails with UNSUPPORTED_VERSION.
+   * `metadata.version` fails with UNSUPPORTED_VERSION, and one that exceeds the limit for stored state with
+   * POLICY_VIOLATION.
    */
   handle<C extends ControllerCommand>(command: C, input: CommandInput): CommandResult<ResponseTo<C>> {
     const schema = commandSchemaOf(command.type);
@@ -34,12 +37,19 @@ export class Controller {
     const needed = findUnsupportedFormat(level, schema, command);
     if (needed !== undefined)
       return failure('UNSUPPORTED_VERSION', metadataVersionTooLowMessage('This request', needed, level));
-    const result = schema.handle(command, {
-      ...input,
-      config: this.#config,
-      highestLevel: this.highestLevel,
-    });
+    const context = { ...input, config: this.#config, highestLevel: this.highestLevel };
+    const result = schema.handle(command, context);
     if (!result.ok) return result;
+    const growth = schema.growth?.(command, input.image);
+    if (growth !== undefined) {
+      // A command that only validates has no records, so it is checked with those that it would have.
+      const real =
+        'validateOnly' in command && command.validateOnly
+          ? schema.handle({ ...command, validateOnly: false }, context)
+          : result;
+      const full = real.ok ? this.#admission.check(real.records, growth, context) : undefined;
+      if (full !== undefined) return full;
+    }
     // Unused leader epochs and the removal of throttles are handled here instead of in each handler, because
     // many commands can elect a leader or complete a reassignment.
     const records = [

@@ -142,3 +142,4 @@ export {
   type RestoredPartition,
   type RestoredTail,
 } from './backups/backup-tables.ts';
+export { ImageSize, REPLICA_BYTES, replicaBytes } from './image/image-size.ts';

@@ -112,9 +112,8 @@ describe('creating topics', () => {
     expect(cluster.records).to.deep.equal([]);
   });
 
-  it('enforces the limit of partitions per request and max.cluster.partitions', () => {
-    const file = 'max.cluster.partitions=10005';
-    const cluster = TestCluster.withBrokers(1, { file });
+  it('enforces the limit of partitions per request', () => {
+    const cluster = TestCluster.withBrokers(1);
     expect(
       cluster.createErrors(
         { name: 'a', partitionCount: 9_996 },
@@ -123,15 +122,17 @@ describe('creating topics', () => {
         { name: 'd', partitionCount: 2 ** 31 - 1 },
       ),
     ).to.deep.equal(['ok', 'POLICY_VIOLATION', 'ok', 'POLICY_VIOLATION']);
-    expect(cluster.createErrors({ name: 'e', partitionCount: 6 })).to.deep.equal(['POLICY_VIOLATION']);
     expect(cluster.createErrors({ name: 'e', partitionCount: 5 })).to.deep.equal(['ok']);
   });
 
   it('does not count rejected topics towards the limits', () => {
-    const cluster = TestCluster.withBrokers(1, { file: 'max.cluster.partitions=10' });
+    const cluster = TestCluster.withBrokers(1);
     const bad = configs({ 'retention.ms': 'soon' });
     expect(
-      cluster.createErrors({ name: 'a', partitionCount: 9, configs: bad }, { name: 'b', partitionCount: 9 }),
+      cluster.createErrors(
+        { name: 'a', partitionCount: 9_999, configs: bad },
+        { name: 'b', partitionCount: 9 },
+      ),
     ).to.deep.equal(['INVALID_CONFIG', 'ok']);
   });
 

@@ -83,6 +83,8 @@ export class ClassicGroup {
   pendingAssignment: PendingAssignment | undefined;
   /** A lower bound for the group's deadlines. Heartbeats do not update it. */
   earliestDeadlineMs = Infinity;
+  /** The group's part of `ClassicGroups.sizeBytes`. */
+  chargedBytes = 0;
 
   constructor(groupId: GroupId) {
     this.groupId = groupId;

@@ -7,6 +7,7 @@ import type { GroupId } from './group-ids.ts';
 import type { GroupContext } from './group-output.ts';
 import type { GroupRecord, StoredGroup } from './group-record.ts';
 import type { GroupSettings } from './group-settings.ts';
+import { classicGroupBytes, storedGroupBytes } from './group-sizes.ts';
 import type { NewTopicTracker } from './new-topic-tracker.ts';
 import {
   onAssignmentCommitted,
@@ -24,13 +25,15 @@ const METADATA = '';
 export class ClassicGroups {
   readonly #settings: GroupSettings;
   readonly #hasOffsets: (groupId: GroupId) => boolean;
-  readonly #metadata = new TimelineMap<StoredGroup>();
+  readonly #metadata = new TimelineMap<StoredGroup>(storedGroupBytes);
   /** Groups with members or a rebalance history. Others are created from stored data on demand. */
   readonly #groups = new Map<GroupId, ClassicGroup>();
   readonly #deadlines = new DeadlineQueue();
   readonly #newTopics: NewTopicTracker;
   /** Uncommitted assignments, in offset order. */
   #pendingAssignments: { readonly groupId: GroupId; readonly offset: number }[] = [];
+  /** The sum of `chargedBytes` in `#groups`. */
+  #liveBytes = 0;
 
   /** A group for which `hasOffsets` returns true exists, even if it never had members. */
   constructor(
@@ -45,6 +48,10 @@ export class ClassicGroups {
 
   get nextDeadlineMs(): number {
     return this.#deadlines.nextDeadlineMs;
+  }
+
+  get sizeBytes(): number {
+    return this.#metadata.sizeBytes + this.#liveBytes;
   }
 
   get hasPending(): boolean {
@@ -177,6 +184,7 @@ export class ClassicGroups {
   resign(context: GroupContext): void {
     for (const group of this.#groups.values()) resignGroup(group, failure('NOT_COORDINATOR'), context);
     this.#groups.clear();
+    this.#liveBytes = 0;
     this.#pendingAssignments = [];
   }
 
@@ -188,6 +196,10 @@ export class ClassicGroups {
     return this.stored(groupId) !== undefined || this.#hasOffsets(groupId);
   }
 
+  has(groupId: GroupId): boolean {
+    return this.#groups.has(groupId) || this.isStored(groupId);
+  }
+
   find(groupId: GroupId, time: ShardTime): ClassicGroup | undefined {
     const group = this.#groups.get(groupId);
     if (group !== undefined || !this.isStored(groupId)) return group;
@@ -195,6 +207,9 @@ export class ClassicGroups {
   }
 
   keep(group: ClassicGroup): void {
+    this.#liveBytes -= this.#groups.get(group.groupId)?.chargedBytes ?? 0;
+    group.chargedBytes = classicGroupBytes(group);
+    this.#liveBytes += group.chargedBytes;
     this.#groups.set(group.groupId, group);
     group.refreshDeadline();
     this.#deadlines.set(group.groupId, group.earliestDeadlineMs);
@@ -210,6 +225,7 @@ export class ClassicGroups {
   }
 
   forget(group: ClassicGroup): void {
+    this.#liveBytes -= this.#groups.get(group.groupId)?.chargedBytes ?? 0;
     this.#groups.delete(group.groupId);
     this.#deadlines.set(group.groupId, Infinity);
   }

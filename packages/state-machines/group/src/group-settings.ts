@@ -11,8 +11,6 @@ export interface GroupSettings {
   readonly initialRebalanceDelayMs: number;
   /** `group.max.size` */
   readonly maxSize: number;
-  /** `group.share.max.groups.per.partition` */
-  readonly maxShareGroups: number;
   /** `offset.metadata.max.bytes` */
   readonly offsetMetadataMaxBytes: number;
   /** `offsets.retention.minutes`, in milliseconds. */
@@ -70,7 +68,6 @@ export const defaultGroupSettings: GroupSettings = {
   maxSessionTimeoutMs: 1_800_000,
   initialRebalanceDelayMs: 3_000,
   maxSize: 2 ** 31 - 1,
-  maxShareGroups: 1_000,
   offsetMetadataMaxBytes: 4_096,
   offsetsRetentionMs: 10_080 * 60_000,
   commitTimeoutMs: 5_000,

@@ -18,8 +18,22 @@ import { describeGroup, listedGroup, type GroupDescription, type GroupSummary } 
 import { NO_MEMBER_ID, type GroupId, type MemberId } from './group-ids.ts';
 import type { GroupContext, GroupOutput, GroupShardTypes } from './group-output.ts';
 import type { CommittedOffset, GroupRecord } from './group-record.ts';
-import type { ChangeSharesRequest, GroupReply, GroupRequest, OffsetPartition } from './group-request.ts';
+import type {
+  ChangeSharesRequest,
+  GroupReply,
+  GroupRequest,
+  OffsetPartition,
+  ConsumerHeartbeatRequest,
+  JoinRequest,
+} from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
+import {
+  classicMemberBytes,
+  MEMBER_BYTES,
+  offsetBytes,
+  pendingMemberBytes,
+  classicGroupBytes,
+} from './group-sizes.ts';
 import { endTransaction } from './handlers/end-transaction.ts';
 import { lookUpOffsets, type FetchedOffsets } from './handlers/fetch-offsets.ts';
 import { handleHeartbeat } from './handlers/heartbeat.ts';
@@ -58,7 +72,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
   readonly encode = encodeGroupRecord;
   readonly decode = decodeGroupRecord;
   readonly #settings: GroupSettings;
-  readonly #offsets = new TimelineMap<CommittedOffset>();
+  readonly #offsets = new TimelineMap<CommittedOffset>(offsetBytes);
   readonly #pendingOffsets = new PendingOffsets();
   readonly #newTopics: NewTopicTracker;
   readonly #classic: ClassicGroups;
@@ -90,6 +104,41 @@ export class GroupShard implements Shard<GroupShardTypes> {
     this.#conversion = new ProtocolConversion(this.#classic, this.#consumers);
   }
 
+  get sizeBytes(): number {
+    return (
+      this.#offsets.sizeBytes +
+      this.#pendingOffsets.sizeBytes +
+      this.#classic.sizeBytes +
+      this.#consumers.sizeBytes
+    );
+  }
+
+  /** Whether the group exists in the latest state. */
+  has(groupId: GroupId): boolean {
+    return this.#classic.has(groupId) || this.#consumers.has(groupId);
+  }
+
+  /**
+   * Returns the memory that a join adds at least, in bytes. It must be checked in advance, because a classic
+   * group keeps its members in memory before it writes a record.
+   */
+  joinBytes(request: Omit<JoinRequest, 'requestId'> | Omit<ConsumerHeartbeatRequest, 'requestId'>): number {
+    const { groupId, memberId, instanceId } = request;
+    const consumers = this.#consumers.find(groupId)?.state;
+    const classic =
+      consumers === undefined ? this.#classic.find(groupId, { nowMs: 0, timestampMs: 0 }) : undefined;
+    const group = consumers ?? classic;
+    const knownId = (instanceId && group?.staticMembers.get(instanceId)) ?? memberId;
+    if (request.type === 'consumerHeartbeat' || consumers !== undefined)
+      return group?.members.has(knownId) === true ? 0 : MEMBER_BYTES;
+    const groupBytes = classic === undefined ? classicGroupBytes(new ClassicGroup(groupId)) : 0;
+    if (memberId === NO_MEMBER_ID && instanceId === undefined)
+      return groupBytes + pendingMemberBytes(request.newMemberId);
+    const known = classic?.members.get(knownId);
+    const bytes = classicMemberBytes({ ...request, memberId: memberId || request.newMemberId });
+    return groupBytes + Math.max(0, bytes - (known === undefined ? 0 : classicMemberBytes(known)));
+  }
+
   nameOf({ groupId }: GroupRecord): string {
     return `group ${groupId}`;
   }
@@ -103,20 +152,29 @@ export class GroupShard implements Shard<GroupShardTypes> {
     if (record.type === 'pendingOffset') {
       this.#noteTopic(record.topic, record.value?.offset);
       this.#pendingOffsets.replay(record, offset);
+      if (record.value === undefined) this.#forgetIfUnused(groupId);
       return;
     }
     if (record.type === 'offset') {
-      this.#noteTopic(record.topic, record.value);
-      this.#offsets.set(offset, groupId, offsetKey(record), record.value);
+      this.#offsets.set(offset, groupId, offsetKey(record), this.#noteTopic(record.topic, record.value));
+      if (record.value === undefined) this.#forgetIfUnused(groupId);
       return;
     }
     if (record.value === undefined) this.#pendingOffsets.forget(groupId);
     this.#classic.replay(record, offset);
   }
 
-  #noteTopic(name: string, value: CommittedOffset | undefined): void {
-    if (this.#serving !== 'loading' || value === undefined) return;
-    this.#loadedTopics.set(`${value.topicId ?? ''}:${name}`, { name, id: value.topicId });
+  #forgetIfUnused(groupId: GroupId): void {
+    if (!this.has(groupId) && !this.#pendingOffsets.has(groupId)) this.#pendingOffsets.forget(groupId);
+  }
+
+  /** Remembers the topic of a loaded offset. Returns the offset with the topic's one copy of its ID. */
+  #noteTopic(name: string, value: CommittedOffset | undefined): CommittedOffset | undefined {
+    if (this.#serving !== 'loading' || value === undefined) return value;
+    const key = `${value.topicId ?? ''}:${name}`;
+    const known = this.#loadedTopics.get(key);
+    if (known === undefined) this.#loadedTopics.set(key, { name, id: value.topicId });
+    return known?.id === undefined ? value : { ...value, topicId: known.id };
   }
 
   /** Topics that may have been deleted while no coordinator was active. Returns them once. */
@@ -306,9 +364,9 @@ export class GroupShard implements Shard<GroupShardTypes> {
 
   revertTo(endOffset: number): void {
     this.#offsets.revertTo(endOffset);
-    this.#pendingOffsets.revertTo(endOffset);
     this.#classic.revertTo(endOffset);
     this.#consumers.revertTo(endOffset);
+    for (const groupId of this.#pendingOffsets.revertTo(endOffset)) this.#forgetIfUnused(groupId);
   }
 
   /** Cancels generations that depended on these records. */

@@ -8,6 +8,7 @@
 import { type PartitionIndex, TimelineMap, type TopicPartition } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
 import type { GroupRecord, PendingOffset, PendingOffsetRecord } from './group-record.ts';
+import { offsetBytes } from './group-sizes.ts';
 import { offsetKey, parseOffsetKey } from './offset-key.ts';
 
 interface Entry {
@@ -18,7 +19,7 @@ interface Entry {
 
 export class PendingOffsets {
   /** The pending offsets, keyed by group, and then by producer and partition. */
-  readonly #offsets = new TimelineMap<Entry>();
+  readonly #offsets = new TimelineMap<Entry>(({ value }, key) => 208 + offsetBytes(value.offset, key));
   readonly #groups = new Set<GroupId>();
 
   /**
@@ -29,7 +30,15 @@ export class PendingOffsets {
     return this.#groups.has(groupId);
   }
 
-  /** The group was deleted. */
+  get sizeBytes(): number {
+    return this.#offsets.sizeBytes;
+  }
+
+  has(groupId: GroupId): boolean {
+    return this.#offsets.latest(groupId).size > 0;
+  }
+
+  /** The group was deleted, or its only offsets were pending ones that were dropped. */
   forget(groupId: GroupId): void {
     this.#groups.delete(groupId);
   }
@@ -48,8 +57,9 @@ export class PendingOffsets {
     this.#offsets.commit(highWatermark);
   }
 
-  revertTo(endOffset: number): void {
-    this.#offsets.revertTo(endOffset);
+  /** Returns the affected groups. */
+  revertTo(endOffset: number): ReadonlySet<GroupId> {
+    return this.#offsets.revertTo(endOffset) as ReadonlySet<GroupId>;
   }
 
   get hasUncommitted(): boolean {

@@ -43,7 +43,15 @@ export interface RebalanceHistoryEntry {
   readonly cause: RebalanceCause;
 }
 
-const MAX_REASON_LENGTH = 256;
+/**
+ * Clients choose member IDs and reasons. The history cuts them, because its price does not depend on them.
+ */
+const MAX_TEXT_LENGTH = 256;
+const MAX_MEMBERS = 16;
+
+/** Copies the characters, because a slice would keep the whole text in memory. */
+const shortened = <T extends string>(text: T): T =>
+  text.length <= MAX_TEXT_LENGTH ? text : (text.slice(0, MAX_TEXT_LENGTH).split('').join('') as T);
 
 export class RebalanceHistory {
   #entries: readonly RebalanceHistoryEntry[] = [];
@@ -54,11 +62,11 @@ export class RebalanceHistory {
   }
 
   add(entry: RebalanceHistoryEntry, maxEntries: number): void {
-    const { cause } = entry;
-    const kept =
-      'clientReason' in cause && cause.clientReason !== undefined
-        ? { ...entry, cause: { ...cause, clientReason: cause.clientReason.slice(0, MAX_REASON_LENGTH) } }
-        : entry;
+    const cause = { ...entry.cause };
+    if ('memberId' in cause) cause.memberId = shortened(cause.memberId);
+    if ('members' in cause) cause.members = cause.members.slice(0, MAX_MEMBERS).map(shortened);
+    if ('clientReason' in cause) cause.clientReason &&= shortened(cause.clientReason);
+    const kept = { ...entry, cause };
     this.#entries = [...this.#entries, kept].slice(-maxEntries);
   }
 }

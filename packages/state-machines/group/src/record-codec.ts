@@ -184,17 +184,16 @@ function decodeOffset(encoded: Uint8Array): CommittedOffset {
   const fields = offsetValue.decode(encoded);
   const { offset, leaderEpoch, metadata, commitTimestampMs } = fields;
   const expireTimestampMs = fields.expireTimestampMs ?? fields.v1ExpireTimestampMs;
-  const value = {
-    offset,
-    leaderEpoch,
-    metadata,
-    commitTimestampMs,
-    ...(expireTimestampMs < 0 ? {} : { expireTimestampMs }),
-    ...(fields.moved === undefined ? {} : { isMoved: true as const }),
-  };
   const topicId = decodeTopicId(fields.topicIdBytes);
-  if (topicId === undefined) return value;
-  return fields.recreated !== undefined ? { ...value, topicId, isRecreated: true } : { ...value, topicId };
+  // The usual offset is a plain literal, because spread fields can double the memory of an object.
+  const value: CommittedOffset =
+    topicId === undefined
+      ? { offset, leaderEpoch, metadata, commitTimestampMs }
+      : { offset, leaderEpoch, metadata, commitTimestampMs, topicId };
+  if (expireTimestampMs >= 0) Object.assign(value, { expireTimestampMs });
+  if (fields.moved !== undefined) Object.assign(value, { isMoved: true });
+  if (topicId !== undefined && fields.recreated !== undefined) Object.assign(value, { isRecreated: true });
+  return value;
 }
 
 /** Kafka writes zeros if it does not know the topic id. */

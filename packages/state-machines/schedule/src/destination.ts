@@ -82,6 +82,15 @@ export function newDestinationState(destination: Destination): DestinationState 
   };
 }
 
+/** The price of a waiting record: 40 bytes in arrays that can be half empty. Its payload stays on disk. */
+export const SCHEDULED_RECORD_BYTES = 80;
+
+/** The price of a destination and its records, in bytes of memory. */
+export function destinationBytes({ waiting, recurring, cancelled, progress }: DestinationState): number {
+  const count = waiting.size + progress.delivering.length;
+  return 5_120 + SCHEDULED_RECORD_BYTES * count + 56 * cancelled.size + recurring.memoryBytes;
+}
+
 /** Number of records that are being delivered. */
 export function deliveringCount({ delivering, recurring }: DeliveryProgress): number {
   return recurring === undefined ? delivering.length : 1;

@@ -25,3 +25,4 @@ export {
   type RequestedRecord,
 } from './staged-records.ts';
 export { firstDue, type WaitingView } from './first-due.ts';
+export { SCHEDULED_RECORD_BYTES } from './destination.ts';

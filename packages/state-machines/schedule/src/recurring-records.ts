@@ -2,7 +2,7 @@
 // due record after each change.
 
 import type { Owner } from '@tidemark/codec';
-import type { Failure, TimestampMs } from '@tidemark/core';
+import { type Failure, type TimestampMs, stringBytes, totalBytes } from '@tidemark/core';
 import { isSameOwner } from './ownership.ts';
 
 export interface RecurringRecord {
@@ -34,12 +34,27 @@ export interface RecurringPause {
   readonly retryMs: number;
 }
 
+function recurringBytes(record: RecurringRecord | undefined): number {
+  if (record === undefined) return 0;
+  const { name, expression, timeZone, owner } = record;
+  return (
+    512 +
+    totalBytes([name, expression, timeZone, owner?.principal, owner?.host, owner?.clientId], stringBytes)
+  );
+}
+
 export class RecurringRecords {
   readonly #byName = new Map<string, RecurringRecord>();
   readonly #paused = new Map<string, { readonly reason: Failure; readonly untilMs: TimestampMs }>();
   readonly #countByPrincipal = new Map<string, number>();
   #next: RecurringRecord | undefined;
   #nextDueMs = Infinity;
+  #memoryBytes = 0;
+
+  /** The price of the records, whose payloads stay on disk. */
+  get memoryBytes(): number {
+    return this.#memoryBytes;
+  }
 
   get size(): number {
     return this.#byName.size;
@@ -93,6 +108,7 @@ export class RecurringRecords {
   set(name: string, record: RecurringRecord | undefined): void {
     this.#count(this.#byName.get(name)?.owner, -1);
     this.#count(record?.owner, 1);
+    this.#memoryBytes += recurringBytes(record) - recurringBytes(this.#byName.get(name));
     if (record === undefined) this.#byName.delete(name);
     else this.#byName.set(name, record);
     this.#paused.delete(name);

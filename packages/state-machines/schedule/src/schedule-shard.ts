@@ -90,6 +90,10 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
     this.#events = events;
   }
 
+  get sizeBytes(): number {
+    return this.#state.sizeBytes;
+  }
+
   nameOf(record: ScheduleRecord): string {
     if (record.type === 'producer') return 'the producer ID';
     return `the schedules of ${partitionName(record.destination.topicId, record.destination.partition)}`;
@@ -249,7 +253,7 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
   }
 
   /** The size of the waiting and recurring records. */
-  sizeBytes(destination: Destination): number {
+  payloadBytes(destination: Destination): number {
     const { waiting, recurring } = this.#state.of(destination);
     return recurring.list().reduce((sum, { sizeBytes }) => sum + sizeBytes, waiting.sizeBytes);
   }
@@ -261,6 +265,10 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
   delivering(destination: TopicIdPartition): readonly WaitingRecord[] {
     const { progress, delivering } = this.#state.of(destination);
     return progress.recurring === undefined ? delivering : [];
+  }
+
+  hasRecurring(destination: TopicIdPartition, name: string): boolean {
+    return this.#state.of(destination).recurring.get(name) !== undefined;
   }
 
   listRecurring(destination: TopicIdPartition): readonly RecurringRecord[] {

@@ -9,6 +9,7 @@ import {
   type DestinationState,
   type DeliveryProgress,
   type Destination,
+  destinationBytes,
 } from './destination.ts';
 import type { RecurringRecord } from './recurring-records.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
@@ -27,6 +28,11 @@ export class ScheduleState {
   /** Destinations that may have removed records. */
   readonly #shrinking = new Set<DestinationState>();
   #producerId: ProducerId | undefined;
+  #sizeBytes = 0;
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
 
   get producerId(): ProducerId | undefined {
     return this.#producerId;
@@ -79,21 +85,31 @@ export class ScheduleState {
       this.#forget(state, offset);
       return;
     }
-    this.#destinations.set(nameOf(state.destination), state);
+    const name = nameOf(state.destination);
+    const isNew = !this.#destinations.has(name);
+    const beforeBytes = isNew ? 0 : destinationBytes(state);
+    this.#destinations.set(name, state);
     const undo = apply(state, record, offset);
+    const addedBytes = destinationBytes(state) - beforeBytes;
+    this.#sizeBytes += addedBytes;
     this.expect(state);
     if (record.type !== 'waiting') this.#shrinking.add(state);
     this.#changes.add(offset, () => {
       undo();
+      this.#sizeBytes -= addedBytes;
+      if (isNew) this.#destinations.delete(name);
       this.expect(state);
     });
   }
 
   #forget(state: DestinationState, offset: number): void {
     const name = nameOf(state.destination);
-    this.#destinations.delete(name);
+    const removedBytes = this.#destinations.delete(name) ? destinationBytes(state) : 0;
+    this.#sizeBytes -= removedBytes;
     this.#deadlines.set(name, Infinity);
     this.#changes.add(offset, () => {
+      if (removedBytes === 0) return;
+      this.#sizeBytes += removedBytes;
       this.#destinations.set(name, state);
       this.expect(state);
     });

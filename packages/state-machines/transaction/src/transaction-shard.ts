@@ -31,7 +31,14 @@ import { prepareCoordinatorAbort } from './outcome.ts';
 import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './record-codec.ts';
 import { TransactionCheckBacks } from './transaction-check-backs.ts';
 import type { HeartbeatRequest, TransactionReply, TransactionRequest } from './transaction-request.ts';
-import { isDecided, isIdle, isOpen, type Transaction, type TransactionalId } from './transaction.ts';
+import {
+  isDecided,
+  isIdle,
+  isOpen,
+  type Transaction,
+  type TransactionalId,
+  transactionBytes,
+} from './transaction.ts';
 import { assertTransition } from './transition.ts';
 
 export interface TransactionShardTypes {
@@ -96,7 +103,7 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   readonly decode = decodeTransactionRecord;
   readonly #settings: TransactionSettings;
   readonly #events: TransactionEvents;
-  readonly #transactions = new TimelineMap<Transaction>();
+  readonly #transactions = new TimelineMap<Transaction>(transactionBytes);
   /** The deadlines of open transactions. The queue may also contain transactions that have ended. */
   readonly #deadlines = new DeadlineQueue();
   /**
@@ -112,6 +119,15 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
   constructor(settings: TransactionSettings, events: TransactionEvents) {
     this.#settings = settings;
     this.#events = events;
+  }
+
+  get sizeBytes(): number {
+    return this.#transactions.sizeBytes;
+  }
+
+  /** Whether the ID exists in the latest state. */
+  has(transactionalId: TransactionalId): boolean {
+    return this.#latest(transactionalId) !== undefined;
   }
 
   nameOf({ transactionalId }: TransactionRecord): string {

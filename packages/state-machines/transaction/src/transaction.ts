@@ -1,7 +1,14 @@
 // The state of a transactional ID: its producer, and its current or last transaction. One record of
 // `__transaction_state` holds all of it.
 
-import type { Brand, ProducerEpoch, ProducerId, TimestampMs } from '@tidemark/core';
+import {
+  type Brand,
+  type ProducerEpoch,
+  type ProducerId,
+  type TimestampMs,
+  byteArrayBytes,
+  stringBytes,
+} from '@tidemark/core';
 import type { TransactionPartitions } from './transaction-partitions.ts';
 
 /** `transactional.id` of a producer. */
@@ -84,3 +91,10 @@ export const isOpen = ({ state }: Transaction): boolean => state === 'Ongoing' |
 export const isIdle = (transaction: Transaction): boolean => !isOpen(transaction) && !isDecided(transaction);
 
 export const isEpochExhausted = (epoch: number): boolean => epoch >= LAST_PRODUCER_EPOCH;
+
+/** The price of a transactional ID in bytes of heap, including the deadlines of its open transaction. */
+export function transactionBytes({ partitions, commitMetadata }: Transaction): number {
+  let bytes = 640 + byteArrayBytes(commitMetadata);
+  for (const [topic, indexes] of partitions) bytes += 256 + stringBytes(topic) + 40 * indexes.size;
+  return bytes;
+}

@@ -13,6 +13,7 @@ import { ReplicaChecks } from './checkers/replica-checks.ts';
 import type { Violation } from './checkers/violations.ts';
 import { runBacklogTrial } from './faults/backlog-trial.ts';
 import type { FaultSchedule } from './faults/faults.ts';
+import { runFullStateTrial } from './faults/full-state-trial.ts';
 import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
 import { HostReplacementTrial } from './faults/host-replacement-trial.ts';
 import { Nemesis } from './faults/nemesis.ts';
@@ -270,6 +271,7 @@ class SeedRun {
       kafka?.readBacklog();
       await runBacklogTrial(this.#world);
     }
+    if (loads.hasFullStateTrial === true) return runFullStateTrial(this.#world);
     const trial = this.#trial;
     if (trial === undefined || this.#world.violations.first !== undefined) return;
     if (!this.#nodes().every(({ node }) => node.holdsRecords)) return;

@@ -17,9 +17,9 @@ export const groupMutants: readonly Mutant[] = [
   {
     name: 'a commit is acknowledged before it is replicated',
     file: 'coordinators/dist/coordinator/coordinator-event-loop.js',
-    find: 'const baseOffset = this.#writes.gather(',
+    find: 'this.#writes.gather(',
     replace: `this.#parked.respond(output.replies);
-        const baseOffset = this.#writes.gather(`,
+        this.#writes.gather(`,
     expected: [...AMNESIA, 'commit-not-replicated'],
   },
   {

@@ -4,6 +4,7 @@
 import { applicationMutants } from './application-mutants.ts';
 import { flowMutants } from './flow-mutants.ts';
 import { jobEventMutants } from './job-event-mutants.ts';
+import { stateMutants } from './state-mutants.ts';
 import { workerMutants } from './worker-mutants.ts';
 import { bufferMutants } from './buffer-mutants.ts';
 import { cleanupMutants } from './cleanup-mutants.ts';
@@ -165,5 +166,6 @@ export const mutants: readonly Mutant[] = [
   ...tieringMutants,
   ...restoreMutants,
   ...backupMutants,
+  ...stateMutants,
   ...invariantMutants,
 ];

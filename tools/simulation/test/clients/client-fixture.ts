@@ -43,6 +43,8 @@ export interface FixtureOptions {
 
 export class ClientFixture {
   readonly #world: SimWorld;
+  readonly #variant: ReturnType<typeof clusterVariantOf>;
+  readonly #brokerSettings: string[];
   readonly network: ClientNetwork;
   /** The process of the test itself. */
   readonly main: ClientProcess;
@@ -53,6 +55,8 @@ export class ClientFixture {
     const predecessor = options.predecessor && options.predecessor.#world;
     const { commands, records, groups } = scenarioForSeed(SEED).loads;
     const variant = clusterVariantOf(SEED, { commands, records, groups });
+    this.#variant = variant;
+    this.#brokerSettings = [...(options.brokerSettings ?? [])];
     const factory = nodeFactoryFor({
       ...variant,
       recordSegmentBytes: options.segmentBytes ?? variant.recordSegmentBytes,
@@ -61,7 +65,7 @@ export class ClientFixture {
       hasRacks,
       hasDefaultTimeouts: options.hasDefaultTimeouts,
       backupSecret,
-      brokerSettings: options.brokerSettings,
+      brokerSettings: this.#brokerSettings,
       tiering: options.hasStore === true || predecessor !== undefined ? STORE : undefined,
     });
     this.#world = new SimWorld({
@@ -141,6 +145,12 @@ export class ClientFixture {
   /** From now on, the checkers report only crashes, because the test is about to lose committed records. */
   allowDataLoss(): void {
     this.#world.violations.only = ['node-failed'];
+  }
+
+  /** Replaces `brokerSettings` for the brokers that are started from now on. */
+  useBrokerSettings(settings: readonly string[]): void {
+    this.#brokerSettings.splice(0, Infinity, ...settings);
+    this.#variant.configs.clear();
   }
 
   /** Kills all brokers at once, and starts them again. */

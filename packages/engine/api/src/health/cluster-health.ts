@@ -10,6 +10,7 @@ import { hostReasons, quorumReasons } from './quorum-reasons.ts';
 import { resourceReasons } from './resource-reasons.ts';
 import { clockReasons, settingReasons } from './shared-settings.ts';
 import { slowFollowerReasons } from './slow-followers.ts';
+import { stateReasons } from './state-reasons.ts';
 import { restoreReasons, tieringReasons } from './tiering-reasons.ts';
 import {
   brokenLinkReasons,
@@ -50,6 +51,7 @@ export function clusterHealth(inputs: HealthInputs): ClusterHealth {
   const addresses = addressFindings(inputs);
   const reasons = [
     ...resourceReasons(inputs),
+    ...stateReasons(inputs),
     ...brokenLinkReasons(inputs),
     ...unavailableNodeReasons(inputs, unavailable, partitions),
     ...quorumReasons(inputs),

@@ -12,6 +12,8 @@ export type HealthProblem =
   | 'hanging-disks'
   | 'overloaded-nodes'
   | 'refused-callers'
+  | 'stored-state'
+  | 'unloaded-partitions'
   | 'no-controller'
   | 'offline-partitions'
   | 'unopened-replicas'

@@ -2,7 +2,7 @@
 
 import { withTimeout, type RecentLoad } from '@tidemark/async';
 import { brokerConfigWith } from '@tidemark/config';
-import type { NodeContext } from '../node-context.ts';
+import { type NodeContext, isBrokerContext } from '../node-context.ts';
 import { probedEndpoints, proberIds } from './advertised-addresses.ts';
 import { ping, SUSPECTED_WAIT_MS, type ReportRequest } from './health-calls.ts';
 import type { NodeReport, ProbeResult } from './node-report.ts';
@@ -37,6 +37,7 @@ export async function inspectNode(context: NodeContext, request: ReportRequest):
     hasRefusedCallers: streamMemory.hasRefusedRecently,
     oversizedLogs: context.replicas?.thinning.oversized ?? [],
     freeDiskBytes,
+    state: isBrokerContext(context) ? context.stateMemory.usage : undefined,
   };
 }
 

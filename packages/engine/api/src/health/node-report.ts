@@ -79,6 +79,8 @@ export const nodeReportCodec = struct({
    */
   oversizedLogs: listOf(struct({ name: text, holder: text, heldBytes: wholeNumber })),
   freeDiskBytes: optional(wholeNumber),
+  /** See `StateUsage`. Only brokers have it. */
+  state: optional(struct({ usedBytes: wholeNumber, limitBytes: wholeNumber, unloaded: listOf(text) })),
 });
 export type NodeReport = CodecValue<typeof nodeReportCodec>;
 

@@ -2,7 +2,6 @@
 // partitions are rejected with individual errors, so that the rest of the code only handles valid branded
 // values.
 
-import type { BrokerConfig } from '@tidemark/config';
 import {
   failure,
   type Failure,
@@ -25,21 +24,14 @@ export interface WirePartition {
   readonly partition: number;
 }
 
-/**
- * A request may name this many partitions even if `max.cluster.partitions` is lower, because clients can
- * still include partitions of deleted topics.
- */
-const MIN_PARTITION_LIMIT = 10_000;
+/** More partitions than fit into the largest default heap of a broker. */
+const MAX_PARTITIONS = 100_000;
 
-/** Throws `MalformedRequest` if a request names more partitions than the cluster can have. */
-export function checkPartitionCount(
-  config: BrokerConfig,
-  { partitions }: { readonly partitions: readonly unknown[] },
-): void {
-  const limit = Math.max(MIN_PARTITION_LIMIT, config.get('max.cluster.partitions'));
-  if (partitions.length <= limit) return;
+/** Throws `MalformedRequest` if a request names more partitions than a broker can have. */
+export function checkPartitionCount({ partitions }: { readonly partitions: readonly unknown[] }): void {
+  if (partitions.length <= MAX_PARTITIONS) return;
   throw new MalformedRequest(
-    `the request has ${partitions.length} partitions, above the limit of ${limit} (max.cluster.partitions)`,
+    `the request has ${partitions.length} partitions, above the limit of ${MAX_PARTITIONS}`,
   );
 }
 

@@ -15,6 +15,8 @@ import {
   type ShardOutput,
   type ShardTime,
   type ShardTypes,
+  STATE_REMEDY,
+  type StateGrowth,
 } from '@tidemark/core';
 import type { PartitionWatcher } from '@tidemark/replica';
 import { CoordinatorEventLoop, type ShardInputResult } from './coordinator-event-loop.ts';
@@ -22,7 +24,8 @@ import type { CoordinatedPartitionOptions } from './coordinator-options.ts';
 import { loadPartition } from './partition-loader.ts';
 import { immediateResponse, PendingRequests, type PendingResponse } from './pending-requests.ts';
 
-export type CoordinatorState = 'loading' | 'active' | 'failed' | 'over';
+/** `unloaded`: the state does not fit into the memory of this broker. */
+export type CoordinatorState = 'loading' | 'unloaded' | 'active' | 'failed' | 'over';
 
 /** A request without its `requestId`. */
 export type WithoutRequestId<R> = R extends unknown ? Omit<R, 'requestId'> : never;
@@ -74,9 +77,26 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     return this.#eventLoop.uncommittedBytes;
   }
 
-  begin(): void {
+  begin(isRetry = false): void {
+    this.#state = 'loading';
     this.options.partition.watch(this);
-    this.#load().catch(this.options.onFatal);
+    this.#load(isRetry).catch(this.options.onFatal);
+  }
+
+  /**
+   * Called instead of `begin` after an earlier attempt has run out of memory. `neededBytes` is 0 unless the
+   * final state is known to be too large. Loading begins again when there is room.
+   */
+  postpone(neededBytes: number): void {
+    if (neededBytes > 0) {
+      this.#state = 'unloaded';
+      this.#failure = failure(
+        'COORDINATOR_NOT_AVAILABLE',
+        `${this.name} is not loaded, because it needs at least ${neededBytes} bytes and the broker has no room for them: ${STATE_REMEDY}`,
+      );
+      this.options.onError(this.#failure, `loading ${this.name}`);
+    }
+    this.options.held.postpone(neededBytes, () => this.begin(true));
   }
 
   /** Called when this broker stops leading the partition or shuts down. */
@@ -102,6 +122,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     switch (this.#state) {
       case 'over':
         return failure('NOT_COORDINATOR');
+      case 'unloaded':
       case 'failed':
         return this.#failure;
       case 'loading':
@@ -145,6 +166,8 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     return this.#eventLoop.endOffset;
   }
 
+  /** Why a request may add state. Default: `required`. */
+  protected growthOf?(request: WithoutRequestId<T['request']>): StateGrowth;
   /** Called once, when the partition begins to serve requests. */
   protected onActive?(): void;
   /** Called when records have been committed. The shard may only learn of them after this call. */
@@ -170,13 +193,19 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     return tooMuch(`${uncommittedBytes} bytes are waiting to be committed in ${this.name}`);
   }
 
-  /** Passes a request to the shard without further checks. */
+  /** Returns the error if the state of this partition must not grow by `addedBytes`. */
+  protected checkRoom(addedBytes: number, growth: StateGrowth): Failure | undefined {
+    return this.#eventLoop.checkRoom(addedBytes, growth);
+  }
+
+  /** Passes a request to the shard. Only the limit for stored state is checked. */
   protected submit(
     request: WithoutRequestId<T['request']>,
     payloadBytes = 0,
   ): PendingResponse<T['reply']['response']> {
     const { requestId, response } = this.#parked.park(payloadBytes);
-    this.#eventLoop.input((time) => this.#shard.handle({ ...request, requestId }, time));
+    const growth = this.growthOf?.(request);
+    this.#eventLoop.input((time) => this.#shard.handle({ ...request, requestId }, time), undefined, growth);
     return { response, cancel: () => this.#parked.settle(requestId, ABANDONED) };
   }
 
@@ -217,15 +246,33 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     }
   }
 
-  async #load(): Promise<void> {
-    const { partition } = this.options;
-    // Pass the high watermark to the shard after each chunk, even if it has not moved. The shard then keeps
-    // only one version of the state below the high watermark.
-    const onChunk = (): void => this.#eventLoop.committed(partition.highWatermark);
-    const failed = await loadPartition(this.options, this.#shard, this.sleeper, onChunk);
+  /**
+   * A log that is not compacted yet can pass through states that are much larger than its final one. So a
+   * first attempt that runs out of memory proves nothing. The retry loads only the final state.
+   */
+  async #load(isRetry: boolean): Promise<void> {
+    const { held, memory, onNoRoom } = this.options;
+    const shard = this.#shard;
+    const outcome = await loadPartition(this.options, shard, this.sleeper, {
+      skipsReplaced: isRetry || shard.skipsReplaced === true,
+      onChunk: (endOffset, keyBytes) => {
+        // The shard then keeps only one version of the state, however far the high watermark is behind.
+        this.#eventLoop.committed(endOffset);
+        // Only one retry runs at a time, so the bound of the loader is enough for its keys.
+        const sizeBytes = shard.sizeBytes + (isRetry ? 0 : keyBytes);
+        held.resize(sizeBytes);
+        return sizeBytes === 0 || memory.freeBytes >= 0;
+      },
+    });
     if (this.#state === 'over') return;
-    if (failed !== undefined) {
-      this.#fail(failed);
+    if (outcome === 'noRoom') {
+      onNoRoom(isRetry ? shard.sizeBytes : 0);
+      return;
+    }
+    held.resize(shard.sizeBytes);
+    held.loaded();
+    if (outcome !== undefined) {
+      this.#fail(outcome);
       return;
     }
     this.#isLoaded = true;

@@ -22,6 +22,7 @@ import {
   type ShardTime,
   type ShardTypes,
   type Timer,
+  type StateGrowth,
 } from '@tidemark/core';
 import type { CoordinatedPartitionOptions } from './coordinator-options.ts';
 import type { PendingRequests } from './pending-requests.ts';
@@ -82,11 +83,23 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
     return this.#writes.endOffset;
   }
 
-  /** Runs the input now, or after the current one. */
-  input(run: (time: ShardTime) => ShardOutput<T>, onOutcome?: (outcome: ShardInputResult) => void): void {
+  /** Returns the error if the state of the partition must not grow by `addedBytes`. */
+  checkRoom(addedBytes: number, growth: StateGrowth): Failure | undefined {
+    const { memory, partition } = this.#options;
+    if (addedBytes <= 0) return undefined;
+    return memory.check({ topicId: partition.topicId, partition: partition.index }, addedBytes, growth);
+  }
+
+  /** Runs the input now, or after the current one. `growth` selects the limit for the state that it adds. */
+  input(
+    run: (time: ShardTime) => ShardOutput<T>,
+    onOutcome?: (outcome: ShardInputResult) => void,
+    growth: StateGrowth = 'required',
+  ): void {
     this.#inputs.push(() => {
       this.#checkLogEnd();
-      const outcome = this.#carryOut(run(this.#time()), onOutcome !== undefined);
+      const outcome = this.#carryOut(run(this.#time()), onOutcome !== undefined, growth);
+      if (this.#options.isActive()) this.#options.held.resize(this.#shard.sizeBytes);
       onOutcome?.(outcome);
     });
     if (this.#isBusy) return;
@@ -168,15 +181,15 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
   /** Reverts all records from `endOffset` on, which will never be in the log. */
   #revertTo(endOffset: number, error: ErrorName): void {
     this.#shard.revertTo(endOffset);
-    for (const write of this.#writes.cut(endOffset)) this.#writeFailed(write, error);
+    for (const write of this.#writes.cut(endOffset)) this.#writeFailed(write, coordinatorFailure(error));
     this.#options.onReverted(endOffset);
   }
 
-  #writeFailed({ records, replies }: RevertedWrite<T>, error: ErrorName): void {
-    const failed = coordinatorFailure(error);
+  /** `toWaiting` is the error for the requests that wait in the shard for these records. */
+  #writeFailed({ records, replies }: RevertedWrite<T>, failed: Failure, toWaiting = failed): void {
     this.#parked.respond(failedReplies(replies, failed));
     const time = this.#time();
-    const output = this.#shard.writeFailed?.(records, failed, time);
+    const output = this.#shard.writeFailed?.(records, toWaiting, time);
     if (output === undefined) return;
     // If the failed records were written because a deadline had expired, that deadline is now due again.
     // Delay the next tick, so that the shard does not retry in a tight loop.
@@ -189,7 +202,7 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
    * `isReported` is true, the caller handles 'tooLarge' by retrying with fewer records, so that outcome is
    * not logged.
    */
-  #carryOut(output: ShardOutput<T>, isReported = false): ShardInputResult {
+  #carryOut(output: ShardOutput<T>, isReported = false, growth: StateGrowth = 'required'): ShardInputResult {
     const { records, replies, nextDeadlineMs } = output;
     const { commitTimeout, isActive, onError } = this.#options;
     this.#ticks.setAt(isActive() ? nextDeadlineMs : Infinity);
@@ -206,15 +219,32 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
       const cause = failed!;
       const isTooLarge = cause.error === 'MESSAGE_TOO_LARGE';
       if (isTooLarge && !isReported) onError(cause, 'writing the records of a request');
-      this.#writeFailed(output, cause.error);
+      this.#writeFailed(output, coordinatorFailure(cause.error));
       return isTooLarge ? 'tooLarge' : 'failed';
     }
+    if (!this.#replay(output, growth)) return 'failed';
     const replyDeadlineMs = time.nowMs + commitTimeout.ms;
-    const baseOffset = this.#writes.gather(encoded, output, replyDeadlineMs);
-    for (let at = 0; at < records.length; at++) this.#shard.replay(records[at]!, baseOffset + at);
+    this.#writes.gather(encoded, output, replyDeadlineMs);
     if (replies.length > 0) this.#replyDeadlines.setAt(replyDeadlineMs);
     this.#appendSoon();
     return 'written';
+  }
+
+  /**
+   * Applies the records of an output. Reverts them and returns false if the state that they add does not fit.
+   */
+  #replay(output: ShardOutput<T>, growth: StateGrowth): boolean {
+    const { records } = output;
+    const baseOffset = this.#writes.endOffset;
+    const beforeBytes = this.#shard.sizeBytes;
+    for (let at = 0; at < records.length; at++) this.#shard.replay(records[at]!, baseOffset + at);
+    const full = this.checkRoom(this.#shard.sizeBytes - beforeBytes, growth);
+    if (full === undefined) return true;
+    this.#shard.revertTo(baseOffset);
+    // Other members of an existing group may be waiting, too. They are not at fault, and should retry.
+    const toWaiting = growth === 'new' ? full : failure('COORDINATOR_NOT_AVAILABLE', full.message);
+    this.#writeFailed(output, full, toWaiting);
+    return false;
   }
 
   #appendSoon(): void {

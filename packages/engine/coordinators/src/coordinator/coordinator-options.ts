@@ -4,6 +4,7 @@ import type { Clock, Failure } from '@tidemark/core';
 import type { EventLoopBudget } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
 import type { Partition, LeadingReplica } from '@tidemark/replica';
+import type { HeldState, StateMemory } from '../state/state-memory.ts';
 
 export interface CoordinatorLimits {
   /** Maximum number of waiting requests per partition: parked requests and writes. */
@@ -32,6 +33,7 @@ export interface CoordinatorOptions {
   readonly shardClock?: Clock | undefined;
   readonly codecs: Codecs;
   readonly limits: CoordinatorLimits;
+  readonly memory: StateMemory;
   /**
    * How long a request waits for its records to be committed, and the setting that defines it, for errors.
    */
@@ -45,6 +47,9 @@ export interface CoordinatorOptions {
 export interface CoordinatedPartitionOptions extends CoordinatorOptions {
   readonly partition: Partition;
   readonly leading: LeadingReplica;
+  readonly held: HeldState;
+  /** Called when the state does not fit into memory. The partition must be ended, which drops the state. */
+  readonly onNoRoom: (neededBytes: number) => void;
   /**
    * Payload of the waiting requests in bytes, over all partitions of the coordinator. Each partition adds its
    * own.

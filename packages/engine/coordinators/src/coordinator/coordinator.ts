@@ -16,6 +16,7 @@ import {
 } from '@tidemark/core';
 import { EventLoopBudget } from '@tidemark/log';
 import type { Partition, LeadershipListener, LeadingReplica } from '@tidemark/replica';
+import type { HeldState } from '../state/state-memory.ts';
 import type { CoordinatedPartition, CoordinatorState, WithoutRequestId } from './coordinated-partition.ts';
 import type { CoordinatedPartitionOptions, CoordinatorOptions } from './coordinator-options.ts';
 import { immediateResponse, type PendingResponse } from './pending-requests.ts';
@@ -38,6 +39,12 @@ export interface CoordinatorStatus {
   readonly uncommittedBytes: number;
 }
 
+interface Leadership<P> {
+  readonly leading: LeadingReplica;
+  readonly held: HeldState;
+  readonly served: P;
+}
+
 const RESTORING = failure(
   'COORDINATOR_LOAD_IN_PROGRESS',
   'the cluster is being restored: try again, or run "tidemark restore" again if it was interrupted',
@@ -49,7 +56,7 @@ export class Coordinator<
 > implements LeadershipListener {
   readonly #config: CoordinatorConfig<P>;
   /** Map from partition index to the coordinator state of each partition that this broker currently leads. */
-  readonly #led = new Map<number, { readonly leading: LeadingReplica; readonly served: P }>();
+  readonly #led = new Map<number, Leadership<P>>();
   readonly #waiting = { bytes: 0 };
   readonly #background: EventLoopBudget;
   #unfollow: (() => void) | undefined;
@@ -70,15 +77,27 @@ export class Coordinator<
     // Do not load a partition that a cluster restore is still filling. The restore ends with a new leader
     // epoch, for which this method is called again.
     if (this.#config.image().clusterRestore?.isRunning === true) return;
+    const held = this.#config.memory.hold({ topicId: partition.topicId, partition: partition.index });
+    this.#open(partition, leading, held).begin();
+  }
+
+  /** Creates the coordinator of a partition. If its state does not fit, it is replaced by an empty one. */
+  #open(partition: Partition, leading: LeadingReplica, held: HeldState): P {
+    const onNoRoom = (neededBytes: number): void => {
+      served.end();
+      this.#open(partition, leading, held).postpone(neededBytes);
+    };
     const served = this.#config.open({
       ...this.#config,
       partition,
       leading,
+      held,
+      onNoRoom,
       waiting: this.#waiting,
       background: this.#background,
     });
-    this.#led.set(partition.index, { leading, served });
-    served.begin();
+    this.#led.set(partition.index, { leading, held, served });
+    return served;
   }
 
   ended(partition: Partition, leading: LeadingReplica): void {
@@ -86,6 +105,7 @@ export class Coordinator<
     if (led?.leading !== leading) return;
     this.#led.delete(partition.index);
     led.served.end();
+    led.held.release();
   }
 
   /** The partitions that this broker coordinates. */
@@ -129,7 +149,7 @@ export class Coordinator<
   }
 
   get status(): CoordinatorStatus {
-    const partitions = { loading: 0, active: 0, failed: 0, over: 0 };
+    const partitions = { loading: 0, unloaded: 0, active: 0, failed: 0, over: 0 };
     let waitingRequests = 0;
     let uncommittedBytes = 0;
     for (const served of this.partitions) {
@@ -144,7 +164,10 @@ export class Coordinator<
   close(): void {
     this.#isClosed = true;
     this.#unfollow?.();
-    for (const served of this.partitions) served.end();
+    for (const { served, held } of this.#led.values()) {
+      served.end();
+      held.release();
+    }
     this.#led.clear();
   }
 }

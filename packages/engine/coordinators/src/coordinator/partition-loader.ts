@@ -1,8 +1,7 @@
 // Reads a partition of an internal topic up to the start of this leadership and replays it into its shard.
 // Reads in chunks and yields after each, so that a large partition does not block other work. Contract:
 // resolves when everything is replayed, or with a permanent error. Temporary read errors are retried. Nothing
-// is replayed after `sleeper` is closed. If the shard allows it, only the last record of each key is
-// replayed, after everything was read.
+// is replayed after `sleeper` is closed. The memory of the loader does not depend on the length of the log.
 
 import type { Sleeper } from '@tidemark/async';
 import {
@@ -18,37 +17,63 @@ import {
 import type { ReadResult } from '@tidemark/log';
 import { RecordCursor } from '@tidemark/record';
 import type { CoordinatedPartitionOptions } from './coordinator-options.ts';
-
-interface StoredRecord {
-  /** Views that are valid until the next record is read. */
-  readonly key: Uint8Array;
-  readonly value: Uint8Array | null;
-  readonly offset: number;
-}
+import { LatestOffsets, type StoredRecord } from './latest-offsets.ts';
 
 type Take = (record: StoredRecord) => Failure | undefined;
 
-/** `onChunk` is called after each chunk. */
+type Outcome = Failure | 'noRoom' | undefined;
+
+export interface LoadOptions {
+  /** Replays only the last record of each key, and no tombstones. The log is then read at least twice. */
+  readonly skipsReplaced: boolean;
+  /**
+   * Called after each chunk, with the end of the replayed records and the memory that the loader has for
+   * keys. If it returns false, loading ends with 'noRoom'.
+   */
+  readonly onChunk: (endOffset: number, keyBytes: number) => boolean;
+}
+
 export async function loadPartition<T extends ShardTypes>(
-  { partition, leading, codecs, limits, onError }: CoordinatedPartitionOptions,
+  options: CoordinatedPartitionOptions,
   shard: Shard<T>,
   sleeper: Sleeper,
-  onChunk: () => void,
-): Promise<Failure | undefined> {
+  { skipsReplaced, onChunk }: LoadOptions,
+): Promise<Outcome> {
+  const replay: Take = ({ key, value, offset }) => {
+    const decoded = shard.decode(key, value);
+    if (decoded.ok) shard.replay(decoded.record, offset);
+    return decoded.ok ? undefined : decoded;
+  };
+  const afterReplay = (endOffset: number): boolean => onChunk(endOffset, 0);
+  if (!skipsReplaced) return readRecords(options, sleeper, replay, afterReplay);
+  const latest = new LatestOffsets();
+  do {
+    const failed = await readRecords(options, sleeper, latest.take, () => onChunk(0, latest.sizeBytes));
+    if (failed !== undefined) return failed;
+  } while (latest.endPass() && !sleeper.isClosed);
+  const offsets = latest.sorted();
+  let at = 0;
+  const replayLatest: Take = (record) => {
+    while (at < offsets.length && offsets[at]! < record.offset) at++;
+    return offsets[at] === record.offset ? replay(record) : undefined;
+  };
+  return offsets.length === 0 ? undefined : readRecords(options, sleeper, replayLatest, afterReplay);
+}
+
+/**
+ * Passes each record to `take`. Stops if `onChunk`, which gets the offset of the next record, returns false.
+ */
+async function readRecords(
+  { partition, leading, codecs, limits, onError }: CoordinatedPartitionOptions,
+  sleeper: Sleeper,
+  take: Take,
+  onChunk: (endOffset: number) => boolean,
+): Promise<Outcome> {
   const { log } = partition;
   const shouldStop = (): boolean => sleeper.isClosed;
   const name = partitionName(partition.topic, partition.index);
   const endOffset = leading.epochStartOffset;
   const cursor = new RecordCursor({ codecs });
-  const replay: Take = ({ key, value, offset: at }) => {
-    const decoded = shard.decode(key, value);
-    if (decoded.ok) shard.replay(decoded.record, at);
-    return decoded.ok ? undefined : decoded;
-  };
-  const located = (failed: Failure, at: number): Failure =>
-    failure(failed.error, `${name} at offset ${at}: ${failed.message}`);
-  const latest = shard.skipsReplaced === true ? new LatestRecords() : undefined;
-  const take = latest === undefined ? replay : latest.take;
   let offset = log.logStartOffset;
   while (offset < endOffset && !shouldStop()) {
     const options = { maxBytes: limits.loadChunkBytes, upTo: endOffset, atLeastOne: true };
@@ -66,41 +91,14 @@ export async function loadPartition<T extends ShardTypes>(
     if (read.sizeBytes === 0) break;
     for (const part of read.parts) {
       const failed = readBatches(cursor, part, offset, take);
-      if (failed !== undefined) return located(failed, cursor.offset);
+      if (failed !== undefined)
+        return failure(failed.error, `${name} at offset ${cursor.offset}: ${failed.message}`);
     }
     offset = read.nextOffset;
-    onChunk();
-    await sleeper.sleep(0);
-  }
-  let replayedBytes = 0;
-  for (const record of latest?.records ?? []) {
-    if (shouldStop()) break;
-    const failed = replay(record);
-    if (failed !== undefined) return located(failed, record.offset);
-    replayedBytes += record.value?.length ?? 0;
-    if (replayedBytes < limits.loadChunkBytes) continue;
-    replayedBytes = 0;
+    if (!onChunk(offset)) return 'noRoom';
     await sleeper.sleep(0);
   }
   return undefined;
-}
-
-/** The last record of each key, in the order of their offsets. */
-class LatestRecords {
-  readonly #records = new Map<string, StoredRecord>();
-
-  get records(): Iterable<StoredRecord> {
-    return this.#records.values();
-  }
-
-  readonly take: Take = ({ key, value, offset }) => {
-    const name = String.fromCharCode(...key);
-    // Delete first, because `set` alone would keep the position of the earlier record, and the map must stay
-    // in offset order.
-    this.#records.delete(name);
-    this.#records.set(name, { key: key.slice(), value: value?.slice() ?? null, offset });
-    return undefined;
-  };
 }
 
 function readBatches(

@@ -122,16 +122,14 @@ export class UncommittedWrites<T extends ShardTypes> {
     return !this.hasGathered || HEADER_BYTES + this.#gatheredBytes + sizeBytes <= maxBatchBytes;
   }
 
-  /** Adds the records to the next batch. Returns the offset of the first one. */
-  gather(encoded: EncodedRecords, { records, replies }: ShardOutput<T>, replyDeadlineMs: number): number {
+  /** Adds the records to the next batch. */
+  gather(encoded: EncodedRecords, { records, replies }: ShardOutput<T>, replyDeadlineMs: number): void {
     const { sizeBytes } = encoded;
-    const baseOffset = this.#endOffset;
     this.#endOffset += records.length;
     this.#records.push(encoded);
     this.#gatheredBytes += sizeBytes;
     this.#uncommittedBytes += sizeBytes;
     this.#gathered.push({ records, endOffset: this.#endOffset, sizeBytes, replyDeadlineMs, replies });
-    return baseOffset;
   }
 
   /**

@@ -35,7 +35,7 @@ import {
   type DeletedTopicCleanerOptions,
 } from '../coordinator/deleted-topic-cleaner.ts';
 import { immediateResponse, type PendingResponse } from '../coordinator/pending-requests.ts';
-import { GroupPartition } from './group-partition.ts';
+import { GroupPartition, mayCreateGroup } from './group-partition.ts';
 import type { ResolvedOffsets } from './offset-topics.ts';
 import type { ShareReset } from './share-groups.ts';
 import type { UninitializedPartition } from './share-initializer.ts';
@@ -117,7 +117,7 @@ export class GroupCoordinator {
     this.#shareStates = states;
   }
 
-  /** Until this is called, the number of groups is not limited. */
+  /** Until this is called, namespaces do not limit their groups. */
   useAdmission(admit: KeyAdmission): void {
     this.#admit = admit;
   }
@@ -360,11 +360,6 @@ export class GroupCoordinator {
       if (havePermissionsChanged(image.access, previous.access)) served.aclsChanged();
     }
   }
-}
-
-function mayCreateGroup(request: WithoutRequestId<GroupRequest>): boolean {
-  if (request.type === 'consumerHeartbeat') return request.memberEpoch === 0;
-  return request.type === 'join' || request.type === 'commitOffsets' || request.type === 'changeShares';
 }
 
 /** Returns a random UUID (RFC 9562, version 4). */

@@ -2,7 +2,14 @@
 // on the existing topics or on the size of a batch.
 
 import { hasOnlyPlaceholder, type MetadataImage } from '@tidemark/controller';
-import { failure, type Failure, type ProducerId, type ShardTime, type TopicId } from '@tidemark/core';
+import {
+  failure,
+  type Failure,
+  type ProducerId,
+  type ShardTime,
+  type TopicId,
+  type StateGrowth,
+} from '@tidemark/core';
 import {
   GroupShard,
   type GroupDescription,
@@ -80,7 +87,8 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     const error =
       this.#rejectionReason(request.groupId) ??
       this.#overload(request, bytes) ??
-      this.#checkTransaction(request);
+      this.#checkTransaction(request) ??
+      this.#checkRoom(request);
     if (error !== undefined) return immediateResponse(error);
     const { maxBatchBytes } = this.options.partition.settings;
     const limits = { maxBatchBytes, offsetMetadataMaxBytes: this.#settings.offsetMetadataMaxBytes };
@@ -154,10 +162,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
 
   /** True if the group is known not to exist. False while the partition is loading. */
   lacks(groupId: GroupId): boolean {
-    // Fast path: a group with offsets or a share epoch exists, so most requests need no costly `describe`.
-    if (this.#shard.offsetCount(groupId) > 0 || this.#shard.shareEpoch(groupId) > 0) return false;
-    const described = this.describe(groupId);
-    return !described.ok && described.error === 'GROUP_ID_NOT_FOUND';
+    return this.rejection() === undefined && !this.#shard.has(groupId);
   }
 
   /** See `MarkerEpochs.latest`. */
@@ -243,6 +248,13 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     this.#deletedTopics.add(topic);
   }
 
+  protected override growthOf(request: WithoutRequestId<GroupRequest>): StateGrowth {
+    if (mayCreateGroup(request)) return this.#shard.has(request.groupId) ? 'existing' : 'new';
+    const subscribes =
+      request.type === 'consumerHeartbeat' && (request.topics ?? request.pattern) !== undefined;
+    return subscribes || request.type === 'sync' ? 'existing' : 'required';
+  }
+
   protected override onActive(): void {
     // This image is at least as new as the leadership and therefore as any earlier offset commit. A topic
     // missing from it was deleted since.
@@ -293,6 +305,12 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     if (request.type !== 'commitOffsets' || request.producer === undefined) return undefined;
     const { producerId, producerEpoch } = request.producer;
     return this.#markerEpochs.checkOffsets(producerId, producerEpoch);
+  }
+
+  #checkRoom(request: WithoutRequestId<GroupRequest>): Failure | undefined {
+    const isJoin =
+      request.type === 'join' || (request.type === 'consumerHeartbeat' && request.memberEpoch === 0);
+    return isJoin ? this.checkRoom(this.#shard.joinBytes(request), this.growthOf(request)) : undefined;
   }
 
   #isLarge(groupId: GroupId): boolean {
@@ -369,4 +387,9 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     const message = `group ${groupId.slice(0, 64)} is being changed or deleted: try again`;
     return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
   }
+}
+
+export function mayCreateGroup(request: WithoutRequestId<GroupRequest>): boolean {
+  if (request.type === 'consumerHeartbeat') return request.memberEpoch === 0;
+  return request.type === 'join' || request.type === 'commitOffsets' || request.type === 'changeShares';
 }

@@ -1,2 +1,1 @@
 export { NamespaceContents } from './namespace-contents.ts';
-export { NamespaceLimiter } from './namespace-limiter.ts';

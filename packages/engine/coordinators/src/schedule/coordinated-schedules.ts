@@ -14,6 +14,7 @@ import {
   type TimestampMs,
   type TopicId,
   type TopicIdPartition,
+  type StateGrowth,
 } from '@tidemark/core';
 import { RecordCursor } from '@tidemark/record';
 import { type InternalProducer, type WriteOutcome, readPartition } from '@tidemark/replica';
@@ -127,6 +128,12 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
         isDone = 'isDone' in response && response.isDone;
       }
     }
+  }
+
+  /** Scheduled records are checked before they are acknowledged, in `ScheduleAdmission`. */
+  protected override growthOf(request: WithoutRequestId<ScheduleShardTypes['request']>): StateGrowth {
+    if (request.type !== 'repeat') return 'required';
+    return this.#shard.hasRecurring(request.destination, request.name) ? 'existing' : 'new';
   }
 
   protected override onActive(): void {

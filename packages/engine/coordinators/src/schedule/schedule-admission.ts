@@ -1,6 +1,6 @@
 // Decides during one leadership whether a partition accepts more scheduled records. A record that is
 // acknowledged must be delivered, so this is the only place that rejects one: if `__schedules` cannot be
-// created, or at the limit of the partition or of the user.
+// created, or at the limit of the partition, of the user or for stored state.
 //
 // Only the leader adds records, so it has an upper bound of the waiting ones. It needs the coordinator only
 // for the first request, and when that bound reaches the limit. If the coordinator is unavailable, records
@@ -8,7 +8,14 @@
 
 import { withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
-import { failure, isFailure, partitionName, type Failure, type Clock } from '@tidemark/core';
+import {
+  failure,
+  isFailure,
+  partitionName,
+  type Failure,
+  type Clock,
+  type TopicIdPartition,
+} from '@tidemark/core';
 import type { ValidatedBatch, Codecs } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
 import type { ScheduleClient } from './schedule-client.ts';
@@ -33,6 +40,8 @@ export interface ScheduleForwarderOptions {
   /** `schedules.max.records.per.user` */
   readonly maxOwnedRecords: number;
   readonly schedules: Pick<ScheduleClient, 'send' | 'ensureTopic'>;
+  /** See `ScheduleCoordinator.checkRoom`. */
+  readonly checkRoom?: (destination: TopicIdPartition, count: number) => Failure | undefined;
   /** Called when `__schedules` has accepted unroutable records of the partition. */
   readonly onForwarded?: (partition: Partition, count: number) => void;
   /** Called when an error is retried, for the process log. */
@@ -89,7 +98,8 @@ export class ScheduleAdmission {
   count(first: ValidatedBatch, count: number, owner: string | undefined): Promise<void> | undefined {
     // Keeps the order of a producer's requests, also of those without scheduled records.
     if (this.#delayed.has(first.producerId)) return this.#counting;
-    if (count === 0 || this.#fits(first, count, owner)) return undefined;
+    if (count === 0 || (this.#fits(first, count, owner) && this.#checkRoom(first, count) === undefined))
+      return undefined;
     this.#delayed.add(first.producerId);
     if (this.#counting === undefined) {
       this.#counting = this.#count();
@@ -106,7 +116,7 @@ export class ScheduleAdmission {
 
   /** See `ScheduleLimit.check`. */
   check(first: ValidatedBatch, count: number, owner: string | undefined): Failure | undefined {
-    if (this.#fits(first, count, owner)) return undefined;
+    if (this.#fits(first, count, owner)) return this.#checkRoom(first, count);
     const usage = this.#tightestUsage(owner);
     const ownCount = this.#countInTransaction(first) + count;
     // A transaction that exceeds the limit by itself can never fit, so it gets INVALID_REQUEST. After any
@@ -116,6 +126,16 @@ export class ScheduleAdmission {
       return failure('INVALID_REQUEST', message);
     }
     return this.#rejection(count, usage);
+  }
+
+  #checkRoom(first: ValidatedBatch, count: number): Failure | undefined {
+    const { topicId, index, log } = this.#partition;
+    if (log.producers.isDuplicate(first)) return undefined;
+    const full = this.#options.checkRoom?.({ topicId, partition: index }, count);
+    // Producers do not expect the errors of coordinators.
+    return full?.error === 'COORDINATOR_LOAD_IN_PROGRESS'
+      ? failure('THROTTLING_QUOTA_EXCEEDED', full.message)
+      : full;
   }
 
   /** Returns -1 if the producer of the batch has no open transaction. */

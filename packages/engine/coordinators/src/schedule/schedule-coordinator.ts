@@ -13,6 +13,8 @@ import {
   SCHEDULES_TOPIC,
   type TopicId,
   type TopicIdPartition,
+  coordinatorPartitionFor,
+  type PartitionIndex,
 } from '@tidemark/core';
 import { checkExpiration, flowTokenOf, HELD_DUE_MS, jobHeaders, jobOptionHeaders } from '@tidemark/record';
 import type { LeadershipListener } from '@tidemark/replica';
@@ -23,6 +25,7 @@ import {
   type ScheduleShard,
   type ScheduleShardTypes,
   type WaitingRecord,
+  SCHEDULED_RECORD_BYTES,
 } from '@tidemark/schedule';
 import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
@@ -110,6 +113,20 @@ export class ScheduleCoordinator {
     return responses[call](found, request as never);
   }
 
+  /**
+   * Returns the error if `count` more records for the destination would exceed the limit for stored state.
+   */
+  checkRoom(destination: TopicIdPartition, count: number): Failure | undefined {
+    const { image, memory } = this.#options;
+    const topic = image().topicByName(SCHEDULES_TOPIC);
+    if (topic === undefined) return undefined;
+    const partition = coordinatorPartitionFor(
+      scheduleKey(destination),
+      topic.partitions.length,
+    ) as PartitionIndex;
+    return memory.check({ topicId: topic.id, partition }, count * SCHEDULED_RECORD_BYTES, 'new');
+  }
+
   /** A waiting record that this broker coordinates, for observers. */
   find(destination: TopicIdPartition, offset: Offset): WaitingRecord | undefined {
     const found = this.#coordinator.find(scheduleKey(destination));
@@ -156,7 +173,7 @@ export class ScheduleCoordinator {
   /** The size of the records that wait in the partitions of this broker, for each destination. */
   sizes(): readonly { readonly topicId: TopicId; readonly sizeBytes: number }[] {
     return this.#shards.flatMap((shard) =>
-      shard.destinations.map((each) => ({ topicId: each.topicId, sizeBytes: shard.sizeBytes(each) })),
+      shard.destinations.map((each) => ({ topicId: each.topicId, sizeBytes: shard.payloadBytes(each) })),
     );
   }
 

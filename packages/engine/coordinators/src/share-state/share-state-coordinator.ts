@@ -1,7 +1,14 @@
 // The states of share partitions that this broker coordinates, in its partitions of `__share_group_state`.
 
 import type { MetadataImage } from '@tidemark/controller';
-import { isFailure, SHARE_STATE_TOPIC, type BrokerId, type Failure, type TopicId } from '@tidemark/core';
+import {
+  isFailure,
+  SHARE_STATE_TOPIC,
+  type BrokerId,
+  type Failure,
+  type TopicId,
+  type StateGrowth,
+} from '@tidemark/core';
 import {
   shareStateKey,
   ShareStateShard,
@@ -101,6 +108,11 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> 
 
   async deleteMissing(exists: (topicId: TopicId) => boolean): Promise<void> {
     await this.writeAll((_time, max) => this.#shard.deleteMissing(exists, max), MAX_RECORDS_PER_WRITE);
+  }
+
+  /** The group of a new share partition has been accepted before. */
+  protected override growthOf({ type }: WithoutRequestId<ShareStateShardTypes['request']>): StateGrowth {
+    return type === 'initialize' ? 'existing' : 'required';
   }
 
   protected override onActive(): void {

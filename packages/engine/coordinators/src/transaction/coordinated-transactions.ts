@@ -2,7 +2,14 @@
 // it needs producer IDs from the controller or other brokers.
 
 import { deferred, fixedBackoff, retryUntilDone, settledWithin, type Deferred } from '@tidemark/async';
-import { isFailure, failure, invariant, type Failure, type ProducerId } from '@tidemark/core';
+import {
+  isFailure,
+  failure,
+  invariant,
+  type Failure,
+  type ProducerId,
+  type StateGrowth,
+} from '@tidemark/core';
 import {
   isDecided,
   listPartitions,
@@ -84,6 +91,11 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
       pending?.cancel();
     };
     return { response, cancel };
+  }
+
+  protected override growthOf({ type, transactionalId }: WithoutRequestId<TransactionRequest>): StateGrowth {
+    if (!this.#shard.has(transactionalId)) return 'new';
+    return type === 'addPartitions' ? 'existing' : 'required';
   }
 
   #sendNow(request: WithoutRequestId<TransactionRequest>): PendingResponse<Response> {

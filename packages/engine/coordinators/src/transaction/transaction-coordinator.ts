@@ -61,7 +61,7 @@ export class TransactionCoordinator {
     });
   }
 
-  /** Until this is called, the number of transactional IDs is not limited. */
+  /** Until this is called, namespaces do not limit their transactional IDs. */
   useAdmission(admit: KeyAdmission): void {
     this.#admit = admit;
   }

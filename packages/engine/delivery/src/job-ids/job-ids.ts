@@ -25,6 +25,7 @@ import {
   type PartitionIndex,
   type ProducerId,
   type TopicId,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import type { StateBatch } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
@@ -333,15 +334,30 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     };
   }
 
-  #checkMemory({ topic }: Partition, request: JobIdClaimRequest, addedBytes: number): Failure | undefined {
+  #checkMemory(
+    { topic, topicId, index }: Partition,
+    request: JobIdClaimRequest,
+    addedBytes: number,
+  ): Failure | undefined {
     const { memory } = this.#options;
     const { owner = ANONYMOUS, transaction, isFromWorker } = request;
-    const full = memory.check(topic, owner, addedBytes, isFromWorker);
+    const full =
+      memory.check(topic, owner, addedBytes, isFromWorker) ??
+      this.#checkRoom({ topicId, partition: index }, addedBytes, isFromWorker);
     if (full === undefined || transaction === undefined) return full;
     let heldBytes = 0;
     for (const [partition, { jobs }] of this.#led)
       if (partition.topic === topic) heldBytes += jobs?.index.openBytes(transaction.producerId) ?? 0;
     return memory.checkTransaction(heldBytes, addedBytes, isFromWorker) ?? full;
+  }
+
+  /**
+   * The error is retriable, because IDs are freed over time. Workers get more room, because they free them.
+   */
+  #checkRoom(partition: TopicIdPartition, addedBytes: number, isFromWorker: boolean): Failure | undefined {
+    if (addedBytes === 0) return undefined;
+    const full = this.#options.stateMemory.check(partition, addedBytes, isFromWorker ? 'existing' : 'new');
+    return full && failure('THROTTLING_QUOTA_EXCEEDED', full.message);
   }
 
   /** Sends one query to each leader of the topic. */

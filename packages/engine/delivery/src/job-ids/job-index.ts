@@ -1,6 +1,7 @@
 // An in-memory map from job ID to the latest job with that ID in one partition, in insertion order. All
 // methods are synchronous.
 
+import type { HeldState } from '@tidemark/coordinators';
 import type { StoredJob } from '@tidemark/replica';
 import { jobIdSizeBytes, type JobIdMemoryAccount, type JobIdMemory } from './job-id-memory.ts';
 
@@ -28,6 +29,8 @@ export interface IndexedJob {
 export class JobIndex {
   readonly #topic: string;
   readonly #memory: JobIdMemory;
+  readonly #held: Pick<HeldState, 'resize'>;
+  #sizeBytes = 0;
   readonly #jobs = new Map<string, IndexedJob>();
   /** Map from producer ID to the job IDs that its open transaction has added. */
   readonly #open = new Map<number, string[]>();
@@ -37,9 +40,10 @@ export class JobIndex {
    */
   readonly #displaced = new Map<string, IndexedJob>();
 
-  constructor(topic: string, memory: JobIdMemory) {
+  constructor(topic: string, memory: JobIdMemory, held: Pick<HeldState, 'resize'>) {
     this.#topic = topic;
     this.#memory = memory;
+    this.#held = held;
   }
 
   get(id: string): IndexedJob | undefined {
@@ -92,7 +96,7 @@ export class JobIndex {
       offset,
       revision,
       addedMs,
-      owner: this.#memory.add(this.#topic, owner, jobIdSizeBytes(id)),
+      owner: this.#charge(owner, jobIdSizeBytes(id)),
       sourceOffset: source?.offset,
       transactionOf,
       decidedAt: offset,
@@ -110,7 +114,7 @@ export class JobIndex {
     if (this.#jobs.get(id) !== job) return;
     this.#jobs.delete(id);
     this.#displaced.delete(id);
-    this.#memory.add(this.#topic, job.owner.name, -jobIdSizeBytes(id));
+    this.#charge(job.owner.name, -jobIdSizeBytes(id));
   }
 
   /**
@@ -133,11 +137,17 @@ export class JobIndex {
     for (const [id, job] of this.#jobs) this.delete(id, job);
   }
 
+  #charge(owner: string, bytes: number): JobIdMemoryAccount {
+    this.#sizeBytes += bytes;
+    this.#held.resize(this.#sizeBytes);
+    return this.#memory.add(this.#topic, owner, bytes);
+  }
+
   #revert(id: string, aborted: IndexedJob): void {
     const earlier = this.#displaced.get(id);
     this.delete(id, aborted);
     if (earlier === undefined) return;
-    this.#memory.add(this.#topic, earlier.owner.name, jobIdSizeBytes(id));
+    this.#charge(earlier.owner.name, jobIdSizeBytes(id));
     this.#jobs.set(id, earlier);
     this.#displaced.set(id, earlier);
   }

@@ -5,8 +5,16 @@
 // Contract: after `isClosed`, the index is empty, and another instance has to be created.
 
 import { Sleeper } from '@tidemark/async';
-import type { ScheduleForwarder, ScheduleClient } from '@tidemark/coordinators';
-import { failure, isFailure, type Clock, type Failure, type Offset, type TopicName } from '@tidemark/core';
+import type { ScheduleForwarder, ScheduleClient, HeldState, StateMemory } from '@tidemark/coordinators';
+import {
+  failure,
+  isFailure,
+  type Clock,
+  type Failure,
+  type Offset,
+  type TopicName,
+  STATE_REMEDY,
+} from '@tidemark/core';
 import {
   batchBaseOffset,
   batchEndTxnMarker,
@@ -29,6 +37,7 @@ export interface PartitionJobIdsOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly memory: JobIdMemory;
+  readonly stateMemory: Pick<StateMemory, 'check' | 'freeBytes' | 'hold'>;
   readonly cancellations: Pick<Cancellations, 'confirm' | 'run'>;
   readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress' | 'stored' | 'unfinished'>;
   readonly schedules: Pick<ScheduleClient, 'send' | 'isUsed'>;
@@ -61,6 +70,11 @@ function markCancelled(job: CancelledJob): boolean {
   return isFirst;
 }
 
+const NO_ROOM = failure(
+  'THROTTLING_QUOTA_EXCEEDED',
+  `the job IDs of the partition are not loaded, because the broker has no room for them: ${STATE_REMEDY}`,
+);
+
 const ACCEPTED_MS = 1_000;
 const SWEEP_INTERVAL_MS = 3_000;
 const SWEEP_JOBS = 10_000;
@@ -73,6 +87,8 @@ export class PartitionJobIds {
   readonly #state: JobIdState;
   readonly #options: PartitionJobIdsOptions;
   readonly #sleeper: Sleeper;
+  readonly #held: HeldState;
+  #hasLackedMemory = false;
   /**
    * Index updates for batches that are appended during the load, to be applied afterwards. Undefined once the
    * load is complete.
@@ -84,12 +100,14 @@ export class PartitionJobIds {
     this.#state = state;
     this.#options = options;
     this.#sleeper = new Sleeper(options.clock);
-    this.index = new JobIndex(partition.topic, options.memory);
+    this.#held = options.stateMemory.hold({ topicId: partition.topicId, partition: partition.index });
+    this.index = new JobIndex(partition.topic, options.memory, this.#held);
     partition.appendListeners.add(this.#appended);
     this.loaded = this.#load(partition.log.nextOffset).then((failed) => {
       if (failed === undefined && !this.isClosed) this.#sweep().catch(options.onFatal);
       else this.close();
-      return failed;
+      this.#held.loaded();
+      return this.#hasLackedMemory ? NO_ROOM : failed;
     });
     this.loaded.catch(options.onFatal);
   }
@@ -105,6 +123,7 @@ export class PartitionJobIds {
   close(): void {
     this.#partition.appendListeners.delete(this.#appended);
     this.#sleeper.close();
+    this.#held.release();
     this.index.clear();
   }
 
@@ -348,12 +367,21 @@ export class PartitionJobIds {
       const page = await schedules.send('listJobs', { destination: this.#destination, fromOffset });
       if (isFailure(page)) return page;
       for (const { id, revision, owner, offset } of page.jobs) {
-        this.index.add({ id, revision, owner, offset, timestampMs: 0, source, transactionOf: undefined }, 0);
+        this.#addLoaded({ id, revision, owner, offset, timestampMs: 0, source, transactionOf: undefined }, 0);
       }
       accepted ??= page.accepted;
       fromOffset = page.nextOffset;
     }
     return accepted ?? -1;
+  }
+
+  /** Indexes a job during the load, and gives up the load if the memory for stored state is full. */
+  #addLoaded(job: StoredJob, addedMs: number, isCancelled = false): void {
+    if (this.isClosed) return;
+    this.index.add(job, addedMs, isCancelled);
+    if (this.#options.stateMemory.freeBytes >= 0) return;
+    this.#hasLackedMemory = true;
+    this.close();
   }
 
   #loadLog(endOffset: number, accepted: number, progress: RecordProgress): Promise<Failure | undefined> {
@@ -363,9 +391,9 @@ export class PartitionJobIds {
       const { offset, source, timestampMs } = job;
       if (source !== undefined) {
         const isComplete = isStagedCompletely(partition, source, offset);
-        if (isComplete && source.offset > accepted) this.index.add(job, Math.min(timestampMs, nowMs));
+        if (isComplete && source.offset > accepted) this.#addLoaded(job, Math.min(timestampMs, nowMs));
       } else if (timestampMs > windowStartMs || !progress.isFinished(offset)) {
-        this.index.add(job, Math.min(timestampMs, nowMs), this.#state.isCancelled(offset));
+        this.#addLoaded(job, Math.min(timestampMs, nowMs), this.#state.isCancelled(offset));
       }
     };
     const { clock, codecs } = this.#options;

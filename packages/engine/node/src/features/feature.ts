@@ -2,6 +2,7 @@
 // features.
 
 import type { BrokerConfig } from '@tidemark/config';
+import type { StateMemory } from '@tidemark/coordinators';
 import type { MetadataNode, ProducerIdManager } from '@tidemark/quorum';
 import type { CallContext, InternalProducer, ReplicaManager } from '@tidemark/replica';
 import type { NodePorts } from '../node-ports.ts';
@@ -17,6 +18,7 @@ export interface FeatureContext extends Pick<
    * leadership.
    */
   readonly replicas: ReplicaManager;
+  readonly stateMemory: StateMemory;
   readonly producerIds: ProducerIdManager;
   readonly internalProducer: InternalProducer;
   /** The context with which a feature sends requests to other brokers. */
@@ -46,6 +48,7 @@ export function coordinatorContext(context: FeatureContext) {
     clock,
     codecs,
     onError,
+    memory: context.stateMemory,
     image: () => replicas.image,
     currentImage: async () => ((await readBarrier()).ok ? metadata.image : undefined),
     cleaningMs: config.get('offsets.retention.check.interval.ms'),

@@ -49,7 +49,6 @@ function groupSettings(config: BrokerConfig): GroupSettings {
     maxSessionTimeoutMs: config.get('group.max.session.timeout.ms'),
     initialRebalanceDelayMs: config.get('group.initial.rebalance.delay.ms'),
     maxSize: config.get('group.max.size'),
-    maxShareGroups: config.get('group.share.max.groups.per.partition'),
     offsetMetadataMaxBytes: config.get('offset.metadata.max.bytes'),
     offsetsRetentionMs: config.get('offsets.retention.minutes') * 60_000,
     commitTimeoutMs: config.get('offsets.commit.timeout.ms'),

@@ -65,6 +65,7 @@ export function openJobs(
     forwarder: scheduleForwarder,
     states: shareStates,
     memory: new JobIdMemory(config.get('job.ids.max.bytes')),
+    stateMemory: context.stateMemory,
     windowMs,
     readBarrier,
     onFatal: context.fatalIn('the job IDs of a queue'),

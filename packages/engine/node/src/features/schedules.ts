@@ -73,6 +73,7 @@ export function openSchedules(
     maxWaitingRecords,
     maxOwnedRecords: config.get('schedules.max.records.per.user'),
     schedules,
+    checkRoom: (destination, count) => scheduleCoordinator.checkRoom(destination, count),
     onForwarded: ({ topicId }, count) => replicas.unroutable.count(topicId, 'forwarded', count),
     onError,
     onFatal,

@@ -32,6 +32,8 @@ export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRet
    * omitted, the answer is false.
    */
   readonly wantsFence?: (() => boolean) | undefined;
+  /** See `SessionsView.partitionStateBytes`. */
+  readonly partitionStateBytes?: (() => number) | undefined;
   /**
    * Returns the monotonic time, in ms, until which this broker had given up its partitions because its disk
    * hung. If the callback is omitted, the broker never does that.
@@ -306,6 +308,7 @@ export class BrokerLifecycle {
         wantFence: !this.#isReady || this.#options.wantsFence?.() === true,
         wantShutDown: this.#shutdown !== undefined,
         appliedOffset: (metadata.image.offset + 1) as Offset,
+        partitionStateBytes: this.#options.partitionStateBytes?.(),
       },
       requestTimeoutMs,
     );

@@ -41,6 +41,8 @@ export interface BrokerIdentity {
   readonly rack: string;
   /** `host.id`, if it is set. */
   readonly hostId?: string | undefined;
+  /** See `BrokerImage`. */
+  readonly stateCapacityBytes?: number | undefined;
   /** UUID of the broker's log directory. */
   readonly directoryId: string;
   /** The broker epoch of the previous run, from the clean shutdown marker; -1 if there is no marker. */

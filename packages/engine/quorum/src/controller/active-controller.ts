@@ -238,6 +238,7 @@ export class ActiveController {
     if (command.type === 'heartbeat') {
       const { brokerId, brokerEpoch, appliedOffset } = command;
       this.sessions.touch(brokerId, brokerEpoch, nowMs, appliedOffset);
+      this.sessions.reportPartitionState(brokerId, command.partitionStateBytes ?? 0);
     } else if (command.type === 'registerBroker' && 'brokerEpoch' in response) {
       this.sessions.touch(command.brokerId, response.brokerEpoch as BrokerEpoch, nowMs);
     } else if (command.type === 'reportOfflineReplicas') {

@@ -60,7 +60,7 @@ export const requestKinds = {
   sharePermits: 71,
   sharePermitReports: 72,
   shareSlots: 90,
-  namespaceUsage: 73,
+  stateUsage: 73,
   namespaceContents: 74,
   consumerLag: 75,
   tieringProblems: 77,

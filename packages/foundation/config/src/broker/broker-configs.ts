@@ -97,10 +97,11 @@ const topicDefaultSpecs = {
     derivedDefault: '`false`, or `true` as in Kafka if the listeners have Kafka’s names',
     doc: 'Whether producing to a topic that does not exist creates it. Disabled by default, so that a misspelled topic name causes an error.',
   }),
-  'max.cluster.partitions': int(100_000, {
-    min: 1,
+  'state.max.bytes': long(1440 * MIB, {
+    min: 64 * 1024,
+    unit: 'bytes',
     own: true,
-    doc: 'The maximum number of partitions in the cluster.',
+    doc: 'The memory for stored state: metadata, replicas, groups, offsets, transactional IDs, share partitions, schedules, job IDs and producers. `producer.ids.max.bytes` of it is reserved for producers. When 85 % of the rest is in use, new entries are rejected with POLICY_VIOLATION. The default is at most three eighths of the heap.',
   }),
 };
 
@@ -297,11 +298,12 @@ const logSpecs = {
     dynamic: true,
     doc: 'How long a partition keeps the state of an idempotent producer after its last batch.',
   }),
-  'producer.ids.max.bytes': long(320 * MIB, {
+  'producer.ids.max.bytes': long(240 * MIB, {
+    derivedDefault: 'a sixth of `state.max.bytes`',
     min: 16 * 1024,
     unit: 'bytes',
     own: true,
-    doc: 'The memory for the state of idempotent producers, 768 bytes for each producer and replica on this broker. Above half of it, the partitions with the most producers forget those that were silent for two minutes. Above three quarters, they reject new producers with THROTTLING_QUOTA_EXCEEDED. The default is at most a sixth of the heap.',
+    doc: 'The memory for the state of idempotent producers, 768 bytes for each producer and replica on this broker. Above half of it, the partitions with the most producers forget those that were silent for two minutes. Above three quarters, they reject new producers with THROTTLING_QUOTA_EXCEEDED.',
   }),
 };
 

@@ -55,6 +55,16 @@ const rules: readonly ConfigRule<BrokerSpecs>[] = [
   checkRoleListeners,
   checkAdvertisedListeners,
   ...groupRules,
+  (config) =>
+    stateCapacityBytes(config) > 0
+      ? []
+      : [
+          config.problem(
+            'producer.ids.max.bytes',
+            `is not below state.max.bytes (${config.get('state.max.bytes')}), of which it is a part`,
+            'Lower it, or raise state.max.bytes.',
+          ),
+        ],
   checkSecuritySettings,
   checkObjectStoreSettings,
   (config) =>
@@ -129,6 +139,15 @@ const withinQueue =
     );
   };
 
+const partOfState =
+  (name: 'job.ids.max.bytes' | 'producer.ids.max.bytes', part: number) =>
+  (config: BrokerConfig): number =>
+    Math.max(brokerSpecs[name].min ?? 0, Math.floor(part * config.get('state.max.bytes')));
+
+/** The bytes of `state.max.bytes` that are not reserved for producers. */
+export const stateCapacityBytes = (config: BrokerConfig): number =>
+  config.get('state.max.bytes') - config.get('producer.ids.max.bytes');
+
 /** A single-node cluster can only have one replica. */
 const oneIfAlone =
   (otherwise: number) =>
@@ -158,6 +177,8 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     'fetch.max.bytes': withinQueue('fetch.max.bytes', 'queued.max.response.bytes'),
     'queued.max.request.bytes': defaultOrSize('queued.max.request.bytes', 'socket.request.max.bytes'),
     'queued.max.response.bytes': defaultOrSize('queued.max.response.bytes', 'fetch.max.bytes'),
+    'producer.ids.max.bytes': partOfState('producer.ids.max.bytes', 1 / 6),
+    'job.ids.max.bytes': partOfState('job.ids.max.bytes', 1 / 2),
     'offsets.topic.replication.factor': oneIfAlone(3),
     'transaction.state.log.replication.factor': oneIfAlone(3),
     'transaction.state.log.min.isr': oneIfAlone(2),

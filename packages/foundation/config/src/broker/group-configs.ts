@@ -59,11 +59,6 @@ export const groupSpecs = {
     unit: 'ms',
     doc: 'How often members of share groups send heartbeats. The coordinator answers a heartbeat when the assignment of the member changes, and otherwise after this time. Kafka clients send one every 1.5 s, unless a longer interval is set explicitly.',
   }),
-  'group.share.max.groups.per.partition': int(1_000, {
-    own: true,
-    min: 1,
-    doc: 'The maximum number of share groups in each partition of `__consumer_offsets`, including groups without members. Further groups are rejected with GROUP_MAX_SIZE_REACHED. Existing groups keep working above the limit.',
-  }),
   'group.share.max.size': int(200, {
     min: 1,
     max: 10_000,

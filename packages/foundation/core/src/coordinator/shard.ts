@@ -61,10 +61,15 @@ export type DecodedShardRecord<R> = { readonly ok: true; readonly record: R } | 
 
 export interface Shard<T extends ShardTypes> {
   /**
-   * If true, the coordinator need not replay a record that a later record with the same key has replaced,
-   * while it loads the partition. Default: false.
+   * If true, the coordinator always loads only the last record of each key, as if the partition were fully
+   * compacted. Otherwise it does that only when memory is short, because it must read the log twice.
    */
   readonly skipsReplaced?: boolean;
+  /**
+   * An upper bound for the memory of the latest state, in bytes. It is read after every input, so it must be
+   * cheap. The coordinator reverts records that raise it beyond the limit for stored state.
+   */
+  readonly sizeBytes: number;
   encode(record: T['record']): EncodedRecord;
   /**
    * Must not keep a reference to the bytes. After a failure, the partition is not served, because its state
@@ -76,7 +81,10 @@ export interface Shard<T extends ShardTypes> {
 
   /** Applies the next record of the partition, written by this broker or an earlier leader. */
   replay(record: T['record'], offset: number): void;
-  /** All records below the high watermark are committed. Also called while the partition is loaded. */
+  /**
+   * All records below the high watermark are committed. While the partition is loaded, this is called for all
+   * replayed records, because they are never reverted, and nothing is served until they are committed.
+   */
   committed(highWatermark: number, time: ShardTime): ShardOutput<T>;
   /** Undoes the records from `endOffset` on, which are not in the log and were never committed. */
   revertTo(endOffset: number): void;

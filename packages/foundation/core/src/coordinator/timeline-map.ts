@@ -6,6 +6,7 @@
 // passed the last write.
 
 import { invariant } from '../invariant.ts';
+import { stringBytes } from '../stored-state.ts';
 
 interface Change<V> {
   readonly offset: number;
@@ -17,11 +18,27 @@ interface Change<V> {
 
 type Layer<V> = Map<string, Map<string, V>>;
 const NONE: ReadonlyMap<string, never> = new Map<string, never>();
+/** A key has an entry in both layers. The table of a map can be half empty. */
+const KEY_BYTES = 2 * 56;
+/** An owner also has a map of its own in both layers. */
+const OWNER_BYTES = KEY_BYTES + 2 * 160;
 
 export class TimelineMap<V> {
   readonly #latest: Layer<V> = new Map<string, Map<string, V>>();
   readonly #committed: Layer<V> = new Map<string, Map<string, V>>();
+  readonly #sizeOf: (value: V, key: string) => number;
   #pending: Change<V>[] = [];
+  #sizeBytes = 0;
+
+  /** `sizeOf` returns the bytes of heap for a value and its key, which must not change while it is stored. */
+  constructor(sizeOf: (value: V, key: string) => number) {
+    this.#sizeOf = sizeOf;
+  }
+
+  /** The memory of the latest state, once it is committed. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
 
   get hasPending(): boolean {
     return this.#pending.length > 0;
@@ -47,8 +64,9 @@ export class TimelineMap<V> {
   set(offset: number, owner: string, key: string, value: V | undefined): void {
     const last = this.#pending.at(-1);
     invariant(last === undefined || last.offset <= offset, 'a record is replayed out of order', { offset });
-    this.#pending.push({ offset, owner, key, value, previous: this.latest(owner).get(key) });
-    put(this.#latest, owner, key, value);
+    const previous = this.latest(owner).get(key);
+    this.#pending.push({ offset, owner, key, value, previous });
+    this.#replace(owner, key, previous, value);
   }
 
   /** Commits all changes below the high watermark. */
@@ -66,12 +84,21 @@ export class TimelineMap<V> {
   revertTo(endOffset: number): ReadonlySet<string> {
     const owners = new Set<string>();
     for (let last = this.#pending.at(-1); last !== undefined && last.offset >= endOffset;) {
-      put(this.#latest, last.owner, last.key, last.previous);
+      this.#replace(last.owner, last.key, last.value, last.previous);
       owners.add(last.owner);
       this.#pending.pop();
       last = this.#pending.at(-1);
     }
     return owners;
+  }
+
+  #replace(owner: string, key: string, previous: V | undefined, value: V | undefined): void {
+    const ownerCount = this.#latest.size;
+    put(this.#latest, owner, key, value);
+    // Each layer can have its own copy of the owner's name.
+    this.#sizeBytes += (this.#latest.size - ownerCount) * (OWNER_BYTES + 2 * stringBytes(owner));
+    if (previous !== undefined) this.#sizeBytes -= KEY_BYTES + this.#sizeOf(previous, key);
+    if (value !== undefined) this.#sizeBytes += KEY_BYTES + this.#sizeOf(value, key);
   }
 }
 

@@ -24,6 +24,7 @@ import { addQuorumGauges } from './quorum-gauges.ts';
 import type { ReplicationMetrics } from './replication-metrics.ts';
 import { addScheduleGauges } from './schedule-gauges.ts';
 import { addShareGauges } from './share-gauges.ts';
+import { addStateGauges } from './state-gauges.ts';
 import type { StorageMetrics } from './storage-metrics.ts';
 import { writeTieringMetrics } from './tiering-metrics.ts';
 import { addTransactionGauges } from './transaction-gauges.ts';
@@ -110,6 +111,7 @@ export class MetricsPage {
     addTransactionGauges(add, this.#sources.context);
     addShareGauges(add, this.#sources.context);
     addNamespaceGauges(add, this.#sources.context);
+    addStateGauges(add, this.#sources.context);
     addScheduleGauges(add, this.#sources.context);
     this.#eventLoop.add(add);
     return registry;

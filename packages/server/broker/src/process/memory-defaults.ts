@@ -68,12 +68,16 @@ const buffers = {
 /** The largest default of each setting that limits objects in the heap. */
 const heapShares = {
   'client.heap.max.bytes': (heapBytes) => (heapBytes - YOUNG_BYTES) / 3,
-  'job.ids.max.bytes': (heapBytes) => heapBytes / 4,
-  'producer.ids.max.bytes': (heapBytes) => heapBytes / 6,
+  // The limits for job IDs and producers are derived from this one. An explicit one for producers must fit.
+  'state.max.bytes': (heapBytes, config) =>
+    Math.max(
+      ((heapBytes - YOUNG_BYTES) * 3) / 8,
+      config.isSet('producer.ids.max.bytes') ? 2 * config.get('producer.ids.max.bytes') : 0,
+    ),
   // Streams may use all of the heap that is otherwise unused. They need no fixed share, because new streams
   // are refused when the heap is nearly full.
   'record.streams.max.bytes': (heapBytes) => heapBytes - YOUNG_BYTES,
-} satisfies Record<string, (heapBytes: number) => number>;
+} satisfies Record<string, (heapBytes: number, config: BrokerConfig) => number>;
 
 type BufferName = keyof typeof buffers;
 type HeapShareName = keyof typeof heapShares;
@@ -88,7 +92,11 @@ export function withMemoryDefaults(
 ): BrokerConfig {
   let withinHeap = config;
   for (const name of Object.keys(heapShares) as HeapShareName[])
-    withinHeap = lowered(withinHeap, name, Math.max(1, Math.floor(heapShares[name](heapBytes) / MIB)) * MIB);
+    withinHeap = lowered(
+      withinHeap,
+      name,
+      Math.max(1, Math.floor(heapShares[name](heapBytes, config) / MIB)) * MIB,
+    );
   for (let step = STEPS; ; step--) {
     const result = scaled(withinHeap, step / STEPS);
     if (step === -STEPS || memoryNeededBytes(result, heapBytes) <= limitBytes - MARGIN_BYTES) return result;

@@ -27,6 +27,11 @@ export interface SessionsView {
    */
   appliedOffset(id: BrokerId): Offset | undefined;
   /**
+   * The stored state that the broker would load as the leader of all its replicas, such as groups, in bytes.
+   * For a broker that has not reported it to the current controller, this is the largest value of the others.
+   */
+  partitionStateBytes(id: BrokerId): number;
+  /**
    * False if the broker is known to be unresponsive, even if its heartbeats arrive. It must then stay fenced.
    */
   isReachable(id: BrokerId, epoch: BrokerEpoch, nowMs: number): boolean;
@@ -66,6 +71,7 @@ export class BrokerSessions implements SessionsView {
   #activeSinceMs = -Infinity;
   #offlineReports = 0;
   readonly #reports = new Map<BrokerId, ReplicaReport>();
+  readonly #partitionStateBytes = new Map<BrokerId, number>();
 
   /**
    * `broker.session.timeout.ms` and `broker.refused.timeout.ms`; 0 ignores refused connections. `isReachable`
@@ -97,6 +103,14 @@ export class BrokerSessions implements SessionsView {
       appliedOffset: appliedOffset ?? known,
       isProof: true,
     });
+  }
+
+  reportPartitionState(id: BrokerId, sizeBytes: number): void {
+    this.#partitionStateBytes.set(id, sizeBytes);
+  }
+
+  partitionStateBytes(id: BrokerId): number {
+    return this.#partitionStateBytes.get(id) ?? Math.max(0, ...this.#partitionStateBytes.values());
   }
 
   /** Number of reports so far. `offlineReplicas` returns the same result for an image until this changes. */
@@ -222,6 +236,7 @@ export class BrokerSessions implements SessionsView {
     this.#activeSinceMs = nowMs;
     this.#sessions.clear();
     this.#reports.clear();
+    this.#partitionStateBytes.clear();
     this.#offlineReports += 1;
     for (const { id, epoch, fenced } of image.brokers()) {
       if (fenced) continue;
@@ -279,5 +294,6 @@ export const NO_SESSIONS: SessionsView = {
   silentMs: () => Infinity,
   deadlineMs: () => undefined,
   appliedOffset: () => undefined,
+  partitionStateBytes: () => 0,
   isReachable: () => true,
 };

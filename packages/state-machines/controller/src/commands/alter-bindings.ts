@@ -56,6 +56,7 @@ export const addBindings = defineCommand({
     isReading: flag,
   },
   response: {},
+  growth: () => 'new',
   handle: (command, { image, nextOffset }) => {
     const { topicId, groupId, requestId, from } = command;
     const topic = image.topicById(topicId);

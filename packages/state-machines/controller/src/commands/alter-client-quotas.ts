@@ -34,6 +34,7 @@ export const alterClientQuotas = defineCommand({
   /** The IP address of each alteration, or null for those of users and clients. */
   optional: { ips: listOf(nullable(text)) },
   response: { results: listOf(plainResultCodec) },
+  growth: () => 'existing',
   handle: ({ alterations, validateOnly, ips = [] }, { image }) => {
     const { quotas } = image.access;
     const records: MetadataRecord[] = [];

@@ -83,6 +83,13 @@ export const alterConfigs = defineCommand({
     owner: ownerCodec,
   },
   response: { resources: listOf(resourceResult) },
+  growth: ({ resources }, image) =>
+    resources.some(
+      ({ resource: { type, name } }) =>
+        type === 'group' && image.groupOverrides(name).size === 0 && !image.queue(name),
+    )
+      ? 'new'
+      : 'existing',
   handle: ({ resources, validateOnly, listChanges = [], replaced = [], owner }, context) => {
     const { image } = context;
     const records: MetadataRecord[] = [];

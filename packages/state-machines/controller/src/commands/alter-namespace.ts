@@ -57,6 +57,7 @@ export const alterNamespace = defineCommand({
     groupDefaults: defaultChanges,
   },
   response: {},
+  growth: ({ name }, image) => (image.access.namespaces.get(name) === undefined ? 'new' : 'existing'),
   handle: (command, { image, nextOffset }) => {
     const { name, create } = command;
     const error = checkName(image, name, create);

@@ -13,6 +13,7 @@ export const alterQueue = defineCommand({
   code: 92,
   fields: { name: text, changes: listOf(configChange), validateOnly: flag },
   response: {},
+  growth: () => 'existing',
   handle: ({ name, changes, validateOnly }, { image, wallMs }) => {
     const before = image.queue(name);
     const queue = before === undefined ? queueNotFound(name) : alteredQueue(before, changes, wallMs);

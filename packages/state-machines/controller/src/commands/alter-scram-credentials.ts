@@ -56,6 +56,7 @@ export const alterScramCredentials = defineCommand({
   fields: { upsertions: listOf(scramCredentialFields), deletions: listOf(struct(scramName)) },
   /** Results of upsertions, followed by those of deletions. */
   response: { results: listOf(scramResult) },
+  growth: () => 'existing',
   handle: ({ upsertions, deletions }, { image, prng }) => {
     const { scram } = image.access;
     const evaluate = scramResultBuilder([...upsertions, ...deletions]);

@@ -7,7 +7,7 @@
 
 import type { FieldCodecs, FieldsOf } from '@tidemark/codec';
 import type { BrokerConfig } from '@tidemark/config';
-import type { Failure, Offset, Prng } from '@tidemark/core';
+import type { Failure, Offset, Prng, StateGrowth } from '@tidemark/core';
 import type { SessionsView } from '../brokers/broker-sessions.ts';
 import type { OptionalFields } from '../frame.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
@@ -62,6 +62,11 @@ export interface CommandSchema<
    */
   readonly optional?: O;
   readonly response: R;
+  /**
+   * Must be set if clients can add metadata with this command. The controller then rejects it at the limit
+   * for stored state that belongs to this kind of growth.
+   */
+  readonly growth?: (command: FieldsOf<F> & OptionalFields<O>, image: MetadataImage) => StateGrowth;
   readonly handle: (
     command: FieldsOf<F> & OptionalFields<O>,
     context: CommandContext,

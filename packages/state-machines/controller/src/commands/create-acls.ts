@@ -16,6 +16,8 @@ export const createAcls = defineCommand({
   code: 18,
   fields: { bindings: listOf(struct(aclFields)) },
   response: { results: listOf(plainResultCodec) },
+  // An operator may need an ACL to stop the client that has filled the cluster.
+  growth: () => 'existing',
   handle: ({ bindings }, { image }) => {
     const { acls } = image.access;
     const records: MetadataRecord[] = [];

@@ -33,6 +33,7 @@ export const createPartitions = defineCommand({
   code: 13,
   fields: { topics: listOf(newPartitions), validateOnly: flag },
   response: { topics: listOf(topicResult) },
+  growth: () => 'new',
   handle: ({ topics, validateOnly }, context) => {
     const quota = new PartitionQuota(context);
     const times = new Map<string, number>();

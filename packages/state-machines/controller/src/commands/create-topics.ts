@@ -22,6 +22,7 @@ import {
   type Prng,
   type TopicId,
   type TopicName,
+  isInternalTopic,
 } from '@tidemark/core';
 import { deadLetterRecreationRecords } from '../dead-letter-topics.ts';
 import { int32, resultCodec, signedVarint, textMap } from '../field-codecs.ts';
@@ -92,6 +93,7 @@ export const createTopics = defineCommand({
   /** `creator`: the principal of the client. `owner`: the client, if it sets `unroutable.topic.name`. */
   optional: { creator: text, owner: ownerCodec },
   response: { topics: listOf(topicResult) },
+  growth: ({ topics }) => (topics.every(({ name }) => isInternalTopic(name)) ? 'required' : 'new'),
   handle: ({ topics, validateOnly, creator, owner }, context) => {
     const quota = new PartitionQuota(context);
     const newNames = new Map<string, string>();

@@ -64,6 +64,7 @@ export const declareQueue = defineCommand({
     validateOnly: flag,
   },
   response: { isCreated: flag },
+  growth: ({ name }, image) => (image.queue(name) === undefined ? 'new' : 'existing'),
   handle: (command, context) => {
     const { name, changes, ageMs, createOnly, validateOnly } = command;
     const { image, wallMs: nowMs } = context;

@@ -5,6 +5,7 @@
 import { flag, type FieldsOf } from '@tidemark/codec';
 import type { BrokerId, Offset } from '@tidemark/core';
 import { brokerIncarnation, int64 } from '../field-codecs.ts';
+import type { OptionalFields } from '../frame.ts';
 import type { BrokerImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { needsReconciliation, reconcilePartitions } from '../partitions/partition-reconciliation.ts';
@@ -20,6 +21,10 @@ const fields = {
   /** The broker has applied all metadata below this offset. */
   appliedOffset: int64<Offset>(),
 };
+const optional = {
+  /** See `SessionsView.partitionStateBytes`. */
+  partitionStateBytes: int64(),
+};
 const response = {
   fenced: flag,
   /** The broker has applied its own registration. */
@@ -28,7 +33,8 @@ const response = {
   /** The broker leads no partitions and all live brokers know it, so the process may end. */
   shouldShutDown: flag,
 };
-export type HeartbeatCommand = FieldsOf<typeof fields> & { readonly type: 'heartbeat' };
+export type HeartbeatCommand = FieldsOf<typeof fields> &
+  OptionalFields<typeof optional> & { readonly type: 'heartbeat' };
 export type HeartbeatResponse = FieldsOf<typeof response>;
 
 /**
@@ -39,6 +45,7 @@ export const heartbeat = defineCommand({
   type: 'heartbeat',
   code: 5,
   fields,
+  optional,
   response,
   handle: (requested, context) => {
     const broker = checkBrokerEpoch(context.image, requested.brokerId, requested.brokerEpoch);

@@ -38,6 +38,7 @@ export const reassignPartitions = defineCommand({
     allowReplicationFactorChange: flag,
   },
   response: { partitions: listOf(topicPartitionResult) },
+  growth: () => 'existing',
   handle: ({ partitions, allowReplicationFactorChange }, { image, config }) => {
     const rules = new TopicRules(config, image, (id) => image.isActive(id));
     const records: PartitionChangeRecord[] = [];

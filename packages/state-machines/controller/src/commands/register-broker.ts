@@ -38,6 +38,8 @@ const fields = {
 const optional = {
   /** `host.id`, if it is set. */
   hostId: text,
+  /** See `BrokerImage`. */
+  stateCapacityBytes: int64(),
 };
 type Registration = FieldsOf<typeof fields> & OptionalFields<typeof optional>;
 export type RegisterBrokerCommand = Registration & { readonly type: 'registerBroker' };
@@ -56,6 +58,7 @@ export const registerBroker = defineCommand({
   handle: (registration, context) => {
     const { brokerId, incarnationId, directoryId, endpoints, rack, hostId, previousBrokerEpoch } =
       registration;
+    const { stateCapacityBytes } = registration;
     const { image, nextOffset, config } = context;
     const before = image.broker(brokerId);
     const error = rejectRegistration(registration, before, context) ?? checkHost(registration, image);
@@ -72,6 +75,7 @@ export const registerBroker = defineCommand({
       fenced: true,
       directoryId,
       ...(hostId === undefined ? {} : { hostId }),
+      ...(stateCapacityBytes === undefined ? {} : { stateCapacityBytes }),
     };
     const isUnclean = before !== undefined && previousBrokerEpoch !== before.epoch;
     const changes = reconcilePartitions(image, config, {

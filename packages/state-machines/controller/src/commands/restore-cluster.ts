@@ -66,6 +66,8 @@ export const restoreCluster = defineCommand({
     validateOnly: flag,
   },
   response: {},
+  // A cluster with the same memory must accept all that the lost one had.
+  growth: () => 'required',
   handle: ({ prefix, entries, credentials, topics, validateOnly }, context) => {
     const { image } = context;
     if (image.clusterRestore?.prefix === prefix) return commandResult({});

@@ -24,6 +24,7 @@ export const restoreCopiedTopic = defineCommand({
     validateOnly: flag,
   },
   response: {},
+  growth: () => 'new',
   handle: ({ name, replicationFactor, configs, copies, validateOnly }, context) => {
     const topic = { name, partitionCount: copies.length, replicationFactor, assignments: [], configs };
     const created = createTopics.handle({ topics: [topic], validateOnly }, context);

@@ -42,6 +42,7 @@ export const restoreTopic = defineCommand({
     validateOnly: flag,
   },
   response: {},
+  growth: () => 'new',
   handle: ({ name, replicationFactor, configs, source, partitions, takeOver, validateOnly }, context) => {
     const { image } = context;
     const existing = image.topicByName(name);

@@ -35,6 +35,7 @@ export const rotateScramCredentials = defineCommand({
   },
   /** Results of rotations, followed by those of discards. */
   response: { results: listOf(scramResult) },
+  growth: () => 'existing',
   handle: ({ rotations, discards, wallMs }, { image: { access } }) => {
     const evaluate = scramResultBuilder([...rotations, ...discards]);
     const records: MetadataRecord[] = [];

@@ -72,6 +72,8 @@ export interface BrokerImage {
   readonly rack: string;
   /** `host.id`, if the broker has one. */
   readonly hostId?: string | undefined;
+  /** The broker's `state.max.bytes` without `producer.ids.max.bytes`. Undefined means no limit. */
+  readonly stateCapacityBytes?: number | undefined;
   /** A fenced broker can neither lead partitions nor join the ISR. */
   readonly fenced: boolean;
   /** Id of the broker's log directory. */

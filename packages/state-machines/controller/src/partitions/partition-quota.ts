@@ -1,6 +1,5 @@
-// Enforces the limit of partitions per request, `max.cluster.partitions` and the limits of namespaces. Counts
-// all topics of a request together, so that many small topics have the same limit as a large one (see
-// KIP-599).
+// Enforces the limit of partitions per request and the limits of namespaces. Counts all topics of a request
+// together, so that many small topics have the same limit as a large one (see KIP-599).
 
 import { failure, type Failure } from '@tidemark/core';
 import type { CommandContext } from '../commands/command.ts';
@@ -14,16 +13,12 @@ import { partitionCountOf, topicsInNamespace } from '../namespaces/namespace-rul
 const MAX_PARTITIONS_PER_REQUEST = 10_000;
 
 export class PartitionQuota {
-  readonly #ofCluster: number;
-  readonly #existing: number;
   readonly #image: MetadataImage;
   /** Map from namespace to its number of partitions, including those accepted so far in this request. */
   readonly #ofNamespaces = new Map<string, number>();
   #taken = 0;
 
-  constructor({ image, config }: CommandContext) {
-    this.#ofCluster = config.get('max.cluster.partitions');
-    this.#existing = image.partitionCount;
+  constructor({ image }: CommandContext) {
     this.#image = image;
   }
 
@@ -49,17 +44,6 @@ export class PartitionQuota {
           `Namespace ${name} would have ${total} partitions, above its limit of ${maxPartitions}. Delete a topic, or raise --max-partitions of the namespace.`,
         );
       }
-    }
-    if (this.#existing + taken > this.#ofCluster) {
-      // The users of a namespace must not learn how many partitions others have.
-      const state =
-        namespace === undefined
-          ? `has ${this.#existing} partitions and would have ${this.#existing + taken},`
-          : 'would be';
-      return failure(
-        'POLICY_VIOLATION',
-        `The cluster ${state} above the limit of ${this.#ofCluster} (max.cluster.partitions).`,
-      );
     }
     return undefined;
   }

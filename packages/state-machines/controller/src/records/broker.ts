@@ -29,6 +29,7 @@ export const registerBroker = defineRecord({
     /** Only in stored images of a broker in controlled shutdown; see `BrokerImage`. */
     controlledShutdownOffset: int64(),
     hostId: text,
+    stateCapacityBytes: int64(),
   },
   apply: (draft: ImageDraft, { type: _, brokerId, brokerEpoch, controlledShutdownOffset, ...rest }) => {
     const inControlledShutdown = controlledShutdownOffset !== undefined;

@@ -14,6 +14,7 @@ import type {
   NonHeartbeatRequest,
 } from '../group-request.ts';
 import type { GroupSettings } from '../group-settings.ts';
+import { consumerRecordBytes } from '../group-sizes.ts';
 import type { NewTopicTracker } from '../new-topic-tracker.ts';
 import { handleNonHeartbeatShareRequest } from '../share/non-heartbeat-share-requests.ts';
 import {
@@ -44,7 +45,7 @@ export class ConsumerGroups {
   readonly #settings: GroupSettings;
   readonly #shareSettings: GroupSettings;
   readonly #deadlines = new DeadlineQueue();
-  readonly #records = new TimelineMap<ConsumerGroupRecord>();
+  readonly #records = new TimelineMap<ConsumerGroupRecord>(consumerRecordBytes);
   readonly #live = new Map<GroupId, LiveGroup>();
   /** Offset of the last uncommitted record by group. */
   readonly #uncommitted = new Map<GroupId, number>();
@@ -53,11 +54,6 @@ export class ConsumerGroups {
   /** Groups whose subscribed topics or permissions may have changed. */
   readonly #outdated = new Set<GroupId>();
   readonly #classicOnly = new Set<GroupId>();
-  /**
-   * The groups that count against `group.share.max.groups.per.partition`. Former share groups are only
-   * removed from this set when the limit is reached.
-   */
-  readonly #shareGroups = new Set<GroupId>();
   readonly #subscriptions = new SubscriptionIndex((groupId) => this.find(groupId));
   #topics: TopicDirectory = NO_TOPICS;
 
@@ -71,6 +67,10 @@ export class ConsumerGroups {
     // Ask for an immediate tick while the topics of any group are outdated, which is also the case after a
     // failed write.
     return this.#outdated.size > 0 ? 0 : this.#deadlines.nextDeadlineMs;
+  }
+
+  get sizeBytes(): number {
+    return this.#records.sizeBytes;
   }
 
   get hasPending(): boolean {
@@ -119,7 +119,9 @@ export class ConsumerGroups {
   #forget(groupId: GroupId): void {
     this.#live.delete(groupId);
     this.#deadlines.set(groupId, Infinity);
-    if (!this.has(groupId)) this.#subscriptions.remove(groupId);
+    if (this.has(groupId)) return;
+    this.#subscriptions.remove(groupId);
+    this.#initializing.delete(groupId);
   }
 
   /** Starts a session for each member. */
@@ -146,8 +148,7 @@ export class ConsumerGroups {
   heartbeat(request: ConsumerHeartbeatRequest, context: GroupContext): void {
     const { groupId, isShare = false } = request;
     const known = this.find(groupId);
-    const error =
-      errorOf(known, request) ?? (isShare && known === undefined ? this.#checkShareLimit() : undefined);
+    const error = errorOf(known, request);
     if (error !== undefined) {
       context.replies.push({ type: request.type, requestId: request.requestId, response: error });
       return;
@@ -205,26 +206,10 @@ export class ConsumerGroups {
 
   /** Creates a share group without members. */
   createShares(request: ChangeSharesRequest, context: GroupContext): void {
-    const error = this.#checkShareLimit();
-    if (error !== undefined) {
-      context.replies.push({ type: request.type, requestId: request.requestId, response: error });
-      return;
-    }
     const live = this.#load(request.groupId, true);
     changeSharePartitions(live, request, this.#context(live, context));
     if (context.records.length === 0) this.#forget(request.groupId);
     else this.#schedule(live);
-  }
-
-  #checkShareLimit(): Failure | undefined {
-    const { maxShareGroups } = this.#settings;
-    const groups = this.#shareGroups;
-    if (groups.size < maxShareGroups) return undefined;
-    for (const groupId of groups)
-      if (!this.has(groupId) || !this.find(groupId)!.state.isShare) groups.delete(groupId);
-    if (groups.size < maxShareGroups) return undefined;
-    const message = `The group's partition of __consumer_offsets already has ${groups.size} share groups, and group.share.max.groups.per.partition is ${maxShareGroups}. Delete unused groups or raise the limit.`;
-    return failure('GROUP_MAX_SIZE_REACHED', message);
   }
 
   endWait({ groupId, memberId, requestId }: EndWaitRequest, context: GroupContext): void {
@@ -283,7 +268,12 @@ export class ConsumerGroups {
   }
 
   revertTo(endOffset: number): void {
-    for (const groupId of this.#records.revertTo(endOffset)) this.#rebuild(groupId as GroupId);
+    for (const groupId of this.#records.revertTo(endOffset) as ReadonlySet<GroupId>) {
+      // The high watermark may never pass the offset of a reverted record.
+      if (this.#records.hasPending) this.#uncommitted.set(groupId, endOffset - 1);
+      else this.#uncommitted.delete(groupId);
+      this.#rebuild(groupId);
+    }
   }
 
   /** Handles records that did not reach the log. They may not have been replayed either. */
@@ -419,7 +409,6 @@ export class ConsumerGroups {
   }
 
   #schedule({ state, earliestDeadlineMs }: LiveGroup): void {
-    if (state.isShare) this.#shareGroups.add(state.groupId);
     if (state.isClassicOnly) this.#classicOnly.add(state.groupId);
     if (state.shared.initializing.length > 0) this.#initializing.add(state.groupId);
     this.#deadlines.set(state.groupId, earliestDeadlineMs);

@@ -18,28 +18,6 @@ function started(topics: ConstructorParameters<typeof ShareScenario>[0] = orders
 }
 
 describe('a share group', () => {
-  it('is not created above the limit, also after a failover, until another one is deleted', () => {
-    const scenario = new ShareScenario(orders, { maxShareGroups: 1 });
-    const reset = () =>
-      scenario.respond(
-        scenario.send({
-          type: 'changeShares',
-          groupId: 'other',
-          change: 'reset',
-          partitions: [{ topic: 'orders', topicId: topicIdOf('orders'), partitions: [0] }],
-        }),
-      );
-    expect(reset()).to.include({ ok: true });
-    expect(scenario.responseText(scenario.share('a', 0))).to.equal('GROUP_MAX_SIZE_REACHED');
-    scenario.failOver();
-    expect(scenario.responseText(scenario.share('a', 0))).to.equal('GROUP_MAX_SIZE_REACHED');
-    scenario.send({ type: 'deleteGroup', groupId: 'other' });
-    scenario.share('a', 0);
-    scenario.share('b', 0);
-    expect(scenario.assigned).to.have.keys('a', 'b');
-    expect(reset()).to.include({ error: 'GROUP_MAX_SIZE_REACHED' });
-  });
-
   it('responds to the first member as soon as its partitions have a share state', () => {
     const scenario = new ShareScenario(orders);
     const joining = scenario.share('a', 0);

@@ -1,18 +1,24 @@
 // The pages of the states in one partition of `__share_group_state`, including uncommitted ones.
 
-import { TimelineMap } from '@tidemark/core';
+import { TimelineMap, byteArrayBytes, stringBytes } from '@tidemark/core';
 import { countPagesUpTo } from './paged-state.ts';
 import type { StoredPage } from './share-state-record.ts';
 
 const NONE: readonly StoredPage[] = [];
 
 export class PageTable {
-  readonly #pages = new TimelineMap<StoredPage>();
+  readonly #pages = new TimelineMap<StoredPage>(
+    ({ id, bytes }) => 320 + stringBytes(id.groupId) + byteArrayBytes(bytes),
+  );
   /**
    * Cache from a state's key to its pages in offset order. An entry is built on first use, and `set` keeps it
    * up to date.
    */
   readonly #sorted = new Map<string, StoredPage[]>();
+
+  get sizeBytes(): number {
+    return this.#pages.sizeBytes;
+  }
 
   /** Returns the pages of a state in offset order. The list is not a copy, so a later `set` modifies it. */
   of(key: string): readonly StoredPage[] {

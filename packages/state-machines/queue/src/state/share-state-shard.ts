@@ -17,6 +17,7 @@ import {
   type ShardOutput,
   type ShardTime,
   type TopicId,
+  stringBytes,
 } from '@tidemark/core';
 import { PageTable } from './page-table.ts';
 import { moveToPages, type PagedState } from './paged-state.ts';
@@ -77,6 +78,18 @@ const MAX_PAGES_BYTES = 64 * 1024;
  */
 const STATE = '';
 
+/**
+ * The price of a share partition in bytes of heap. Most of it is for the leader of the consumed partition,
+ * which keeps the state in memory while the group uses it.
+ */
+const SHARE_PARTITION_BYTES = 16 * 1024;
+const BATCH_BYTES = 96;
+/** The price of the object that enforces a group's limit on its rate or its active records. */
+const LIMITER_BYTES = 2_048;
+
+const stateBytes = ({ id, batches, changed }: KnownState): number =>
+  SHARE_PARTITION_BYTES + 2 * stringBytes(id.groupId) + BATCH_BYTES * (batches.length + changed.length);
+
 /** Kafka's key of a share partition. Its hash selects the partition of `__share_group_state`. */
 export const shareStateKey = ({ groupId, topicId, partition }: SharePartitionId): string =>
   `${groupId}:${topicId}:${partition}`;
@@ -88,10 +101,10 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
    */
   readonly skipsReplaced = true;
   readonly decode = decodeShareStateRecord;
-  readonly #states = new TimelineMap<KnownState>();
+  readonly #states = new TimelineMap<KnownState>(stateBytes);
   /** Map from group ID to the group's stored rate limit window. */
-  readonly #starts = new TimelineMap<StoredRateWindow>();
-  readonly #slots = new TimelineMap<StoredSlots>();
+  readonly #starts = new TimelineMap<StoredRateWindow>(({ starts }) => LIMITER_BYTES + 160 * starts.length);
+  readonly #slots = new TimelineMap<StoredSlots>(({ partitions }) => LIMITER_BYTES + 512 * partitions.length);
   readonly #pages = new PageTable();
   readonly #paging: PagingOptions;
   /** The keys of the states whose pages may have to be written or removed. `tick` serves them round-robin. */
@@ -100,6 +113,10 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
 
   constructor(paging: PagingOptions) {
     this.#paging = paging;
+  }
+
+  get sizeBytes(): number {
+    return this.#states.sizeBytes + this.#pages.sizeBytes + this.#starts.sizeBytes + this.#slots.sizeBytes;
   }
 
   encode(record: ShareStateShardTypes['record']): EncodedRecord {

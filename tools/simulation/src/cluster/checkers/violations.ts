@@ -201,6 +201,8 @@ export const checkerNames = [
   'verification-wrong',
   /** An ID or token from before the loss of a cluster names another job or transaction after it. */
   'generated-id-reused',
+  /** The cluster has accepted more stored state than a broker can load. */
+  'state-unbounded',
   'liveness',
   /** A node threw an error: a violated invariant or an unhandled rejection. */
   'node-failed',

@@ -163,6 +163,7 @@ export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): 
       ...quiet,
       groups,
       records: { ...loads.records, partitions, turn, batchRecords, compresses: prng.chance(2) },
+      hasFullStateTrial: prng.fork('full state').chance(4),
     };
   }
   // Kafka's clients write and read the record topic, and do not expect deletions.
@@ -184,6 +185,7 @@ function withTiering(loads: Workloads, hasOwnTopics: boolean, prng: SimPrng): Wo
     tiering: drawTiering(prng, hasOwnTopics),
     upkeep: undefined,
     hasBacklogTrial: false,
+    hasFullStateTrial: false,
   };
   if (!hasOwnTopics) return tiered;
   const records = { ...loads.records, partitions: 1, batchRecords: 4, pauseMs: 3 * loads.records.pauseMs };

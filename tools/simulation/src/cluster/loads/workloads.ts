@@ -44,6 +44,8 @@ export interface Workloads {
   readonly hasRacks?: boolean | undefined;
   /** The run ends with `runBacklogTrial`. */
   readonly hasBacklogTrial?: boolean | undefined;
+  /** Brokers have little memory for stored state, and the run ends with `runFullStateTrial`. */
+  readonly hasFullStateTrial?: boolean | undefined;
 }
 
 /** Work of production clients that a run can be limited to. `all`: the first three at the same time. */

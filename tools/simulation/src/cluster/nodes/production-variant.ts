@@ -12,6 +12,7 @@ import type { ReplicationSettings, TopicSettings } from '@tidemark/replica';
 import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
 import type { TieringLoadOptions } from '../../tiering/tiering-options.ts';
+import { TRIAL_STATE_BYTES } from '../faults/full-state-trial.ts';
 import type { Workloads } from '../loads/workloads.ts';
 
 const simulatedLimits: RaftLimits = {
@@ -121,6 +122,7 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
     hasOutages: loads.outages !== undefined,
     hasRacks: loads.hasRacks === true,
     hasKafkaListener: loads.kafka !== undefined,
+    brokerSettings: loads.hasFullStateTrial === true ? [`state.max.bytes=${TRIAL_STATE_BYTES}`] : [],
     settings: new Map(),
     configs: new Map(),
   };

@@ -59,7 +59,7 @@ export const fetch = defineRequest({
     checkNotNegative('min_bytes', request.minBytes);
     checkNotNegative('max_bytes', request.maxBytes);
     if (request.partitions.length === 0) throw new MalformedRequest('the request contains no partitions');
-    checkPartitionCount(context.config, request);
+    checkPartitionCount(request);
     const span = context.tracing.fetch('fetch', call.traceParent);
     const response = fetched(context, request, call);
     return span === undefined ? response : traced(span, request, response);

@@ -75,7 +75,7 @@ export const shareAcknowledge = defineRequest({
     call: ApiCall,
   ): Promise<ShareAcknowledgeResponseData> {
     const { groupId, memberId, partitions, leaving, mayLinger } = request;
-    checkPartitionCount(context.config, request);
+    checkPartitionCount(request);
     // Acknowledgements do not require group membership, because record locks outlast it. A job's result must
     // be accepted even if the group has removed the worker or the coordinator is failing over.
     const rejected =

@@ -41,7 +41,7 @@ export const shareDescribeRecords = defineRequest({
     request: ShareDescribeRecordsRequestOutput,
     call: ApiCall,
   ): Promise<ShareDescribeRecordsResponse> {
-    checkPartitionCount(context.config, request);
+    checkPartitionCount(request);
     const permission = topicPermission(context, call.caller, 'describe');
     const results = await handlePartitions(
       request.partitions,

@@ -37,7 +37,7 @@ export const shareFetch = defineRequest({
     call: ApiCall,
   ): Promise<ShareFetchResponseData> {
     const { groupId, memberId, exact: isExact, endsFormerLocks, withMarkers } = request;
-    checkPartitionCount(context.config, request);
+    checkPartitionCount(request);
     checkLimits(request);
     const startedMs = context.clock.monotonicMs();
     let lockedAtMs = Infinity;

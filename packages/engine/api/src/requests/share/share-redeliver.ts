@@ -33,7 +33,7 @@ export const shareRedeliver = defineRequest({
     request: ShareRedeliverRequestOutput,
     call: ApiCall,
   ): Promise<ShareRedeliverResponse> {
-    checkPartitionCount(context.config, request);
+    checkPartitionCount(request);
     const permission = topicPermission(context, call.caller, 'read');
     const results = await handlePartitions(
       request.partitions,

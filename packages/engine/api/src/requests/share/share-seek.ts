@@ -24,7 +24,7 @@ export const shareSeek = defineRequest({
     call: ApiCall,
   ): Promise<ShareSeekResponse> {
     const { groupId, keepsLocked, keepsPostponed } = request;
-    checkPartitionCount(context.config, request);
+    checkPartitionCount(request);
     const permission = topicPermission(context, call.caller, 'read');
     const results = await handlePartitions(
       request.partitions,

@@ -1,8 +1,9 @@
-// Limits the storage, groups and transactional IDs of namespaces. While any namespace has such a limit, each
-// broker requests the usage of the others once a second. A namespace can therefore exceed a limit by what it
-// adds between two measurements.
+// Exchanges between the brokers what they store, once a second, for two kinds of limits: the memory for
+// stored state, which `StateMemory` enforces, and the storage, groups and transactional IDs of namespaces. A
+// namespace can exceed a limit by what it adds between two measurements. A cluster that is far from all
+// limits sends nothing.
 import { PeriodicTask } from '@tidemark/async';
-import { exceedsMaxStringBytes, listOf, struct } from '@tidemark/codec';
+import { exceedsMaxStringBytes, listOf, struct, type CodecValue, integer } from '@tidemark/codec';
 import { type BrokerId, failure, type Failure, isFailure } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { type BrokerCalls, brokerCalls, type CallContext } from '@tidemark/replica';
@@ -12,7 +13,8 @@ import {
   type Resource,
   usageCodec,
   type UsageSources,
-} from './local-usage.ts';
+} from '../namespace/local-usage.ts';
+import { partitionSizeCodec, type StateMemory } from './state-memory.ts';
 
 const INTERVAL_MS = 1_000;
 const TIMEOUT_MS = 2_000;
@@ -28,13 +30,20 @@ const COUNT_LIMITS = {
   },
 } as const;
 
+const requestCodec = struct({
+  from: integer<BrokerId>(2 ** 31 - 1),
+  sizes: listOf(partitionSizeCodec),
+});
+const responseCodec = struct({ sizes: listOf(partitionSizeCodec), namespaces: listOf(usageCodec) });
+
 interface Options extends CallContext, UsageSources {
+  readonly memory: StateMemory;
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
-export class NamespaceLimiter {
+export class StateLimiter {
   readonly #options: Options;
-  readonly #calls: BrokerCalls<object, readonly NamespaceUsage[]>;
+  readonly #calls: BrokerCalls<CodecValue<typeof requestCodec>, CodecValue<typeof responseCodec>>;
   /**
    * Map from broker ID to its latest reported usage of each namespace. If a broker does not respond, its
    * previous report counts until it is fenced.
@@ -43,34 +52,26 @@ export class NamespaceLimiter {
   /** The names that this broker has admitted since the last measurement, by resource and namespace. */
   readonly #admitted = new Map<string, Set<string>>();
   #measuring: Promise<void> | undefined;
-  #task: PeriodicTask | undefined;
+  readonly #task: PeriodicTask;
 
   constructor(options: Options) {
     this.#options = options;
-    this.#calls = brokerCalls<object, readonly NamespaceUsage[]>(options, {
-      kind: requestKinds.namespaceUsage,
+    const { clock, memory, onError } = options;
+    this.#calls = brokerCalls<CodecValue<typeof requestCodec>, CodecValue<typeof responseCodec>>(options, {
+      kind: requestKinds.stateUsage,
       timeoutMs: TIMEOUT_MS,
-      request: struct({}),
-      response: () => listOf(usageCodec),
-      handle: () => Promise.resolve(this.localUsage()),
+      request: requestCodec,
+      response: () => responseCodec,
+      handle: ({ from, sizes }) => {
+        memory.report(from, sizes);
+        return Promise.resolve({ sizes: memory.sizes(), namespaces: this.localUsage() });
+      },
     });
-  }
-
-  /** Call it once the cluster has a namespace. Idempotent. */
-  start(): void {
-    const { clock, image, onError } = this.#options;
-    const run = async (): Promise<void> => {
-      const hasLimits = [...image().access.namespaces.values()].some(
-        ({ limits }) =>
-          (limits.maxStorageBytes ?? limits.maxGroups ?? limits.maxTransactionalIds) !== undefined,
-      );
-      if (hasLimits) await this.measure();
-      else this.#usage.clear();
-      await this.#removeUnusedSessions();
+    const failed = (cause: unknown): void => onError(cause, 'measuring stored state');
+    this.#task = new PeriodicTask(clock, INTERVAL_MS, () => this.#update(), failed);
+    memory.onExchangeDue = () => {
+      if (this.#measuring === undefined) this.measure().catch(failed);
     };
-    this.#task ??= new PeriodicTask(clock, INTERVAL_MS, run, (cause) =>
-      onError(cause, 'measuring namespaces'),
-    );
   }
 
   /** Updates `used`. Partitions without a leader are missing. Concurrent calls share their requests. */
@@ -126,7 +127,19 @@ export class NamespaceLimiter {
   }
 
   async close(): Promise<void> {
-    await this.#task?.close();
+    this.#options.memory.onExchangeDue = undefined;
+    await this.#task.close();
+  }
+
+  async #update(): Promise<void> {
+    const { image, memory } = this.#options;
+    const hasLimits = [...image().access.namespaces.values()].some(
+      ({ limits }) =>
+        (limits.maxStorageBytes ?? limits.maxGroups ?? limits.maxTransactionalIds) !== undefined,
+    );
+    if (memory.update() || hasLimits) await this.measure();
+    else this.#usage.clear();
+    await this.#removeUnusedSessions();
   }
 
   /**
@@ -146,14 +159,23 @@ export class NamespaceLimiter {
   }
 
   async #measure(): Promise<void> {
-    const { self, image } = this.#options;
+    const { self, image, memory } = this.#options;
     const others = image()
       .brokers()
       .flatMap(({ id, fenced }) => (fenced || id === self ? [] : [id]));
-    const responses = await Promise.all(others.map((id) => this.#calls.call(id, {})));
+    const endExchange = memory.beginExchange();
+    const request = { from: self, sizes: memory.sizes() };
+    const responses = await Promise.all(
+      others.map(async (id) => {
+        const response = await this.#calls.call(id, request);
+        if (!isFailure(response)) memory.report(id, response.sizes);
+        return response;
+      }),
+    );
+    endExchange();
     for (const id of this.#usage.keys()) if (!others.includes(id)) this.#usage.delete(id);
     for (const [at, response] of responses.entries()) {
-      if (!isFailure(response)) this.#usage.set(others[at]!, byNamespace(response));
+      if (!isFailure(response)) this.#usage.set(others[at]!, byNamespace(response.namespaces));
     }
     // Measure the local usage and clear `#admitted` without an `await` in between, so that no name counts in
     // both.
