@@ -46,7 +46,12 @@ export async function startContainers(
     await project.compose(['down', '--volumes', '--timeout', '0']);
   };
   onCreated(dispose);
-  await project.compose(['up', '--detach', '--wait', '--wait-timeout', '180', '--no-build']);
+  try {
+    await project.compose(['up', '--detach', '--wait', '--wait-timeout', '180', '--no-build']);
+  } catch (error) {
+    progress((await project.compose(['logs', '--tail', '5'])).stdout);
+    throw error;
+  }
   const pidOf = async (service: string) => Number(await project.inspect(service, '{{.State.Pid}}'));
   const pids = await Promise.all(SERVICES.map(pidOf));
   let logTime = new Date(0);

@@ -34,6 +34,6 @@ export interface Deployment {
 export const SECURE_LISTENER = 'CLIENT_SECURE';
 
 export const secureSettings = (keyStore: string): Readonly<Record<string, string>> => ({
-  'listener.security.protocol.map': `${SECURE_LISTENER}:SASL_SSL`,
+  'listener.security.protocol.map': `${SECURE_LISTENER}:SASL_SSL,CONSOLE:PLAINTEXT`,
   'ssl.keystore.location': keyStore,
 });
