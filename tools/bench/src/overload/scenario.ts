@@ -116,7 +116,9 @@ async function measure(
   try {
     const warmUp = await generator.request(inLoop(warmSeconds));
     progress(`  successes in each second of the warm-up: ${warmUp.perSecond.join(' ')}`);
-    const capacity = successRate(await generator.request(inLoop(seconds)));
+    const usual = await generator.request(inLoop(seconds));
+    const capacity = successRate(usual);
+    if (capacity === 0) throw new Error(`no call has succeeded: ${JSON.stringify(usual.failures)}`);
     progress(`  capacity: ${count(capacity)}`);
     const points: Point[] = [];
     for (const factor of factors) {
