@@ -21,6 +21,17 @@ describe('a coordinator with a shard of its own', () => {
     expect([first.seen, second.seen, node.read('a')]).to.deep.equal([1, 3, 3]);
   });
 
+  it('handles a deadline in a later turn if other partitions have used up the time of this one', async () => {
+    node = await CounterNode.start();
+    const served = node.coordinator.partitions[0]!;
+    node.clock.setTimer(100, () => served['options'].background.spend(node.clock.monotonicMs() - 100));
+    node.add('a', 1, 100);
+    await node.clock.advance(100);
+    expect(served.replayed).to.deep.equal(['a']);
+    await node.clock.advance(1);
+    expect(served.replayed).to.deep.equal(['a', 'a']);
+  });
+
   it('loads what earlier leaders wrote, and serves it when all of it is committed', async () => {
     node = await CounterNode.start(HELD);
     const pending = node.add('a', 5);

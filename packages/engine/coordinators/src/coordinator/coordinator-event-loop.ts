@@ -64,12 +64,12 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
   #isBusy = false;
 
   constructor(options: CoordinatorEventLoopOptions<T>) {
-    const { shard, parked, clock, shardClock = clock, tick } = options;
+    const { shard, parked, clock, shardClock = clock } = options;
     this.#options = options;
     this.#shard = shard;
     this.#parked = parked;
     this.#writes = new UncommittedWrites(shard, options);
-    this.#ticks = new DeadlineTimer(shardClock, () => this.input(tick));
+    this.#ticks = new DeadlineTimer(shardClock, () => this.#tick());
     this.#replyDeadlines = new DeadlineTimer(shardClock, () => this.#failLateReplies());
     this.#linger = new DeadlineTimer(clock, () => this.#appendGathered());
   }
@@ -143,6 +143,18 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
       this.#respondToAll(time);
       return NO_OUTPUT;
     });
+  }
+
+  /** One change of a topic can make the deadlines of all partitions due, so they share the time of a turn. */
+  #tick(): void {
+    const { background, clock, tick } = this.#options;
+    if (background.pause !== undefined) {
+      this.#ticks.setAt(this.#time().nowMs);
+      return;
+    }
+    const startedMs = clock.monotonicMs();
+    this.input(tick);
+    background.spend(startedMs);
   }
 
   #respondToAll(time: ShardTime): void {
