@@ -3,6 +3,8 @@
 import {
   checkedByHandler,
   defineRequest,
+  longWork,
+  RECORDS_PER_TURN,
   recordsCost,
   requirePermission,
   timeLeftMs,
@@ -89,6 +91,8 @@ async function commit(
   if (sequence && request.writes.every(({ records }) => records.length === 0))
     throw new TidemarkError('INVALID_REQUEST', 'a transaction with a sequence needs at least one record');
   const { caller } = call;
+  const recordCount = request.writes.reduce((count, { records }) => count + records.length, 0);
+  if (recordCount > RECORDS_PER_TURN) await longWork(context, caller).pause();
   const writes = new TransactionWrites(
     context,
     call,

@@ -11,6 +11,6 @@ export function parseAclFilter(acl: AclOutput | null): AclFilter | Failure {
   const given = { resourceType, patternType, operation, permission };
   const problem = validateAclEnums(given);
   if (problem !== undefined) return failure('INVALID_REQUEST', problem);
-  const filter = { ...given, resourceName, principal, host };
+  const filter = { resourceName, principal, host, ...given };
   return Object.fromEntries(Object.entries(filter).filter(([, value]) => value !== ''));
 }

@@ -1,6 +1,6 @@
 // ConsumerGroupDescribe: groups with the consumer protocol (KIP-848).
 
-import { requests } from '@tidemark/api';
+import { longWork, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import {
   errorDetail,
@@ -148,18 +148,21 @@ export const describeGroupsOfType = <Group>(
   ) {
     const wanted = dedupeItems(groupIds, String);
     const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
-    return {
-      groups: wanted
-        .repeat(groups)
-        .map(requireGroupType(type))
-        .map((group) => ({
-          ...toResponse(group),
-          authorizedOperations:
-            includeAuthorizedOperations && group.error == null
-              ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
-              : AUTHORIZED_OPERATIONS_OMITTED,
-        })),
-    };
+    const work = longWork(context, caller);
+    const responses: (Group & { readonly authorizedOperations: number })[] = [];
+    for (const group of wanted.repeat(groups).map(requireGroupType(type))) {
+      // One group can have thousands of members and partitions.
+      const wait = responses.length === 0 ? undefined : work.pause();
+      if (wait !== undefined) await wait;
+      responses.push({
+        authorizedOperations:
+          includeAuthorizedOperations && group.error == null
+            ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
+            : AUTHORIZED_OPERATIONS_OMITTED,
+        ...toResponse(group),
+      });
+    }
+    return { groups: responses };
   },
   errorResponse: ({ groupIds }: DescribeRequest, error: ResponseError) => ({
     groups: groupIds.map((groupId) => toResponse({ groupId, error })),

@@ -77,8 +77,8 @@ export const deleteAclsHandler = defineHandler(deleteAcls, {
         const own = results.slice(next, (next += length));
         const acls = own.flatMap(({ deleted = [] }) => deleted);
         return {
+          matchingAcls: acls.map((acl) => Object.assign(errorFields(undefined), aclCodes(acl))),
           ...errorFields(own.find(({ error }) => error != null)?.error),
-          matchingAcls: acls.map((acl) => ({ ...errorFields(undefined), ...aclCodes(acl) })),
         };
       }),
     };
