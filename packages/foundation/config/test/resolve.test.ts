@@ -215,6 +215,13 @@ describe('invalid settings', () => {
     );
   });
 
+  it('are rejected if the largest request does not fit into the memory for clients', () => {
+    const file = 'client.buffer.max.bytes=4000000';
+    expect(rejections({ file: `${file}\nsocket.request.max.bytes=3000000` })[0]).to.contain(
+      'the largest request must fit',
+    );
+  });
+
   it('are rejected in producers: idempotence without acks=all, unless idempotence is only the default', () => {
     const producer = (options: NonNullable<ConfigInputs['options']>) =>
       resolveConfig(producerConfigs, { options });

@@ -67,6 +67,7 @@ const rules: readonly ConfigRule<BrokerSpecs>[] = [
         ],
   checkSecuritySettings,
   checkObjectStoreSettings,
+  checkLargestRequestFits,
   (config) =>
     atLeast(
       config,
@@ -139,6 +140,36 @@ const withinQueue =
     );
   };
 
+/** A request takes memory twice: as it has arrived, and while its records are appended. */
+const REQUEST_COPIES = 2;
+
+function checkLargestRequestFits(config: BrokerConfig): readonly ConfigProblem[] {
+  const requestBytes = config.get('socket.request.max.bytes');
+  if (config.get('client.buffer.max.bytes') >= REQUEST_COPIES * requestBytes) return [];
+  const cause = `is below twice socket.request.max.bytes (${requestBytes}), but the largest request must fit`;
+  const remedy = `Raise it to ${REQUEST_COPIES * requestBytes} or more, or lower socket.request.max.bytes.`;
+  return [config.problem('client.buffer.max.bytes', cause, remedy)];
+}
+
+/**
+ * The default shrinks to fit into the limits that the operator has set, but not below `message.max.bytes`.
+ */
+function defaultRequestBytes(config: BrokerConfig): number {
+  const bufferBytes = config.isSet('client.buffer.max.bytes')
+    ? config.get('client.buffer.max.bytes')
+    : Infinity;
+  return Math.min(
+    withinQueue('socket.request.max.bytes', 'queued.max.request.bytes')(config),
+    Math.max(Math.floor(bufferBytes / REQUEST_COPIES), config.get('message.max.bytes')),
+  );
+}
+
+const defaultBufferBytes = (config: BrokerConfig): number =>
+  Math.max(
+    brokerSpecs['client.buffer.max.bytes'].default as number,
+    REQUEST_COPIES * config.get('socket.request.max.bytes'),
+  );
+
 const partOfState =
   (name: 'job.ids.max.bytes' | 'producer.ids.max.bytes', part: number) =>
   (config: BrokerConfig): number =>
@@ -173,7 +204,8 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     'host.id': defaultHostId,
     'auto.create.topics.enable': isKafkaConfig,
     'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),
-    'socket.request.max.bytes': withinQueue('socket.request.max.bytes', 'queued.max.request.bytes'),
+    'socket.request.max.bytes': defaultRequestBytes,
+    'client.buffer.max.bytes': defaultBufferBytes,
     'fetch.max.bytes': withinQueue('fetch.max.bytes', 'queued.max.response.bytes'),
     'queued.max.request.bytes': defaultOrSize('queued.max.request.bytes', 'socket.request.max.bytes'),
     'queued.max.response.bytes': defaultOrSize('queued.max.response.bytes', 'fetch.max.bytes'),
