@@ -138,6 +138,7 @@ export class ShareNode extends ReplicaNode {
       coordinator: this.#coordinator,
     });
     this.#partitions = new SharePartitions({
+      freeStateBytes: () => Infinity,
       listening: new ListeningClock(this.clock),
       ...shared,
       replicas: this.replicas,

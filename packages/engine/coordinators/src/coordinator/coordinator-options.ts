@@ -55,7 +55,10 @@ export interface CoordinatedPartitionOptions extends CoordinatorOptions {
    * own.
    */
   readonly waiting: { bytes: number };
-  /** Limits the time for which all partitions of the coordinator handle deadlines and write in the background in one turn. */
+  /**
+   * Limits the time for which all partitions of the coordinator handle deadlines and write in the background
+   * in one turn.
+   */
   readonly background: EventLoopBudget;
 }
 

@@ -19,7 +19,7 @@ import { jobSelection } from '../scan/job-selection.ts';
 import { RecordCancellations } from './record-cancellations.ts';
 import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
 import { ShareRecordReader } from './share-record-reader.ts';
-import { LOW_MEMORY_LIMITS, withPriorities, type ShareGroupSettings } from './share-settings.ts';
+import { withPriorities, type ShareGroupSettings } from './share-settings.ts';
 import { ShareStateStore, type StoreOptions } from './share-state-store.ts';
 
 export interface LeaderStateOptions extends SharePartitionLeaderOptions {
@@ -184,7 +184,13 @@ export class LeaderState {
       this.#derived = { from: settings, usual: { hasDeadLetters, inspection, hasPolicies, ...settings } };
     }
     const { usual } = this.#derived;
-    return this.#options.isMemoryLow() ? { ...usual, ...LOW_MEMORY_LIMITS.limits } : usual;
+    const reduced = this.#options.reducedLimits();
+    if (reduced === undefined) return usual;
+    return {
+      ...usual,
+      maxIndexBytes: Math.min(usual.maxIndexBytes, reduced.maxIndexBytes),
+      maxStateBytes: Math.min(usual.maxStateBytes, reduced.maxStateBytes),
+    };
   }
 
   /**

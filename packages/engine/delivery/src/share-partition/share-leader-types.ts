@@ -20,7 +20,7 @@ import type { SlotSource } from './active-slots.ts';
 import type { CancellationNotices } from './cancellation-notices.ts';
 import type { PermitSource } from './delivery-throttle.ts';
 import type { RecordInspector } from './record-inspector.ts';
-import type { PartitionShareSettings, ShareGroupSettings } from './share-settings.ts';
+import type { PartitionShareSettings, ShareGroupSettings, ShareMemoryLimits } from './share-settings.ts';
 
 export interface SharePartitionLeaderOptions {
   readonly id: SharePartitionId;
@@ -47,8 +47,8 @@ export interface SharePartitionLeaderOptions {
   readonly cancelled?: (() => Promise<readonly StateBatch[] | Failure>) | undefined;
   /** Timeout for reading or persisting the share state (`share.coordinator.write.timeout.ms`). */
   readonly writeTimeoutMs: number;
-  /** Whether the share partitions of this broker together have used up their memory. */
-  readonly isMemoryLow: () => boolean;
+  /** Lower memory limits, while the share partitions of this broker together use too much. */
+  readonly reducedLimits: () => ShareMemoryLimits | undefined;
   /** Called once, when this instance cannot be used any more. */
   readonly onEnd: () => void;
   readonly onError: (cause: unknown, doing: string) => void;

@@ -49,7 +49,12 @@ import type {
 } from './share-leader-types.ts';
 import { SharePartitionLeader } from './share-partition-leader.ts';
 import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
-import { LOW_MEMORY_LIMITS, PartitionShareSettings, type ShareGroupSettings } from './share-settings.ts';
+import {
+  PartitionShareSettings,
+  type ShareGroupSettings,
+  reducedMemoryLimits,
+  type ShareMemoryLimits,
+} from './share-settings.ts';
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
   readonly clock: Clock;
@@ -75,6 +80,8 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly subscribe: Subscribe;
   /** Timeout for reading or persisting a share state (`share.coordinator.write.timeout.ms`). */
   readonly writeTimeoutMs: number;
+  /** See `StateMemory.freeBytes`. */
+  readonly freeStateBytes: () => number;
   /** Maximum number of waiting requests. */
   readonly maxWaitingFetches: number;
   readonly onError: (cause: unknown, doing: string) => void;
@@ -136,7 +143,9 @@ export class SharePartitions implements LeadershipListener {
    * instance to the next one, and is dropped when the locks have expired.
    */
   readonly #revoked = new Map<string, RevokedLocks>();
-  #memory = { isLow: false, checkedAtMs: -Infinity };
+  #memory: { readonly limits?: ShareMemoryLimits | undefined; readonly checkedAtMs: number } = {
+    checkedAtMs: -Infinity,
+  };
   /** Reads the cancelled jobs of a queue, which is a topic and the group with the same name. */
   cancelledJobs: ((partition: Partition) => Promise<readonly StateBatch[] | Failure>) | undefined;
   #unfollow: (() => void) | undefined;
@@ -212,7 +221,7 @@ export class SharePartitions implements LeadershipListener {
       revoked,
       notices: this.#notices,
       settings: new PartitionShareSettings(options, partition, groupId),
-      isMemoryLow: () => this.#isMemoryLow(),
+      reducedLimits: () => this.#reducedLimits(),
       cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,
       onEnd: () => {
         if (groups.get(groupId) === leader) groups.delete(groupId);
@@ -566,13 +575,16 @@ export class SharePartitions implements LeadershipListener {
     return [...(this.#byGroup.get(groupId) ?? [])];
   }
 
-  #isMemoryLow(): boolean {
+  #reducedLimits(): ShareMemoryLimits | undefined {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#memory.checkedAtMs >= MEMORY_CHECK_MS) {
-      const sizeBytes = this.#leaders().reduce((sum, leader) => sum + leader.sizeBytes, 0);
-      this.#memory = { isLow: sizeBytes > LOW_MEMORY_LIMITS.maxBytes, checkedAtMs: nowMs };
+      const sizes = this.#leaders().map(({ sizeBytes }) => sizeBytes);
+      this.#memory = {
+        limits: reducedMemoryLimits(sizes, this.#options.freeStateBytes()),
+        checkedAtMs: nowMs,
+      };
     }
-    return this.#memory.isLow;
+    return this.#memory.limits;
   }
 
   #dropIdle(): Promise<void> {

@@ -7,7 +7,7 @@ import {
   type GroupConfig,
   type OverflowPolicy,
 } from '@tidemark/config';
-import type { IsolationLevel, TopicId, TopicName } from '@tidemark/core';
+import { type IsolationLevel, type TopicId, type TopicName, totalBytes } from '@tidemark/core';
 import { parseSelector, parseTags } from '@tidemark/filter';
 import type { BacklogSize, RateLimit, SharePartitionSettings } from '@tidemark/queue';
 import {
@@ -68,14 +68,31 @@ const MAX_STORED_BATCHES = 2_000_000;
  */
 const MEMORY_LIMITS = { maxIndexBytes: 64 * MIB, maxStateBytes: 128 * MIB };
 
+export type ShareMemoryLimits = typeof MEMORY_LIMITS;
+
+const MAX_TOTAL_BYTES = 512 * MIB;
 /**
- * Reduced limits that apply to each share partition while the broker's share partitions together use more
- * than `maxBytes`.
+ * A share partition always gets this much, so that it can lock `share.partition.max.record.locks` records.
  */
-export const LOW_MEMORY_LIMITS = {
-  maxBytes: 512 * MIB,
-  limits: { maxIndexBytes: 8 * MIB, maxStateBytes: 16 * MIB },
-};
+const MIN_PARTITION_BYTES = 3 * MIB;
+const MAX_REDUCED_BYTES = 24 * MIB;
+
+/**
+ * Returns reduced limits for each share partition, if those of a broker together use too much memory. They
+ * may use half of what stored state leaves free. `sizes` has the bytes of each.
+ */
+export function reducedMemoryLimits(
+  sizes: readonly number[],
+  freeStateBytes: number,
+): ShareMemoryLimits | undefined {
+  const maxBytes = Math.min(MAX_TOTAL_BYTES, freeStateBytes / 2);
+  if (totalBytes(sizes, (bytes) => bytes) <= maxBytes) return undefined;
+  const bytes = Math.min(
+    MAX_REDUCED_BYTES,
+    Math.max(MIN_PARTITION_BYTES, maxBytes / Math.max(1, sizes.length)),
+  );
+  return { maxIndexBytes: Math.floor(bytes / 3), maxStateBytes: Math.floor((2 * bytes) / 3) };
+}
 
 const NO_RULES: InspectionRules = {
   inspection: '',

@@ -12,8 +12,8 @@ export function addGroupGauges(add: AddGauge, context: NodeContext): void {
     'Number of __consumer_offsets partitions that this broker leads, by state. The log of the broker has the cause of a failed state.',
     ['state'],
     function* () {
-      const { loading, active, failed } = groups.status.partitions;
-      for (const [state, value] of Object.entries({ loading, active, failed })) {
+      const { loading, unloaded, active, failed } = groups.status.partitions;
+      for (const [state, value] of Object.entries({ loading, unloaded, active, failed })) {
         yield { labels: { state }, value };
       }
     },
