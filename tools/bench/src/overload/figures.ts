@@ -64,7 +64,7 @@ export function overloadPlotScript(curves: readonly Curve[], path: string): stri
     `set output ${JSON.stringify(path)}`,
     ...data,
     `set multiplot layout 1,${loads.length}`,
-    'set grid; set key below maxrows 2; set samples 1000',
+    'set grid; set key below maxrows 2 height 1; set samples 1000',
     'set xlabel "offered calls per second"; set ylabel "successful calls per second"',
     ...panels,
     'unset multiplot',
