@@ -230,13 +230,12 @@ tests:
         values: '100x30'
       - series: 'tidemark_state_unloaded_partitions{instance="a"}'
         values: '2x30'
-      - series: 'tidemark_stream_memory_bytes{instance="a"}'
         values: '95x30'
-      - series: 'tidemark_stream_memory_bytes{instance="b"}'
+      - series: 'tidemark_client_memory_bytes{instance="b",share="clients",kind="heap"}'
         values: '50x29 95'
-      - series: 'tidemark_stream_memory_limit_bytes{instance="a"}'
+      - series: 'tidemark_client_memory_limit_bytes{instance="a",share="clients",kind="heap"}'
         values: '100x30'
-      - series: 'tidemark_stream_memory_limit_bytes{instance="b"}'
+      - series: 'tidemark_client_memory_limit_bytes{instance="b",share="clients",kind="heap"}'
         values: '100x30'
       - series: 'tidemark_overloaded{instance="a"}'
         values: '0x20 1x9'
@@ -318,12 +317,12 @@ tests:
               summary: 'a has aborted a prepared transaction because of its age'
               description: 'Its application may have committed its own part, so compare its database with the topics.'
       - eval_time: 30m
-        alertname: TidemarkStreamMemoryFull
+        alertname: TidemarkClientMemoryFull
         exp_alerts:
-          - exp_labels: { instance: a, severity: warning }
+          - exp_labels: { instance: a, share: clients, kind: heap, severity: warning }
             exp_annotations:
-              summary: 'a has almost no memory left for gRPC streams'
-              description: 'Close unused streams, add brokers, or raise record.streams.max.bytes (docs/operations/memory.md).'
+              summary: 'a has almost no heap left in the share "clients"'
+              description: 'Close unused streams, add brokers, or give the node more memory (docs/operations/memory.md).'
       - eval_time: 30m
         alertname: TidemarkOverloaded
         exp_alerts:

@@ -230,33 +230,19 @@ groups:
           description: "The client's errors say which; `tidemark cluster health` says why."
   - name: tidemark-resources
     rules:
-      - alert: TidemarkRequestMemoryFull
-        expr: tidemark_request_bytes_in_flight / tidemark_request_bytes_limit > 0.9
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: '{{ $labels.instance }} has its produce memory full'
-          description: 'Producers are held back until answers have gone out.'
-      - alert: TidemarkResponseMemoryFull
-        expr: tidemark_response_bytes_in_flight / tidemark_response_bytes_limit > 0.9
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: '{{ $labels.instance }} has its fetch memory full'
-          description: 'Consumers that read too slowly hold it.'
-      - alert: TidemarkStreamMemoryFull
-        expr: 'tidemark_stream_memory_bytes / tidemark_stream_memory_limit_bytes > 0.9'
+      - alert: TidemarkClientMemoryFull
+        expr: 'tidemark_client_memory_bytes / tidemark_client_memory_limit_bytes > 0.85'
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} has almost no memory left for gRPC streams'
-          description: 'Close unused streams, add brokers, or raise record.streams.max.bytes (docs/operations/memory.md).'
+          summary: '{{ $labels.instance }} has almost no {{ $labels.kind }} left in the share "{{ $labels.share }}"'
+          description: 'Close unused streams, add brokers, or give the node more memory (docs/operations/memory.md).'
       - alert: TidemarkCallersRefused
-        expr: increase(tidemark_stream_memory_rejections[5m]) > 0
+        expr: increase(tidemark_client_memory_rejections[5m]) + increase(tidemark_client_memory_evictions[5m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} refuses gRPC calls for lack of memory'
-          description: 'The part "{{ $labels.part }}" of record.streams.max.bytes is full. See docs/operations/memory.md.'
+          summary: '{{ $labels.instance }} refuses or ends calls for lack of memory'
+          description: 'The node lacks {{ $labels.kind }} for its clients. See docs/operations/memory.md.'
       - alert: TidemarkStateMemoryFull
         expr: sum without (kind) (tidemark_state_bytes) / tidemark_state_limit_bytes > 0.9
         for: 5m

@@ -35,7 +35,7 @@ describe('producing over plain gRPC', () => {
       'message.max.bytes': '5500000',
       'socket.request.max.bytes': '6000000',
       'auto.create.topics.enable': 'true',
-      'record.streams.max.bytes': `${16 * 1024 * 1024}`,
+      'client.buffer.max.bytes': `${16 * 1024 * 1024}`,
     });
   });
   after(() => broker.stop());

@@ -26,7 +26,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
       listeners: 'CLIENT://127.0.0.1:0,HTTP://127.0.0.1:0',
       'offsets.topic.num.partitions': '1',
       'share.coordinator.state.topic.num.partitions': '1',
-      'record.streams.max.bytes': `${4 * 1024 * 1024}`,
+      'client.heap.max.bytes': `${32 * 1024 * 1024}`,
       'producer.ids.max.bytes': '16384',
     });
     admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
@@ -67,7 +67,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
     const workers = await Promise.all(Array.from({ length: 50 }, openWorker));
     while (workers.at(-1)!.error === undefined) workers.push(await openWorker());
     expect(workers.filter(({ error }) => error === undefined)).to.have.length.above(30);
-    expect(workers.at(-1)!.error).to.match(/RESOURCE_EXHAUSTED.*record\.streams\.max\.bytes/);
+    expect(workers.at(-1)!.error).to.match(/RESOURCE_EXHAUSTED.*client\.heap\.max\.bytes/);
 
     // Each identity needs the memory of an earlier one's idle client.
     for (let at = 0; at < 8; at++) expect((await addJob(`service-${at}`)).results[0]!.error).to.equal(null);
@@ -76,7 +76,7 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
       undefined,
     );
 
-    expect(await readMetric('tidemark_stream_memory_rejections{part="streams"}')).to.be.above(0);
+    expect(await readMetric('tidemark_client_memory_rejections{kind="heap"}')).to.be.above(0);
     expect((await admin.cluster.health()).reasons.map(({ what }) => what)).to.include('refused-callers');
     for (const { stream } of workers) stream.end();
     await until(async () => (await openWorker()).error === undefined);

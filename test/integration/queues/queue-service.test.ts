@@ -40,7 +40,7 @@ describe('QueueService', () => {
       ...SETTINGS,
       'authorizer.class.name': 'StandardAuthorizer',
       'super.users': 'User:ANONYMOUS',
-      'record.streams.max.bytes': `${64 * MIB}`,
+      'client.buffer.max.bytes': `${32 * MIB}`,
     });
     caller = broker.secured.admin;
     tidemark = connect(broker.brokers);

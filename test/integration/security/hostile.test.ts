@@ -11,7 +11,7 @@ const LONGER_MS: Readonly<Record<string, number>> = { 'half-open-streams': 3_000
 const SMALL = {
   'socket.request.max.bytes': '16777216',
   'queued.max.request.bytes': '33554432',
-  'queued.max.response.bytes': '33554432',
+  'client.buffer.max.bytes': '134217728',
   'fetch.max.bytes': '8388608',
   'max.inflated.batch.bytes': '33554432',
   'log.tail.bytes': '33554432',

@@ -178,7 +178,7 @@ async function report(cluster: Cluster, name: string, seconds: number) {
       );
       const readMb = (metric: string): number => Number.parseFloat(page.split(`\n${metric} `)[1]!) / MIB;
       return {
-        chargedMb: readMb('tidemark_stream_memory_bytes{part="streams"}'),
+        chargedMb: readMb('tidemark_client_memory_bytes{share="clients",kind="heap"}'),
         heapMb: readMb('nodejs_heap_size_used_bytes'),
         buffersMb: readMb('nodejs_external_memory_bytes'),
         rssMb: rssBytes / MIB,

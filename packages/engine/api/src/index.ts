@@ -13,8 +13,9 @@ export * from './cost.ts';
 export { CERTIFICATE_WARNING_MS } from './health/certificate-reasons.ts';
 export { serveSurveys, surveyCluster } from './health/cluster-survey.ts';
 export type { CertificateValidity, ListenerInspector, ProbeResult } from './health/node-report.ts';
-export type { ReleaseMemory } from './memory/memory-part.ts';
-export { STREAM_BYTES, STREAM_MEMORY_SHARES, StreamMemory, type MemoryUse } from './memory/stream-memory.ts';
+export { DataMemory } from './memory/data-memory.ts';
+export { MemoryShares, type ChargedCall, type StreamUse } from './memory/memory-shares.ts';
+export { StreamHeap } from './memory/stream-heap.ts';
 export {
   defineStream,
   type MessageStream,
@@ -34,14 +35,14 @@ export { fieldInRange } from './public/field-range.ts';
 export { PublicCalls, shuttingDownError } from './public/public-calls.ts';
 export { definePublicStream, type PublicStreamContext } from './public/public-stream.ts';
 export { invalidTokenError, openToken, sealToken } from './public/token.ts';
-export { ClientQuotas, maxThrottledBytes } from './quotas/client-quotas.ts';
+export { ClientQuotas } from './quotas/client-quotas.ts';
 export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';
 export { EventReaders } from './requests/jobs/event-readers.ts';
 export { peerAddress } from './requests/records/leader-router.ts';
 export { TransactionWrites } from './requests/records/transaction-writes.ts';
 export { syncMetadata } from './requests/linearizable-reads.ts';
-export { WriteMemory, writeMemoryBytes } from './requests/records/write-memory.ts';
+export { WriteMemory } from './requests/records/write-memory.ts';
 export { RecordWriters, type RecordsContext } from './requests/records/record-writers.ts';
 export * as streams from './generated/streams.ts';
 export { forwardedRequests, requestOfRpc } from './request-table.ts';

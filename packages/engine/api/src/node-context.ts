@@ -11,8 +11,8 @@ import type { ReplicaManager } from '@tidemark/replica';
 import type { Authorizer } from './access/authorizer.ts';
 import type { ClientConnections } from './connections/client-connections.ts';
 import type { ClusterSurvey, ListenerInspector } from './health/node-report.ts';
-import type { StreamMemory } from './memory/stream-memory.ts';
 import type { ImageFollowers } from './image-followers.ts';
+import type { MemoryShares } from './memory/memory-shares.ts';
 import type { ActivityHistory, RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { PublicCalls } from './public/public-calls.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
@@ -37,7 +37,10 @@ export interface NodeContext {
   /** Starts the work of clients. Handlers use it to spread long work over turns of the event loop. */
   readonly scheduler: WorkScheduler;
   readonly metadata: MetadataNode;
-  /** Streams follow the metadata through this instead of `metadata.onImage`, which calls all listeners at once. */
+  /**
+   * Streams follow the metadata through this instead of `metadata.onImage`, which calls all listeners at
+   * once.
+   */
   readonly imageFollowers: ImageFollowers;
   /** Undefined on a node without the broker role. */
   readonly replicas: ReplicaManager | undefined;
@@ -50,7 +53,7 @@ export interface NodeContext {
   /** The root of the memory accounts of all connections, calls and streams of clients. */
   readonly memory: NodeMemory;
   /** Limits the memory of public gRPC calls and streams. */
-  readonly streamMemory: StreamMemory;
+  readonly memoryShares: MemoryShares;
   /** Measures produce and fetch traffic by partition and client. */
   readonly traffic: TrafficMeter;
   /** Undefined on a node without the broker role. */

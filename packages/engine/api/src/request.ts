@@ -60,8 +60,6 @@ export interface RequestDefinition<Context, Request, Response> {
    * `controller_mutation_rate` (KIP-599).
    */
   readonly mutations?: (request: Request, context: Context) => number;
-  /** Size of the records in the request, in bytes. Limits the memory of requests that wait for a quota. */
-  readonly recordBytes?: (request: Request) => number;
   /**
    * Whether the request only keeps a lock, a membership or a transaction alive. A delay would make the client
    * lose its work, so a limited number of such requests does not wait for `request_percentage`.

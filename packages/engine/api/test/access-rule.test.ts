@@ -65,8 +65,8 @@ describe('an access rule', () => {
     defineRequest({ ...example, handle, allow: { ...filter, name: 'partition' } });
     // @ts-expect-error: the quota of mutations rejects items, but the rule names none
     defineRequest({ ...example, handle, allow: onCluster('alter'), mutations: () => 1 });
-    // @ts-expect-error: the limit reads a field that the request lacks
-    defineRequest({ ...example, handle, allow: filter, recordBytes: ({ size }: { size: number }) => size });
+    // @ts-expect-error: the cost reads a field that the request lacks
+    defineRequest({ ...example, handle, allow: filter, cost: ({ size }: { size: number }) => size });
     // @ts-expect-error: the request has no timeout
     defineRequest({ ...example, handle, allow: filter, forwarded: forwardToController });
   });

@@ -5,8 +5,6 @@ import {
   definePublicStream,
   flowOf,
   PublicCalls,
-  STREAM_BYTES,
-  StreamMemory,
   timeLeftMs,
   type MessageStream,
   type PublicStreamContext,
@@ -54,7 +52,6 @@ describe('a public stream', () => {
   let clock: SimClock;
   let publicCalls: PublicCalls;
   let scheduler: WorkScheduler;
-  let streamMemory: StreamMemory;
   let isolate: () => void;
 
   beforeEach(() => {
@@ -70,7 +67,6 @@ describe('a public stream', () => {
         return () => undefined;
       },
     };
-    streamMemory = new StreamMemory(clock, 7 * STREAM_BYTES, () => undefined);
     publicCalls = new PublicCalls(clock, new ListeningClock(clock), scheduler, replicas);
   });
 
@@ -87,23 +83,11 @@ describe('a public stream', () => {
         opened.onMessage((message) => received.push(message));
         return { drain: () => drained };
       },
-    }).open({ clock, publicCalls, scheduler, streamMemory }, transport);
+    }).open({ clock, publicCalls, scheduler }, transport);
     const start = (heartbeatIntervalMs: number, clientTimeoutMs: number): void =>
       transport.receive({ kind: 'data', liveness: { heartbeatIntervalMs, clientTimeoutMs } });
     return { transport, stream, received, start };
   }
-
-  it('gives way to others while it has sent no request', async () => {
-    const started = open();
-    started.start(0, 0);
-    const silent = Array.from({ length: 6 }, () => open().transport);
-    expect(open().transport.status).to.include('has used up');
-    await clock.advance(1_000);
-    silent.push(open().transport);
-    expect(silent[0]!.status).to.include('before this stream sent its first request');
-    expect(streamMemory.usage[0]).to.include({ part: 'streams', rejections: 2 });
-    expect([started.transport, ...silent].filter(({ isClosed }) => isClosed)).to.have.length(1);
-  });
 
   it('waits for a client while its large message arrives', async () => {
     const { transport, start } = open();

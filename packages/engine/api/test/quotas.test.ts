@@ -17,6 +17,7 @@ import {
   type NodeContext,
 } from '../src/index.ts';
 import { findQuota } from '../src/quotas/quota-lookup.ts';
+import { waitForQuota } from '../src/quotas/throttle.ts';
 
 const noMetrics = { rejectedCall: () => undefined, throttled: () => undefined };
 
@@ -106,9 +107,9 @@ describe('a client quota that changes while a client is throttled', () => {
     const { clock, quotas } = quotasUnder({ clientId: 'shop', value: 1 });
     const quota = quotas.of(shop);
     quota.use('producer_byte_rate', 10_000);
-    let isCancelled = false;
-    const waiting = quotas.readyHeld(quota, 'producer_byte_rate', 0, () => isCancelled).catch(String);
-    isCancelled = true;
+    const call = { isClosed: false };
+    const waiting = waitForQuota(quota, 'producer_byte_rate', call).catch(String);
+    call.isClosed = true;
     await clock.advance(60_000);
     expect(await waiting).to.contain('producer_byte_rate is exceeded');
   });
@@ -173,22 +174,6 @@ describe('a client quota that changes while a client is throttled', () => {
     expect(connect('10.0.0.9', 25)).to.deep.equal(Array<number>(25).fill(0));
     await clock.advance(500);
     expect(connect('10.0.0.1', 2)).to.deep.equal([0, 500]);
-  });
-});
-
-describe('memory for throttled calls', () => {
-  it('is limited in bytes and calls, but always admits one call of any size', () => {
-    const quotas = new ClientQuotas(new SimClock(), () => MetadataImage.empty().access, noMetrics);
-    const MIB = 1024 * 1024;
-    const first = quotas.hold(100 * MIB)!;
-    expect(quotas.hold(0)).to.equal(undefined);
-    first();
-    const held = Array.from({ length: 2_000 }, () => quotas.hold(0)).filter(
-      (release) => release !== undefined,
-    );
-    expect(held).to.have.length(1_024);
-    for (const release of held) release();
-    expect(quotas.hold(60 * MIB)).to.not.equal(undefined);
   });
 });
 

@@ -33,10 +33,12 @@ import type { Codecs } from '@tidemark/record';
 import { InternalProducer } from '@tidemark/replica';
 import { TestPolicy } from '../../coordinators/test/test-policy.ts';
 import { at, batch, codecs, ReplicaNode, SELF } from '../../replica/test/replica-node.ts';
+import { readerMemory } from '../../replica/test/reader-memory.ts';
 
 export const WRITE_TIMEOUT_MS = 5_000;
 
 export class ShareNode extends ReplicaNode {
+  readonly memory = readerMemory();
   #settings: ShareGroupSettings = {
     lockMs: 30_000,
     canRenew: true,
@@ -221,6 +223,7 @@ export class ShareNode extends ReplicaNode {
     if (isFailure(leader)) return { text: leader.error, cancel: () => undefined };
     const fetching = this.shares.fetch({
       member,
+      memory: this.memory,
       maxWaitMs,
       minBytes,
       maxRecords,
@@ -232,7 +235,7 @@ export class ShareNode extends ReplicaNode {
     });
     const taking: Taking = { text: undefined, cancel: () => fetching.cancel() };
     void fetching.response.then((response) => {
-      this.replicas.responseBudget.release(sizeOfDeliveries(response));
+      this.memory.release(sizeOfDeliveries(response));
       taking.text = textOf(response);
     });
     return taking;

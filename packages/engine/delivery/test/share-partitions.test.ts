@@ -30,7 +30,7 @@ describe('the leader of a partition with a share group', () => {
       expect(second.text).equal(undefined);
       await node.clock.advance(200);
       expect(second.text).equal('4-4 #1');
-      expect(node.replicas.responseBudget.usedBytes).equal(0);
+      expect(node.memory.usedBytes).equal(0);
     });
 
     it('does not wait with a backlog, even if the response is smaller', async () => {

@@ -117,13 +117,10 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
         requestTimeoutMs,
       },
       limits: {
-        maxRequestBytes: config.get('queued.max.request.bytes'),
-        maxResponseBytes: config.get('queued.max.response.bytes'),
         maxFetchBytes: config.get('fetch.max.bytes'),
         maxInflatedBatchBytes: config.get('max.inflated.batch.bytes'),
         maxBatchesPerPartition: 10_000,
         maxWaitingFetches: 10_000,
-        maxQueuedForMemory: 10_000,
         maxPartitionsPerStream: 10_000,
       },
       intervals: {

@@ -19,10 +19,6 @@ import type { ReplicationSettings } from './replication/replication-settings.ts'
 import type { TopicSettings } from './topic-settings.ts';
 
 export interface ReplicaLimits {
-  /** `queued.max.request.bytes`: limit of produce bytes in processing, over all connections. */
-  readonly maxRequestBytes: number;
-  /** `queued.max.response.bytes`: limit of fetched bytes that are not sent yet, over all connections. */
-  readonly maxResponseBytes: number;
   /** `fetch.max.bytes` */
   readonly maxFetchBytes: number;
   /** `max.inflated.batch.bytes` */
@@ -30,8 +26,6 @@ export interface ReplicaLimits {
   readonly maxBatchesPerPartition: number;
   /** Maximum number of waiting long polls. */
   readonly maxWaitingFetches: number;
-  /** Maximum number of requests, and of fetches, that queue for memory. */
-  readonly maxQueuedForMemory: number;
   readonly maxPartitionsPerStream: number;
 }
 

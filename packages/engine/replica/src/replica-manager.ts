@@ -2,7 +2,7 @@
 // descriptions. Follows the metadata image and schedules retention, cleaning and checkpoints on the Clock
 // port. The request paths are in their own files; this one connects them and sets their limits.
 
-import { ByteBudget, PeriodicTask, TokenBucket } from '@tidemark/async';
+import { PeriodicTask, TokenBucket } from '@tidemark/async';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   failure,
@@ -65,6 +65,7 @@ import type {
   ListOffsetsPartition,
   PartitionAddress,
   ReplicaDescription,
+  ResponseMemory,
 } from './requests.ts';
 import { ReplicaThinning } from './replica-thinning.ts';
 import { RetentionFloors } from './retention-floors.ts';
@@ -104,12 +105,8 @@ export class ReplicaManager implements TransactionPartitions {
   #remoteTier: RemoteTier | undefined;
   #restorer: LogRestorer | undefined;
   #isClosed = false;
-  /** Reserved by the network layer when it reads produce requests, before passing them to `produce`. */
-  readonly requestBudget: ByteBudget;
   /** The pool for batches on their way to the log. */
   readonly buffers: BufferPool;
-  /** Reserved by fetches. The code that sends the response releases the bytes. */
-  readonly responseBudget: ByteBudget;
   readonly unroutable: UnroutableRecords;
   /** What retention, compaction and DeleteRecords must keep. */
   readonly floors: RetentionFloors;
@@ -203,10 +200,7 @@ export class ReplicaManager implements TransactionPartitions {
     const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
     this.floors = new RetentionFloors({ clock, find, image: () => this.image });
     this.thinning = new ReplicaThinning({ clock, find, floors: this.floors, onError: options.onError });
-    const { maxRequestBytes } = limits;
     this.buffers = options.logManager.buffers;
-    this.requestBudget = new ByteBudget(maxRequestBytes, limits.maxQueuedForMemory, maxRequestBytes);
-    this.responseBudget = new ByteBudget(limits.maxResponseBytes, limits.maxQueuedForMemory);
     this.#purgatory = new FetchPurgatory(clock, limits.maxWaitingFetches);
     this.#firstSequences = new FirstSequenceValidator(clock, () => this.image);
     this.#leaderships.follow({
@@ -219,7 +213,6 @@ export class ReplicaManager implements TransactionPartitions {
     this.#fetch = new FetchPath(
       find,
       this.#purgatory,
-      this.responseBudget,
       limits.maxFetchBytes,
       options.readBarrier,
       this.#reader,
@@ -386,11 +379,12 @@ export class ReplicaManager implements TransactionPartitions {
     return this.#fetch.fetch(request);
   }
 
-  openFetchSession(): FetchSession {
+  /** Only readers within the node have no `memory`. */
+  openFetchSession(memory?: ResponseMemory): FetchSession {
     return new FetchSession(
       (address) => this.#hosted.find(address),
       this.#options.clock,
-      this.responseBudget,
+      memory,
       this.#options.limits.maxPartitionsPerStream,
       this.#options.readBarrier,
       this.#reader,
@@ -511,8 +505,6 @@ export class ReplicaManager implements TransactionPartitions {
    */
   drain(): void {
     this.#purgatory.close();
-    this.requestBudget.close();
-    this.responseBudget.close();
   }
 
   /** Called when the disk failed. Fails all waiting requests and rejects new ones. */

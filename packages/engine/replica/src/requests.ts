@@ -144,7 +144,20 @@ export interface ReaderFilter {
   readonly meter: ScanMeter;
 }
 
+/** The memory of a reader's responses. A fetch reserves it before it reads. */
+export interface ResponseMemory {
+  /** The largest amount to reserve at once. */
+  readonly maxBytes: number;
+  tryAcquire(bytes: number): boolean;
+  /** Resolves with false if the reader is gone before memory is free. */
+  acquire(bytes: number): Promise<boolean>;
+  /** A negative amount counts bytes beyond the reservation, because a first batch can have any size. */
+  release(bytes: number): void;
+}
+
 export interface FetchRequest {
+  /** The batches of the response stay reserved in it. Only readers within the node have none. */
+  readonly memory?: ResponseMemory | undefined;
   readonly location?: ReaderLocation | undefined;
   readonly filter?: ReaderFilter | undefined;
   readonly maxWaitMs: number;

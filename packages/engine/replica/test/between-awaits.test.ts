@@ -24,6 +24,7 @@ import { LeaderFetchSession } from '../src/replication/leader-fetch-session.ts';
 import type { LeadingReplica } from '../src/replication/leading-replica.ts';
 import type { ReplicaContext } from '../src/replication/replica-context.ts';
 import { at, batch, from, REPLICATION, ReplicaNode } from './replica-node.ts';
+import { readerMemory } from './reader-memory.ts';
 
 const TOPIC_ID = topicIdFromBytes(new Uint8Array(16).fill(1));
 
@@ -71,17 +72,15 @@ describe('a push stream without available memory', () => {
     const node = await ReplicaNode.start();
     await node.createTopic('t');
     await node.produce('t', batch('a'));
-    const { responseBudget } = node.replicas;
+    const memory = readerMemory();
     const all = 16 * 1024 * 1024;
-    expect(responseBudget.tryAcquire(all)).to.equal(true);
-    const waiting = Array.from({ length: 10 }, () => responseBudget.acquire(1));
-    const session = node.replicas.openFetchSession();
+    expect(memory.tryAcquire(all)).to.equal(true);
+    const session = node.replicas.openFetchSession(memory);
     session.grant(1_000_000);
     session.add({ ...from('t'), positionId: 7 });
     const pushed = session.next();
     await node.clock.advance(1_000);
-    responseBudget.release(all);
-    for (const taken of await Promise.all(waiting)) if (taken) responseBudget.release(1);
+    memory.release(all);
     expect(await node.clock.settle(pushed)).to.containSubset([
       { positionId: 7, sizeBytes: batch('a').length },
     ]);

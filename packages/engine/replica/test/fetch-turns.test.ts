@@ -2,8 +2,7 @@
 
 import { expect } from 'chai';
 import { isFailure, type IsolationLevel, type PartitionIndex } from '@tidemark/core';
-import { sizeOfDeliveries } from '@tidemark/delivery';
-import { fetchSizeBytes, type FetchOutcome, type FetchPartition } from '@tidemark/replica';
+import { type FetchOutcome, type FetchPartition } from '@tidemark/replica';
 import { ShareNode } from '../../delivery/test/share-node.ts';
 import { at, batch, from, ReplicaNode } from './replica-node.ts';
 
@@ -35,7 +34,6 @@ describe('a reader with a backlog', () => {
     const request = { partitions, maxWaitMs: 10_000, minBytes: 1, ...limits };
     const response = await node.clock.settle(node.replicas.fetch(request).response);
     if (isFailure(response)) throw new Error(response.message);
-    node.replicas.responseBudget.release(fetchSizeBytes(response.outcomes));
     return response.outcomes;
   }
 
@@ -65,7 +63,6 @@ describe('a reader with a backlog', () => {
       }
       for (let count = 0; count < 6; count++) {
         for (const { partition, sizeBytes } of (await node.clock.settle(session.next()))!) {
-          node.replicas.responseBudget.release(sizeBytes);
           bytes[partition]! += sizeBytes;
         }
       }
@@ -205,7 +202,6 @@ describe('share groups with a backlog', () => {
       const limits = { maxWaitMs: 0, maxRecords: 1, maxBytes: 100_000, isExact: true };
       const request = { ...limits, partitions, member: 'x', endsFormerLocks: false, withMarkers: false };
       const results = await node.clock.settle(node.shares.fetch(request).response);
-      node.replicas.responseBudget.release(sizeOfDeliveries(results));
       served[groupId].push(results.findIndex((result) => !isFailure(result) && result.sizeBytes > 0));
     }
     await node.close();

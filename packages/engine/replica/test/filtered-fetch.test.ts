@@ -6,6 +6,7 @@ import { BATCH_HEADER_BYTES, BatchBuilder, RecordCursor, type CompressionType } 
 import { fetchSizeBytes, type FetchOutcome, type ReaderFilter } from '@tidemark/replica';
 import { SimBatchWorker, SimClock, SimNetwork, SimPrng } from '@tidemark/simulation';
 import { batch, codecs, from, ReplicaNode, SELF } from './replica-node.ts';
+import { readerMemory } from './reader-memory.ts';
 
 const NOW = 1_800_000_000_000;
 const INLINE_BYTES = 1_000;
@@ -31,6 +32,7 @@ describe('a fetch with a filter', () => {
   let filter: ReaderFilter;
   let cost: { records: number; bytes: number };
 
+  const memory = readerMemory();
   beforeEach(async () => {
     const clock = new SimClock({ wallMs: NOW });
     const network = new SimNetwork({ clock, prng: new SimPrng(1) });
@@ -46,15 +48,15 @@ describe('a fetch with a filter', () => {
     };
   });
   afterEach(async () => {
-    expect(node.replicas.responseBudget.usedBytes).to.equal(0);
+    expect(memory.usedBytes).to.equal(0);
     await node.close();
   });
 
   async function poll(offset = 0, maxWaitMs = 0, maxBytes = 1_000_000): Promise<FetchOutcome> {
-    const request = { partitions: [from('t', offset)], maxWaitMs, minBytes: 1, maxBytes, filter };
+    const request = { partitions: [from('t', offset)], maxWaitMs, minBytes: 1, maxBytes, filter, memory };
     const response = await node.replicas.fetch(request).response;
     if (isFailure(response)) throw new Error(response.message);
-    node.replicas.responseBudget.release(fetchSizeBytes(response.outcomes));
+    memory.release(fetchSizeBytes(response.outcomes));
     return response.outcomes[0]!;
   }
 
@@ -120,14 +122,14 @@ describe('a fetch with a filter', () => {
   });
 
   it('sends a stream one push for many appends that do not match', async () => {
-    const session = node.replicas.openFetchSession();
+    const session = node.replicas.openFetchSession(memory);
     session.grant(1_000_000);
     session.add({ ...from('t'), positionId: 0, filter });
     const pushAfter = async (...values: string[]): Promise<string> => {
       const next = session.next();
       for (const value of values) await node.produce('t', batch(value));
       const [push] = (await node.clock.settle(next))!;
-      node.replicas.responseBudget.release(push!.sizeBytes);
+      memory.release(push!.sizeBytes);
       return seen(push!);
     };
     expect(await pushAfter('no', 'no', 'no')).to.equal('[] 3');

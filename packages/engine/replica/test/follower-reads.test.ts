@@ -8,7 +8,7 @@ import {
   type PartitionIndex,
   type TopicName,
 } from '@tidemark/core';
-import { fetchSizeBytes, type FetchOutcome, type FetchRequest } from '@tidemark/replica';
+import { type FetchOutcome, type FetchRequest } from '@tidemark/replica';
 import { ReplicaCluster, type ClusterPlan } from './replica-cluster.ts';
 
 const address = { topic: 'table' as TopicName, topicId: undefined, partition: 0 as PartitionIndex };
@@ -42,7 +42,6 @@ describe('reads from followers', () => {
     const result = await replicas.fetch({ ...limits, partitions, location: { rack, client }, ...rest })
       .response;
     if (isFailure(result)) throw new Error(result.message);
-    replicas.responseBudget.release(fetchSizeBytes(result.outcomes));
     return result.outcomes[0]!;
   }
 

@@ -45,7 +45,6 @@ describe('a search for records', () => {
     };
     const page = await node.clock.settle(search.search(wanted));
     if (isFailure(page)) return page.error;
-    node.replicas.responseBudget.release(page.foundBytes);
     return `${page.records.map(({ offset }) => offset).join()} > ${page.nextOffset}`;
   }
 

@@ -16,6 +16,7 @@ import { ProducerIdManager, type ProducerIdBlock } from '@tidemark/quorum';
 import { batchBaseOffset, toEmptyBatch } from '@tidemark/record';
 import type { ProduceOutcome } from '@tidemark/replica';
 import { at, batch, from, ReplicaNode } from './replica-node.ts';
+import { readerMemory } from './reader-memory.ts';
 
 const change = (topicId: TopicId, what: { isr?: number[]; leader?: number }): MetadataRecord => ({
   type: 'partitionChange',
@@ -390,15 +391,17 @@ describe('reading below the high watermark', () => {
   it('reserves no memory for bytes that it does not send', async () => {
     await node.createTopic('t');
     await node.produce('t', batch('a'));
+    const memory = readerMemory();
     const { response } = node.replicas.fetch({
       maxWaitMs: 0,
       minBytes: 1,
       maxBytes: 1024,
       partitions: [from('t')],
+      memory,
     });
     const fetched = await node.clock.settle(response);
     if (!('outcomes' in fetched)) throw new Error(fetched.message);
-    expect(node.replicas.responseBudget.usedBytes).to.equal(fetched.outcomes[0]?.sizeBytes);
+    expect(memory.usedBytes).to.equal(fetched.outcomes[0]?.sizeBytes);
   });
 });
 
@@ -471,13 +474,14 @@ describe('a push stream', () => {
   });
 
   it('reads nothing without credit, and ends when it is closed', async () => {
-    const session = node.replicas.openFetchSession();
+    const memory = readerMemory();
+    const session = node.replicas.openFetchSession(memory);
     session.add({ ...from('t'), positionId: 1 });
     await node.produce('t', batch('x'));
     const next = watched(session.next());
     await node.clock.advance(1_000);
     expect(next.outcome).to.equal(undefined);
-    expect(node.replicas.responseBudget.usedBytes).to.equal(0);
+    expect(memory.usedBytes).to.equal(0);
     const end = session.next();
     session.close();
     expect(await end).to.equal(undefined);

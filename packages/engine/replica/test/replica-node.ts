@@ -47,13 +47,10 @@ import { SimClock, simCodecs, SimDisk, SimNetwork, SimPrng } from '@tidemark/sim
 export const SELF = 1 as BrokerId;
 const MIB = 1024 * 1024;
 const limits: ReplicaLimits = {
-  maxRequestBytes: 16 * MIB,
-  maxResponseBytes: 16 * MIB,
   maxFetchBytes: 8 * MIB,
   maxInflatedBatchBytes: MIB,
   maxBatchesPerPartition: 100,
   maxWaitingFetches: 3,
-  maxQueuedForMemory: 10,
   maxPartitionsPerStream: 10,
 };
 const resolved = resolveConfig(brokerConfigs, {});
@@ -313,7 +310,6 @@ export class ReplicaNode {
     const { response } = this.replicas.fetch(request);
     const fetched = await response;
     if (!('outcomes' in fetched)) throw new Error(fetched.message);
-    this.replicas.responseBudget.release(fetched.outcomes.reduce((sum, each) => sum + each.sizeBytes, 0));
     return fetched;
   }
 }

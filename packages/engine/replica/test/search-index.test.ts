@@ -112,7 +112,6 @@ describe('a search with indexes', () => {
         }),
       );
       if (isFailure(page)) return { ...found, error: page.error };
-      node.replicas.responseBudget.release(page.foundBytes);
       found.offsets.push(...page.records.map(({ offset }) => offset));
       found.searchedBytes += page.searchedBytes;
       found.skippedBytes += page.skippedBytes;

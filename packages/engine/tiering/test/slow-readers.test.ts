@@ -91,7 +91,6 @@ describe('consumers of many remote partitions @extended', () => {
         offsets.set(partition, nextOffset);
         bytes += sizeBytes;
       }
-      cluster.leader.replicas.responseBudget.release(bytes);
       result.bytes += bytes;
       result.spread = Math.max(result.spread, Math.max(...offsets.values()) - Math.min(...offsets.values()));
       await sleep(cluster.clock, Math.ceil((1_000 * bytes) / MIB / mibPerSecond));

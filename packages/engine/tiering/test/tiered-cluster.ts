@@ -320,7 +320,6 @@ export class TieredCluster {
     const { outcomes } = await this.#succeed(
       replicas.fetch({ maxWaitMs: 500, minBytes: 1, maxBytes: 10_000, partitions, isolationLevel }).response,
     );
-    for (const { sizeBytes } of outcomes) replicas.responseBudget.release(sizeBytes);
     return outcomes;
   }
 

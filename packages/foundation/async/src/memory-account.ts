@@ -35,6 +35,8 @@ export class MemoryLimit {
   /** In the order of arrival. */
   readonly waiters = new Set<MemoryWaiter>();
   usedBytes = 0;
+  /** When a waiter was last served, in ms on the monotonic clock. */
+  servedMs = -Infinity;
 
   constructor(share: MemoryShare, kind: MemoryKind) {
     this.share = share;
@@ -53,10 +55,28 @@ export class MemoryLimit {
   /** `isNext` is true for the charge at the front of the queue. */
   admits(bytes: number, isNext: boolean): boolean {
     if (bytes === 0) return true;
-    return (
-      this.usedBytes + bytes <= this.maxBytes && (isNext || bytes <= SMALL_BYTES || this.waiters.size === 0)
-    );
+    return this.fits(this.usedBytes, bytes) && (isNext || bytes <= SMALL_BYTES || this.waiters.size === 0);
   }
+
+  /** Whether `bytes` would fit if the share's accounts held `usedBytes`. */
+  fits(usedBytes: number, bytes: number): boolean {
+    const { whole } = this.share;
+    if (whole === undefined || usedBytes === 0) return usedBytes + bytes <= this.maxBytes;
+    return whole[this.kind].usedBytes - this.usedBytes + 2 * (usedBytes + bytes) <= this.maxBytes;
+  }
+}
+
+export interface ShareOptions {
+  /**
+   * Makes the share a part of `whole`, whose limits it must have. After its first charge, it may hold only as
+   * much as it leaves free. Its accounts must be members of both.
+   */
+  readonly whole?: MemoryShare | undefined;
+  /**
+   * For memory whose holders take turns, so that a wait is ordinary backpressure. Calls are ended only when
+   * the queue has not moved for this long, in ms, and only calls that hold memory.
+   */
+  readonly patienceMs?: number | undefined;
 }
 
 /**
@@ -71,8 +91,12 @@ export class MemoryShare {
   readonly limits: MemoryBytes;
   readonly heap: MemoryLimit = new MemoryLimit(this, 'heap');
   readonly buffers: MemoryLimit = new MemoryLimit(this, 'buffers');
+  readonly whole: ShareOptions['whole'];
+  readonly patienceMs: ShareOptions['patienceMs'];
 
-  constructor(name: string, limits: MemoryBytes) {
+  constructor(name: string, limits: MemoryBytes, { whole, patienceMs }: ShareOptions = {}) {
+    this.whole = whole;
+    this.patienceMs = patienceMs;
     this.name = name;
     this.limits = limits;
   }
@@ -88,7 +112,7 @@ export interface AccountRoot {
   forgetOwner(account: MemoryAccount): void;
   refuse(limit: MemoryLimit, bytes: number): TidemarkError;
   watch(waiter: MemoryWaiter): void;
-  unwatch(waiter: MemoryWaiter): void;
+  unwatch(waiter: MemoryWaiter, isGranted: boolean): void;
 }
 
 export interface AccountOptions {
@@ -356,7 +380,7 @@ export class MemoryAccount implements MemoryBytes {
   #settle(waiter: MemoryWaiter, isGranted: boolean): MemoryLimit {
     this.#waiters!.delete(waiter);
     waiter.limit.waiters.delete(waiter);
-    this.node.unwatch(waiter);
+    this.node.unwatch(waiter, isGranted);
     waiter.resolve(isGranted);
     return waiter.limit;
   }

@@ -177,7 +177,8 @@ export class NodeMemory implements AccountRoot {
   }
 
   /** For `MemoryAccount`. */
-  unwatch(waiter: MemoryWaiter): void {
+  unwatch(waiter: MemoryWaiter, isGranted: boolean): void {
+    if (isGranted) waiter.limit.servedMs = this.#clock.monotonicMs();
     this.#waiters.delete(waiter);
     if (this.#waiters.size > 0) return;
     this.#timer?.cancel();
@@ -198,10 +199,10 @@ export class NodeMemory implements AccountRoot {
     const nowMs = this.#clock.monotonicMs();
     const due = [...this.#waiters].filter(({ dueMs }) => dueMs <= nowMs);
     for (const limit of new Set(due.map((waiter) => waiter.limit))) {
-      this.#makeRoom(
-        limit,
-        due.filter((waiter) => waiter.limit === limit),
-      );
+      const waiters = due.filter((waiter) => waiter.limit === limit);
+      // A limit that depends on other shares may have grown without a release of its own.
+      waiters[0]?.account.release(0);
+      this.#makeRoom(limit, limit.share.patienceMs === undefined ? waiters : stuckIn(limit, waiters, nowMs));
     }
     this.#timer?.cancel();
     const [next] = this.#waiters;
@@ -211,10 +212,10 @@ export class NodeMemory implements AccountRoot {
 
   /** Ends calls until the memory that they will release is enough for the `due` waiters. */
   #makeRoom(limit: MemoryLimit, due: readonly MemoryWaiter[]): void {
-    // A limit that depends on other shares may have grown without a release of its own.
-    due[0]!.account.release(0);
+    if (due.length === 0) return;
+    const isPatient = limit.share.patienceMs !== undefined;
     const wanted = new Map<MemoryAccount, number>();
-    for (const waiter of limit.waiters)
+    for (const waiter of isPatient ? [] : limit.waiters)
       wanted.set(waiter.account, (wanted.get(waiter.account) ?? 0) + limit.of(waiter));
     const weigh = (account: MemoryAccount, isAboveEnding: boolean, canEndAbove: boolean): Weight => {
       const isEnding = isAboveEnding || account.isClosed || this.#ended.has(account);
@@ -234,10 +235,11 @@ export class NodeMemory implements AccountRoot {
     for (const waiter of due) {
       while (
         isWaiting(waiter) &&
-        limit.usedBytes - endingBytes() + neededBytes + limit.of(waiter) > limit.maxBytes
+        !limit.fits(limit.usedBytes - endingBytes() + neededBytes, limit.of(waiter))
       ) {
         if (endedCount++ === MAX_ENDED_PER_ROUND) return;
         const largest = takeLargest(owners);
+        if (largest === undefined && isPatient) break;
         if (largest === undefined) waiter.account.cancelWaits();
         else {
           this.#end(largest, limit);
@@ -258,6 +260,20 @@ export class NodeMemory implements AccountRoot {
     account.end!(this.#shortageError(limit, 'this call is the largest of the client that uses the most'));
     account.cancelWaits();
   }
+}
+
+/**
+ * Returns the waiters to make room for in a share with `patienceMs`: none while its queue moves, and
+ * otherwise the first ones, for up to half of what is held. So a round spares the calls that hold little.
+ */
+function stuckIn(limit: MemoryLimit, due: readonly MemoryWaiter[], nowMs: number): readonly MemoryWaiter[] {
+  const sinceMs = Math.max(limit.servedMs, (due[0]?.dueMs ?? Infinity) - MEMORY_WAIT_MS);
+  if (nowMs - sinceMs < limit.share.patienceMs!) return [];
+  limit.servedMs = nowMs;
+  let bytes = 0;
+  return [...limit.waiters].filter(
+    (waiter, at) => (bytes += limit.of(waiter)) <= limit.usedBytes / 2 || at === 0,
+  );
 }
 
 /** What an account and its descendants use or wait for, of the memory that is short. */

@@ -210,9 +210,6 @@ describe('invalid settings', () => {
     expect(rejections({ file: 'queued.max.request.bytes=1024' })[0]).to.contain(
       'the queue must be able to hold one request',
     );
-    expect(rejections({ file: 'queued.max.response.bytes=1024' })[0]).to.contain(
-      'the queue must be able to hold one response',
-    );
   });
 
   it('are rejected if the largest request does not fit into the memory for clients', () => {

@@ -11,11 +11,10 @@ import {
   forwardedRequests,
   namespaceOfCaller,
   isBrokerContext,
-  maxThrottledBytes,
+  MemoryShares,
   ownerPolicy,
   serveSurveys,
   surveyCluster,
-  StreamMemory,
   ImageFollowers,
   PublicCalls,
   RecordWriters,
@@ -161,12 +160,7 @@ function contextOf(
 ): ServerContext {
   const { self, clusterId, metadata, codecs, broker } = node;
   const { config, clock, metrics } = process;
-  const quotas = new ClientQuotas(
-    clock,
-    () => metadata.image.access,
-    metrics.security,
-    maxThrottledBytes(config),
-  );
+  const quotas = new ClientQuotas(clock, () => metadata.image.access, metrics.security);
   const connections = new ClientConnections(self, clock, () => metadata.image.access);
   const imageFollowers = new ImageFollowers(process.scheduler, process.onFatal);
   metadata.onImage(({ access }, previous) => {
@@ -175,9 +169,9 @@ function contextOf(
     if (access.quotas !== previous.access.quotas || access.namespaces !== previous.access.namespaces)
       quotas.changed();
   });
-  const streamMemory = new StreamMemory(
-    clock,
-    config.get('record.streams.max.bytes'),
+  const memory = process.memory ?? clientMemory(config, clock);
+  const memoryShares = new MemoryShares(
+    memory,
     (caller) => namespaceOfCaller(metadata.image.access, caller) ?? undefined,
   );
   const shared: ProcessContext = {
@@ -189,9 +183,9 @@ function contextOf(
     closing,
     disk: node.disk,
     gateway,
-    queueGateway: new QueueGateway({ clock, gateway, metadata, streamMemory }),
-    memory: process.memory ?? clientMemory(config, clock),
-    streamMemory,
+    queueGateway: new QueueGateway({ clock, gateway, memory, memoryShares, metadata }),
+    memory,
+    memoryShares,
     replicas: undefined,
     authorizer: authorizerOf({ config, metadata }),
     quotas,

@@ -137,7 +137,9 @@ describe('a broker that receives random requests @extended', () => {
     expect(await Promise.race([broker.broker.failed, Promise.resolve('no bug')]), what).to.equal('no bug');
     await eventually(`no bytes in flight (${what})`, async () => {
       const page = await fetch(`http://127.0.0.1:${broker.broker.ports.get('HTTP')}/metrics`);
-      return !/^tidemark_(response|request)_bytes_in_flight [1-9]/m.test(await page.text());
+      return !/^tidemark_client_memory_bytes\{share="(append|fetch|read|write)",kind="\w+"\} [1-9]/m.test(
+        await page.text(),
+      );
     });
   };
 

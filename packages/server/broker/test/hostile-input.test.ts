@@ -204,7 +204,7 @@ describe('a broker that receives hostile input', () => {
       const text = await (
         await globalThis.fetch(`http://127.0.0.1:${broker.broker.ports.get('HTTP')}/metrics`)
       ).text();
-      return Number(/^tidemark_response_bytes_in_flight (\d+)/m.exec(text)?.[1]);
+      return Number(/^tidemark_client_memory_bytes\{share="fetch",kind="buffers"\} (\d+)/m.exec(text)?.[1]);
     };
     const calls = Array.from({ length: 8 }, () => {
       const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);

@@ -33,9 +33,8 @@ describe('memory sizing', () => {
     });
   }
 
-  it('has room for 5,000 streams and two million record IDs in that container', () => {
+  it('has room for two million record IDs in that container', () => {
     const { config } = composeFile('docker-compose.yml');
-    expect(config.get('record.streams.max.bytes')).to.equal(384 * MIB);
     expect(config.get('record.ids.max.bytes')).to.equal(40 * MIB);
   });
 
@@ -58,8 +57,9 @@ describe('defaults that follow the memory', () => {
     expect(fitted(8192).names()).to.deep.equal(testConfig('/nowhere').names());
   });
 
-  it('give clients a third of the old generation', () => {
-    expect(composeFile('docker-compose.yml').config.get('client.heap.max.bytes')).to.equal(128 * MIB);
+  it('give clients a third of the old generation, and more on a small node', () => {
+    expect(fitted(2400).get('client.heap.max.bytes')).to.equal(384 * MIB);
+    expect(composeFile('docker-compose.yml').config.get('client.heap.max.bytes')).to.equal(192 * MIB);
   });
 
   it('give stored state three eighths of the old generation, including job IDs and producers', () => {
@@ -90,7 +90,6 @@ describe('defaults that follow the memory', () => {
       ['log.tail.bytes', 200],
       ['queued.max.request.bytes', 8],
       ['queued.max.request.bytes', 32],
-      ['queued.max.response.bytes', 2],
     ] as const) {
       const config = fitted(256, { [name]: String(mib * MIB) });
       expect(config.get(name)).to.equal(mib * MIB);

@@ -3,45 +3,35 @@ import { connect as connectHttp2, constants } from 'node:http2';
 import { Client, credentials } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { startBroker } from '@tidemark/broker';
-import type { Timer } from '@tidemark/core';
 import { adminService, logService } from '@tidemark/grpc';
 import { NodeClock } from '../src/process/node-clock.ts';
 import { firstResponse, streamed } from '../../../../test/streamed-calls.ts';
 import { batchOf, silent, temporaryFolder, testConfig } from './harness.ts';
 
-const STALLED_MS = 30_000;
+const FETCHED = 'tidemark_client_memory_bytes{share="fetch",kind="buffers"}';
 
-/** A clock that holds back timers of this length until the test calls `expireOldest`. */
-class HeldClock extends NodeClock {
-  readonly #held = new Set<() => void>();
+/** A clock that the test can put forward. Timers still fire in real time. */
+class SkippingClock extends NodeClock {
+  skippedMs = 0;
 
-  override setTimer(delayMs: number, callback: () => void): Timer {
-    if (delayMs !== STALLED_MS) return super.setTimer(delayMs, callback);
-    this.#held.add(callback);
-    return { cancel: () => void this.#held.delete(callback) };
-  }
-
-  expireOldest(): void {
-    const [callback] = this.#held;
-    this.#held.delete(callback!);
-    callback?.();
+  override monotonicMs(): number {
+    return super.monotonicMs() + this.skippedMs;
   }
 }
 
 describe('a stalled reader', () => {
-  it('is disconnected when other clients need its memory', async () => {
-    const clock = new HeldClock();
+  it('is disconnected when other clients need its memory @extended', async () => {
+    const clock = new SkippingClock();
     const folder = temporaryFolder();
     const config = testConfig(folder, {
-      'queued.max.response.bytes': '1048576',
-      'fetch.max.bytes': '1048576',
+      'client.buffer.max.bytes': `${6 * 1024 * 1024}`,
     });
     const broker = await startBroker({ config, log: silent, clock });
     const address = `127.0.0.1:${broker.ports.get('CLIENT')}`;
     const client = new Client(address, credentials.createInsecure());
-    const inFlight = async (): Promise<number> => {
-      const page = await fetch(`http://127.0.0.1:${broker.ports.get('HTTP')}/metrics`);
-      return Number(/^tidemark_response_bytes_in_flight (\d+)/m.exec(await page.text())?.[1]);
+    const metric = async (name: string): Promise<number> => {
+      const page = await (await fetch(`http://127.0.0.1:${broker.ports.get('HTTP')}/metrics`)).text();
+      return Number.parseFloat(page.split(`\n${name} `)[1]!);
     };
     const session = connectHttp2(`http://${address}`);
     try {
@@ -64,15 +54,12 @@ describe('a stalled reader', () => {
       message.writeUInt32BE(wanted.length, 1);
       message.set(wanted, 5);
       stream.write(message);
-      while ((await inFlight()) < 1_000_000) await new Promise(setImmediate);
-      const read = () => firstResponse(client, streamed.Fetch, { partitions: [{ topic: 't' }] });
-      // The clock may expire the push to this reader, too.
-      const fetching = read().catch(read);
-      while (!stream.closed) {
-        if ((await inFlight()) >= 1_000_000) clock.expireOldest();
-      }
+      while ((await metric(FETCHED)) < 750_000) await new Promise(setImmediate);
+      const fetching = firstResponse(client, streamed.Fetch, { partitions: [{ topic: 't' }] });
+      while ((await metric('tidemark_client_memory_waiters')) < 1) await new Promise(setImmediate);
+      clock.skippedMs = 5_000;
       await fetching;
-      expect(await ended).to.equal(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+      expect(await ended).to.equal(constants.NGHTTP2_CANCEL);
     } finally {
       session.destroy();
       client.close();

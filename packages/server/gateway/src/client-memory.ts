@@ -1,31 +1,41 @@
-// Estimates how many bytes each kind of in-process client occupies while idle. The gateway charges these
-// amounts to the `StreamMemory` budget. `make chaos NAME=idle-streams` compares them with the real heap
-// usage.
+// The prices of the in-process clients, in bytes of heap. The client library knows no accounts, so the
+// gateway charges these amounts for it. Its streams to the leaders are charged where they are served.
+// `make chaos NAME=idle-streams` fails if the heap grows by more than the charges.
 
-import { STREAM_BYTES } from '@tidemark/api';
+import { StreamHeap, type ChargedCall } from '@tidemark/api';
 import type { GatewayContext } from './context.ts';
 
 const KIB = 1024;
-/**
- * Memory of one stream between two brokers. The estimate covers both ends, because a broker serves about as
- * many of these streams as it opens.
- */
-const PEER_STREAM_BYTES = 16 * KIB;
 
-/** Memory that a shared queue client keeps for each queue that it has used. */
+/** The queue client that all calls and workers with the same caller identity share. */
+export const CALLER_CLIENT_BYTES = 32 * KIB;
+/** What that client keeps for each queue that it has used. */
 export const QUEUE_BYTES = 8 * KIB;
-/** Memory of the queue client that all calls and workers with the same caller identity share. */
-export const CALLER_CLIENT_BYTES = 64 * KIB;
-/** Memory of a WatchJobs or WaitForJob stream. The shared queue client is charged separately. */
-export const WATCHER_BYTES = STREAM_BYTES + 8 * KIB;
+/** The metadata of a partition of a topic that the client uses. */
+export const KNOWN_PARTITION_BYTES = 512;
+/** The position, the cursor and the deliveries of a partition that a stream reads. */
+export const READ_PARTITION_BYTES = { reader: 3 * KIB, consumer: 5 * KIB };
+/** What a worker keeps for each partition of its queue. */
+export const WORKED_PARTITION_BYTES = 2 * KIB;
 
-const ROLE_BYTES = { admin: 16 * KIB, reader: 40 * KIB, consumer: 88 * KIB, worker: 64 * KIB };
+/** The price of each kind of client: a fixed one, and one for each other broker to which it may connect. */
+const PRICES = {
+  admin: { bytes: 24 * KIB, brokerBytes: 8 * KIB },
+  watcher: { bytes: 8 * KIB, brokerBytes: 0 },
+  reader: { bytes: 20 * KIB, brokerBytes: 8 * KIB },
+  consumer: { bytes: 56 * KIB, brokerBytes: 8 * KIB },
+  worker: { bytes: 52 * KIB, brokerBytes: 8 * KIB },
+};
 
-export type ClientRole = keyof typeof ROLE_BYTES;
+export type ClientRole = keyof typeof PRICES;
 
-/**
- * Returns the estimated memory of a call or stream with its in-process client, assuming that the client opens
- * a stream to every other broker.
- */
-export const clientBytes = ({ gateway }: GatewayContext, role: ClientRole): number =>
-  STREAM_BYTES + ROLE_BYTES[role] + Math.max(0, gateway.brokerCount() - 1) * PEER_STREAM_BYTES;
+/** Charges an in-process client to `call`, until the result is closed. Throws THROTTLING_QUOTA_EXCEEDED. */
+export function chargeClient(
+  { gateway, memoryShares }: GatewayContext,
+  call: ChargedCall,
+  role: ClientRole,
+): StreamHeap {
+  const { bytes, brokerBytes } = PRICES[role];
+  const price = bytes + Math.max(0, gateway.brokerCount() - 1) * brokerBytes;
+  return new StreamHeap(memoryShares, call, role === 'admin' ? 'write' : 'read', price);
+}

@@ -1,6 +1,7 @@
 // The dependencies that a node provides to the gateway's request handlers.
 
-import type { Caller, StreamMemory } from '@tidemark/api';
+import type { Caller, MemoryShares } from '@tidemark/api';
+import type { NodeMemory } from '@tidemark/async';
 import type { Transport } from '@tidemark/client/internal';
 import type { Clock } from '@tidemark/core';
 import type { CommitPacer } from './records/commit-pacer.ts';
@@ -18,13 +19,14 @@ export interface ClusterAccess {
 
 export interface GatewayContext {
   readonly clock: Clock;
-  readonly streamMemory: StreamMemory;
+  readonly memory: NodeMemory;
+  readonly memoryShares: MemoryShares;
   readonly gateway: {
     /** Connects a client in this process to the cluster, with the permissions and quotas of `caller`. */
     readonly connect: (caller: Caller) => ClusterAccess;
     /**
-     * Returns the number of brokers in the cluster. A stream may fetch from each broker, so its memory
-     * estimate depends on this number.
+     * Returns the number of brokers in the cluster. A stream may fetch from each broker, so its
+     * price depends on this number.
      */
     readonly brokerCount: () => number;
     readonly rounds: SendRounds;

@@ -1,6 +1,8 @@
 // The memory limits of a worker's stream, and what happens to jobs that it has not taken yet.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
+import { ANONYMOUS_CALLER, MemoryShares } from '@tidemark/api';
+import { NodeMemory } from '@tidemark/async';
 import type { QueueJob } from '@tidemark/client';
 import { JobReleased } from '@tidemark/client/internal';
 import type { ProcessJobsResponse } from '@tidemark/messages';
@@ -18,8 +20,10 @@ function jobWith(bytes: number): QueueJob<JobData> {
 
 function connectWorker() {
   const client = { isPaused: false, received: [] as ProcessJobsResponse[], take: (): void => undefined };
+  const memory = new NodeMemory({} as never, { heapBytes: 2 ** 30, bufferBytes: 2 ** 30 });
   const stream = {
-    caller: {},
+    caller: ANONYMOUS_CALLER,
+    memory: memory.open(''),
     isClosed: false,
     pause: () => (client.isPaused = true),
     resume: () => (client.isPaused = false),
@@ -31,12 +35,7 @@ function connectWorker() {
   const slots = new WorkerSlots({
     stream,
     outbox: new WorkerOutbox(stream),
-    memory: {
-      charge: () => () => undefined,
-      chargeUnsent: () => () => undefined,
-      hasWaiters: () => false,
-      tryReserve: () => undefined,
-    },
+    shares: new MemoryShares(memory, () => undefined),
     tidemark: undefined as never,
     onChange: () => undefined,
   });

@@ -128,15 +128,15 @@ describe('the memory of waiting Kafka requests', () => {
   it('is the whole buffer of the message while its batches are written', async () => {
     const { receive, responded } = connect();
     receive(framed(Buffer.concat([produceOf('x'.repeat(20_000)).subarray(4), Buffer.alloc(40_000)])));
-    expect(context.replicas.requestBudget.usedBytes).to.be.within(60_000, 120_000);
+    expect(context.memoryShares.data.append.buffers.usedBytes).to.be.within(60_000, 120_000);
     expect(errorCodeOf(await responded)).to.equal(0);
-    await until(() => context.replicas.requestBudget.usedBytes === 0);
+    await until(() => context.memoryShares.data.append.buffers.usedBytes === 0);
   });
 
   it('does not include the bytes around small batches, which are copied', async () => {
     const { received, receive, responded } = connect();
     receive(framed(Buffer.concat([produceOf('small').subarray(4), Buffer.alloc(60_000)])));
-    expect(context.replicas.requestBudget.usedBytes).to.be.within(1, 100);
+    expect(context.memoryShares.data.append.buffers.usedBytes).to.be.within(1, 100);
     expect(received.buffers.usedCount).to.equal(0);
     expect(errorCodeOf(await responded)).to.equal(0);
   });

@@ -3,7 +3,7 @@
 // affected.
 
 import type { handleUnaryCall, MethodDefinition } from '@grpc/grpc-js';
-import type { Caller, RecordsContext, StreamMemory } from '@tidemark/api';
+import type { Caller, RecordsContext } from '@tidemark/api';
 import { WorkScheduler } from '@tidemark/async';
 import {
   callerHeaders,
@@ -113,10 +113,6 @@ export class SimListener implements ClientFacingServer {
   /** The node must be a broker. */
   get recordWriters(): RecordsContext['recordWriters'] {
     return (this.#server.context as unknown as RecordsContext).recordWriters;
-  }
-
-  get streamMemory(): StreamMemory {
-    return this.#server.context.streamMemory;
   }
 
   get context(): RequestServer['context'] {

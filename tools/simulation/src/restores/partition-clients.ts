@@ -67,7 +67,6 @@ export async function fetchAndCheck(
     cursor.load(part.subarray(from, to), offset);
     while (cursor.next()) received.set(cursor.offset, Buffer.from(cursor.value()!).toString());
   }
-  replicas!.responseBudget.release(outcome.sizeBytes);
   if (outcome.failure !== undefined) return offset;
   for (const expected of partition.history.kept) {
     const value = received.get(expected.offset);

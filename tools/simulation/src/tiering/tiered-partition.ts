@@ -177,7 +177,6 @@ export class TieredPartition {
       const outcome = 'outcomes' in fetched ? fetched.outcomes[0] : undefined;
       onPosition(Math.max(offset, outcome?.nextOffset ?? 0));
       if (outcome === undefined) return;
-      replicas.responseBudget.release(outcome.sizeBytes);
       const batches = { offset, parts: outcome.parts, aborted: isCommitted ? outcome.aborted : undefined };
       this.history.observed(`a fetch from node ${host.id}`, batches, remoteEnd);
     });

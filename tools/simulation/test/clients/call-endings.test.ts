@@ -1,9 +1,8 @@
 // Every call of the public API gives its memory back, however and whenever it ends.
 import { expect } from 'chai';
-import { ANONYMOUS_CALLER } from '@tidemark/api';
 import { encodeUtf8 } from '@tidemark/core';
 import { queueService, recordService } from '@tidemark/grpc';
-import { callerScenario, memoryInUse, PlainCaller, streamMemories, write } from './plain-caller.ts';
+import { callerScenario, contextsOf, fillShare, memoryInUse, PlainCaller, write } from './plain-caller.ts';
 
 const queue = 'jobs';
 const data = encodeUtf8('1');
@@ -57,9 +56,8 @@ describe('the memory of calls @extended', () => {
       await ann.call(queueService.AddJobs, { queue, jobs: [{ data, id: 'later', delayMs: 1e6 }] });
       await ann.produce('in', ...Array.from({ length: 100 }, (_, at) => `${at}`));
       await ann.commit(await ann.consume(1), 1);
-      const memory = streamMemories(fixture)[0]!;
-      const taken = trouble === 'exhausted memory' ? memory.maxBytes : 0;
-      const releases = (['read', 'write'] as const).map((use) => memory.charge(ANONYMOUS_CALLER, taken, use));
+      const releases =
+        trouble === 'exhausted memory' ? [fillShare(fixture, 'read'), fillShare(fixture, 'write')] : [];
       const callers = [ann];
       for (const ending of ['cancel', 'half-close', 'invalid', 'reset', 'silence'] as const)
         for (const delayMs of ending === 'silence' ? [3_000] : [3, 12, 40, 300]) {
@@ -86,13 +84,13 @@ describe('the memory of calls @extended', () => {
       for (const { process } of callers) process.kill();
       await fixture.pause(500);
       for (const release of releases) release();
-      await fixture
-        .until(() => {
-          // This closes the idle clients of QueueService, which would stay for a minute.
-          expect(() => memory.admit(ANONYMOUS_CALLER, 2 * memory.maxBytes, 'write')).to.throw();
-          return memoryInUse(fixture).length === 0;
-        })
-        .catch(() => undefined);
-      expect(memoryInUse(fixture)).to.deep.equal([]);
+      // The idle clients of QueueService stay for a minute.
+      await fixture.pause(60_000);
+      const owners = () =>
+        contextsOf(fixture).flatMap(({ memory }) =>
+          [...memory.owners.keys()].filter((name) => name.includes('gateway-')),
+        );
+      await fixture.until(() => owners().length === 0).catch(() => undefined);
+      expect([...owners(), ...memoryInUse(fixture)]).to.deep.equal([]);
     });
 });

@@ -4,7 +4,7 @@ import type { QueueOptions } from '@tidemark/client';
 import { queueService } from '@tidemark/grpc';
 import type { ClientFixture } from './client-fixture.ts';
 import { application, atDistance, range, stub } from './distant-cluster.ts';
-import { streamMemories } from './plain-caller.ts';
+import { contextsOf } from './plain-caller.ts';
 
 async function fill(fixture: ClientFixture, count: number, options: QueueOptions<number> = {}) {
   const queue = application(fixture, 'adder').queue<number>('jobs', { partitions: 1, ...options });
@@ -193,9 +193,7 @@ describe('a distant worker @extended', () => {
       const queue = application(fixture, 'adder').queue('jobs', { partitions: 1 });
       await Promise.all(range(400).map(() => queue.add('x'.repeat(4_000))));
       const readBytes = () =>
-        Math.max(
-          ...streamMemories(fixture).map(({ usage }) => usage.find(({ part }) => part === 'read')!.usedBytes),
-        );
+        Math.max(...contextsOf(fixture).map(({ memoryShares }) => memoryShares.data.read.buffers.usedBytes));
       const worker = stubWorker(fixture);
       await fixture.until(() => worker.startsMs.length > 200);
       worker.jobMs = 60_000;

@@ -1,5 +1,4 @@
 // A named user of the public API on simulated time, who follows no rules unless the test does.
-import type { StreamMemory } from '@tidemark/api';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import { errorFromStatus, recordService, type CallDefinition } from '@tidemark/grpc';
 import type { ConsumeJoin, ReadRecordsRequest, TopicRecords } from '@tidemark/messages';
@@ -14,15 +13,28 @@ export const write = (topic: string, ...values: string[]): TopicRecords => ({
 });
 
 /** A broker has none before its first client. */
-export const streamMemories = ({ hosts }: ClientFixture): StreamMemory[] =>
-  hosts.flatMap(({ node }) => (node?.serving?.clients as SimListener | undefined)?.streamMemory ?? []);
+export const contextsOf = ({ hosts }: ClientFixture): SimListener['context'][] =>
+  hosts.flatMap(({ node }) => (node?.serving?.clients as SimListener | undefined)?.context ?? []);
 
-/** Lists the memory that is still reserved or waited for. */
+/** Lists the shares in which memory is still charged for streams and their data, or waited for. */
 export const memoryInUse = (fixture: ClientFixture): string[] =>
-  streamMemories(fixture)
-    .flatMap(({ usage }) => usage)
-    .filter(({ usedBytes, waiterCount }) => usedBytes !== 0 || waiterCount !== 0)
-    .map((usage) => JSON.stringify(usage));
+  contextsOf(fixture)
+    .flatMap(({ memoryShares: { data, readers } }) => [readers, ...Object.values(data)])
+    .flatMap(({ heap, buffers }) => [heap, buffers])
+    .filter(({ usedBytes, waiters }) => usedBytes !== 0 || waiters.size > 0)
+    .map(({ share, kind, usedBytes }) => `${usedBytes} bytes of ${kind} for ${share.name}`);
+
+/**
+ * Takes all but `freeBytes` of a share of the first broker, for a call that cannot be ended. Returns the
+ * release.
+ */
+export function fillShare(fixture: ClientFixture, use: 'read' | 'write', freeBytes = 0): () => void {
+  const { memory, memoryShares } = contextsOf(fixture)[0]!;
+  const share = memoryShares.data[use];
+  const account = memory.open('others', { shares: [share] });
+  account.tryCharge(0, share.buffers.maxBytes - share.buffers.usedBytes - freeBytes);
+  return () => account.close();
+}
 
 export class PlainCaller {
   readonly fixture: ClientFixture;

@@ -1,10 +1,9 @@
 // RecordService where it meets namespaces, filters, compaction, full queues and limits on memory.
 import { expect } from 'chai';
-import { ANONYMOUS_CALLER } from '@tidemark/api';
 import { encodeUtf8 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
 import type { ClientFixture } from './client-fixture.ts';
-import { callerScenario, memoryInUse, PlainCaller, streamMemories, write } from './plain-caller.ts';
+import { callerScenario, contextsOf, fillShare, memoryInUse, PlainCaller, write } from './plain-caller.ts';
 
 const { CommitTransaction, ProduceRecords, ProduceRecordStream } = recordService;
 const sequence = { transactionalId: 'writer', number: 1 };
@@ -135,12 +134,11 @@ describe('CommitTransaction with other features @extended', () => {
     'reports exhausted memory like ProduceRecords, also to the health check',
     async (ann, fixture) => {
       await ann.produce('in', 'a');
-      const memory = streamMemories(fixture)[0]!;
-      const release = memory.charge(ANONYMOUS_CALLER, memory.maxBytes, 'write');
+      const release = fillShare(fixture, 'write');
       const request = { sequence, writes: [write('out', 'a')] };
       await ann.call(ProduceRecords, write('out', 'a'), 500);
       expect(await ann.call(CommitTransaction, request, 70_000)).to.equal('THROTTLING_QUOTA_EXCEEDED');
-      expect(memory.usage.find(({ part }) => part === 'write')!.rejections).to.equal(2);
+      expect(contextsOf(fixture)[0]!.memory.refusedCounts.buffers).to.equal(2);
       const waiting = ann.call(CommitTransaction, request);
       await fixture.pause(200);
       release();
@@ -163,19 +161,21 @@ describe('streams of records @extended', () => {
     await fixture.admin.queues.create('jobs', { partitions: 1, maxBacklog: { jobs: 1 } });
     await fixture.pause(500);
     await ann.produce('jobs', '1');
-    const memory = streamMemories(fixture)[0]!;
-    const { maxBytes } = memory.usage.find(({ part }) => part === 'write')!;
-    memory.charge(ANONYMOUS_CALLER, maxBytes - 150_000, 'write');
+    fillShare(fixture, 'write', 500_000);
     const value = 'x'.repeat(50_000);
-    ann.open(ProduceRecordStream, { start: { topics: ['jobs'] } }, { write: write('jobs', value) });
+    const writes = Array.from({ length: 10 }, () => ({ write: write('jobs', value) }));
+    new PlainCaller(fixture, 'gateway-bob').open(
+      ProduceRecordStream,
+      { start: { topics: ['jobs'] } },
+      ...writes,
+    );
     await fixture.pause(200);
     expect(await ann.call(ProduceRecords, write('out', value), 1_000)).to.equal('OK');
   });
 
   callerScenario('go on when exhausted memory is free again', async (ann, fixture) => {
     await ann.produce('in', 'x'.repeat(100_000), 'y');
-    const memory = streamMemories(fixture)[0]!;
-    const release = memory.charge(ANONYMOUS_CALLER, memory.maxBytes, 'read');
+    const release = fillShare(fixture, 'read');
     const both = Promise.all([ann.read({ topic: 'in' }), ann.consume(2)]);
     await fixture.pause(2_000);
     release();

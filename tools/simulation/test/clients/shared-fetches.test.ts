@@ -1,11 +1,10 @@
 // What readers and consumers cost on simulated time, and that sharing a fetch changes nothing for any of
 // them.
 import { expect } from 'chai';
-import { ANONYMOUS_CALLER } from '@tidemark/api';
 import { Producer } from '@tidemark/client';
 import type { ResumingConsumer, ResumingReader } from '../../src/clients/resuming-readers.ts';
 import type { SimListener } from '../../src/clients/sim-listener.ts';
-import { memoryInUse, streamMemories } from './plain-caller.ts';
+import { contextsOf, memoryInUse } from './plain-caller.ts';
 import { numbers, ReadingScenario, topic, withTopic } from './reading-scenario.ts';
 
 type Client = ResumingConsumer | ResumingReader;
@@ -19,8 +18,7 @@ function total({ fixture }: ReadingScenario, count: (context: SimListener['conte
   return listeners.reduce((sum, { context }) => sum + count(context), 0);
 }
 const fetchStreams = (s: ReadingScenario) => total(s, ({ metrics }) => metrics.rpc('FetchStream').streams);
-const readMemory = ({ fixture }: ReadingScenario) =>
-  streamMemories(fixture)[0]!.usage.find(({ part }) => part === 'read')!;
+const readMemory = ({ fixture }: ReadingScenario) => contextsOf(fixture)[0]!.memoryShares.data.read.buffers;
 const allHave = (s: ReadingScenario, clients: readonly Client[], count: number) =>
   s.until(() => clients.every(({ records }) => records.length === count));
 
@@ -221,9 +219,11 @@ describe('a fast reader @extended', () => {
       const second = await caughtUp(s, s.read({ follow: true }));
       let isGranted = false;
       expect(readMemory(s).usedBytes).to.be.above(MB);
-      streamMemories(s.fixture)[0]!.wait(ANONYMOUS_CALLER, readMemory(s).maxBytes, 'read', (release) => {
+      const { share, maxBytes } = readMemory(s);
+      const other = contextsOf(s.fixture)[0]!.memory.open('other', { shares: [share] });
+      void other.wait(0, maxBytes).then(() => {
         isGranted = true;
-        release();
+        other.close();
       });
       await s.fixture.pause(600);
       expect(isGranted).to.equal(true);

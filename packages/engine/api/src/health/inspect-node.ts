@@ -10,10 +10,12 @@ import { sharedSettings } from './shared-settings.ts';
 import { findSlowFollowers } from './slow-followers.ts';
 
 const MAX_OWNERS = 3;
+/** How long the health check reports that a call was refused or ended for lack of memory. */
+const SHORTAGE_REPORTED_MS = 60_000;
 const NO_RESPONSE: ProbeResult = { outcome: 'failed', cause: 'no response', remoteAddress: '' };
 
 export async function inspectNode(context: NodeContext, request: ReportRequest): Promise<NodeReport> {
-  const { self, clock, metadata, listenerInspector, streamMemory } = context;
+  const { self, clock, metadata, listenerInspector, memory } = context;
   const others = [...request.running, ...request.suspected].filter((id) => id !== self);
   const [pongs, probes, slowFollowers, freeDiskBytes] = await Promise.all([
     Promise.all(others.map((id) => ping(context, id, waitMsFor(id, request)))),
@@ -34,7 +36,7 @@ export async function inspectNode(context: NodeContext, request: ReportRequest):
     settings: sharedSettings(config),
     slowFollowers,
     overload: overloadOf(context.scheduler.recentLoad),
-    hasRefusedCallers: streamMemory.hasRefusedRecently,
+    hasRefusedCallers: clock.monotonicMs() - memory.lastShortageMs < SHORTAGE_REPORTED_MS,
     oversizedLogs: context.replicas?.thinning.oversized ?? [],
     freeDiskBytes,
     state: isBrokerContext(context) ? context.stateMemory.usage : undefined,

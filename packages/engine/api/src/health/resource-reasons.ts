@@ -62,9 +62,9 @@ function memoryReasons({ reports = [] }: HealthInputs): HealthReason[] {
     {
       severity: 'warning',
       what: 'refused-callers',
-      detail: `${counted(refusing.length, 'broker')} refused gRPC calls for lack of memory in the last minute: ${brokers}`,
+      detail: `${counted(refusing.length, 'broker')} refused or ended calls for lack of memory in the last minute: ${brokers}`,
       remedy:
-        'close unused streams, spread the clients over more brokers, or raise record.streams.max.bytes (docs/operations/memory.md)',
+        'close unused streams, spread the clients over more brokers, or raise client.heap.max.bytes and client.buffer.max.bytes (docs/operations/memory.md)',
       command: 'tidemark connection list',
     },
   ];

@@ -4,19 +4,12 @@
 
 import { TidemarkError } from '@tidemark/core';
 import type { Heartbeat, LivenessOutput } from '@tidemark/messages';
-import { STREAM_BYTES } from '../memory/stream-memory.ts';
 import type { MessageStream, StreamDefinition, StreamHandler } from '../message-stream.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { OpenStream } from './public-calls.ts';
 import { StreamLiveness, type LivenessListener } from './stream-liveness.ts';
 
-export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls' | 'scheduler' | 'streamMemory'>;
-
-/**
- * The memory of a new stream cannot be reclaimed for this long, because the stream's first request is
- * probably on its way.
- */
-const UNSTARTED_GRACE_MS = 1_000;
+export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls' | 'scheduler'>;
 
 /**
  * What the start of a stream counts in the scheduler. Most of its work comes later, with the responses to the
@@ -76,7 +69,6 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   #findLiveness: ((first: Received) => LivenessOutput | null | undefined) | undefined;
   #handler: StreamHandler | undefined;
   #onHalfClose: (() => void) | undefined;
-  #releaseUnstarted: (() => void) | undefined;
   #draining: Promise<void> | undefined;
   #isPaused = false;
   #isHalfClosed = false;
@@ -104,8 +96,6 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   }
 
   attach(open: () => StreamHandler): void {
-    this.#attempt(() => this.#admitUnstarted());
-    if (this.isClosed) return;
     this.#context.scheduler.prepay(START_MS);
     this.#attempt(() => (this.#handler = open()));
   }
@@ -118,14 +108,14 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     return this.#transport.isBehind;
   }
 
-  onMessage(listener: (message: Received) => void): void {
+  onMessage(listener: (message: Received) => unknown): void {
     this.#transport.onMessage((message) => {
-      if (this.isClosed) return;
-      this.#attempt(() => {
+      if (this.isClosed) return undefined;
+      return this.#attempt(() => {
         const isHeartbeat = 'kind' in message && message.kind === 'heartbeat';
         if (!isHeartbeat) this.#configure(message);
         this.#heard();
-        if (!isHeartbeat) listener(message);
+        return isHeartbeat ? undefined : listener(message);
       });
     });
   }
@@ -195,39 +185,16 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     else this.fail(error);
   }
 
-  /**
-   * Reserves memory for the stream until its first request, at which the handler makes its own reservation.
-   * If that request has not arrived after a grace period, the stream is failed as soon as another caller
-   * needs the memory.
-   */
-  #admitUnstarted(): void {
-    const { clock, streamMemory } = this.#context;
-    const release = streamMemory.admit(this.caller, STREAM_BYTES, 'write');
-    const giveWay = (): void => {
-      streamMemory.countRejection('streams');
-      const text =
-        'record.streams.max.bytes was reached before this stream sent its first request; open it again, and send that request at once';
-      this.fail(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text));
-    };
-    let withdraw: (() => void) | undefined;
-    const timer = clock.setTimer(UNSTARTED_GRACE_MS, () => (withdraw = streamMemory.offer(giveWay)));
-    this.#releaseUnstarted = () => {
-      this.#releaseUnstarted = undefined;
-      timer.cancel();
-      withdraw?.();
-      release();
-    };
-  }
-
   #heard(): void {
     if (this.#findLiveness === undefined && !this.#isPaused) this.#liveness.expectClient();
   }
 
-  #attempt(work: () => unknown): void {
+  #attempt(work: () => unknown): unknown {
     try {
-      work();
+      return work();
     } catch (thrown) {
       this.fail(thrown);
+      return undefined;
     }
   }
 
@@ -235,7 +202,6 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     if (this.#findLiveness === undefined) return;
     const liveness = this.#findLiveness(message);
     this.#findLiveness = undefined;
-    this.#releaseUnstarted?.();
     if (this.#transport.hasSingleRequest === true && liveness?.clientTimeoutMs) {
       const text = `liveness.client_timeout_ms is ${liveness.clientTimeoutMs}, but the client of this call cannot send heartbeats; leave it at 0`;
       throw new TidemarkError('INVALID_REQUEST', text);
@@ -245,7 +211,6 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
 
   #stop(): void {
     this.#hasEnded = true;
-    this.#releaseUnstarted?.();
     this.#liveness.stop();
     this.#context.publicCalls.remove(this);
   }

@@ -3,9 +3,8 @@
 // delay: it stops reading the client's streams and delays its fetches and unary calls.
 
 import { TokenBucket } from '@tidemark/async';
-import type { BrokerConfig } from '@tidemark/config';
 import { IP_QUOTA, type AccessImage, type QuotaName } from '@tidemark/controller';
-import { type Clock, TidemarkError } from '@tidemark/core';
+import type { Clock } from '@tidemark/core';
 import type { Caller } from '../access/caller.ts';
 import { namespaceOfCaller } from '../access/namespace-authorizer.ts';
 import type { RequestMetrics } from '../ports.ts';
@@ -39,9 +38,6 @@ const SWEEP_MS = 1000;
  * the wait immediately.
  */
 const CHECK_INTERVAL_MS = 1000;
-const MAX_HELD_BYTES = 64 * 1024 * 1024;
-/** Estimated memory for a waiting call in addition to its records, in bytes. */
-const CALL_BYTES = 64 * 1024;
 /**
  * How far open transactions may exceed `producer_byte_rate`. This is enough for the client library's largest
  * transaction: 32 MiB of records and a result.
@@ -87,10 +83,6 @@ export interface CallerQuotas {
   ready(name: QuotaName, isClosed?: () => boolean): Promise<void>;
 }
 
-/** Memory for requests that wait for a quota, in bytes. Further requests are rejected. */
-export const maxThrottledBytes = (config: BrokerConfig): number =>
-  Math.min(MAX_HELD_BYTES, config.get('queued.max.request.bytes'));
-
 /** The caller's own quota and that of its namespace, as far as they exist. */
 function quotasOfCaller(access: AccessImage, name: QuotaName, caller: Caller): readonly ResolvedQuota[] {
   const { principal, clientId } = caller;
@@ -108,23 +100,15 @@ export class ClientQuotas {
   readonly #clock: Clock;
   readonly #access: () => AccessImage;
   readonly #metrics: RequestMetrics['security'];
-  readonly #maxHeldBytes: number;
   readonly #buckets = new Map<string, Bucket>();
   #sweptAtMs = -Infinity;
-  #heldBytes = 0;
   /** Callbacks that end the current wait of each throttled call. */
   readonly #pauses = new Set<() => void>();
 
-  constructor(
-    clock: Clock,
-    access: () => AccessImage,
-    metrics: RequestMetrics['security'],
-    heldBytes = MAX_HELD_BYTES,
-  ) {
+  constructor(clock: Clock, access: () => AccessImage, metrics: RequestMetrics['security']) {
     this.#clock = clock;
     this.#access = access;
     this.#metrics = metrics;
-    this.#maxHeldBytes = heldBytes;
   }
 
   /** True if neither quotas nor namespaces are defined. */
@@ -209,42 +193,6 @@ export class ClientQuotas {
     if (waitMs > 0) this.#metrics.throttled(IP_QUOTA);
     else bucket.charge(1, nowMs);
     return waitMs;
-  }
-
-  /**
-   * Reserves memory for a call that waits for a quota. Returns a function that releases it, or undefined if
-   * too much memory is already reserved. If none is, a call of any size is accepted.
-   */
-  hold(recordBytes: number): (() => void) | undefined {
-    const bytes = recordBytes + CALL_BYTES;
-    if (this.#heldBytes > 0 && this.#heldBytes + bytes > this.#maxHeldBytes) return undefined;
-    this.#heldBytes += bytes;
-    return () => {
-      this.#heldBytes -= bytes;
-    };
-  }
-
-  /**
-   * Like `quota.ready`, but reserves memory for the waiting call. Throws THROTTLING_QUOTA_EXCEEDED if too
-   * much is reserved, or the call ends.
-   */
-  async readyHeld(
-    quota: CallerQuotas,
-    name: QuotaName,
-    recordBytes: number,
-    isClosed: () => boolean,
-  ): Promise<void> {
-    const release = this.hold(recordBytes);
-    if (release === undefined) {
-      this.#metrics.throttled(name);
-      throw new TidemarkError(
-        'THROTTLING_QUOTA_EXCEEDED',
-        'too many throttled requests are waiting: try again later',
-      );
-    }
-    await quota.ready(name, isClosed).finally(release);
-    // A client must not get past its quota by cancelling its calls.
-    if (isClosed()) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
   }
 
   #mayOverdraw(quota: ResolvedQuota): boolean {

@@ -1,11 +1,14 @@
 // Applies the quotas request_percentage and controller_mutation_rate to an authorized request. Streams
 // measure each message themselves.
 
+import type { QuotaName } from '@tidemark/controller';
+import { TidemarkError } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import { topicNameResolver } from '../access/topic-permission.ts';
 import { resultsResponse } from '../message-fields.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
+import type { CallerQuotas } from './client-quotas.ts';
 
 /**
  * Processing time that is not charged for a keep-alive request that runs despite an exhausted
@@ -16,11 +19,11 @@ export const FREE_KEEP_ALIVE_MS = 1;
 
 /**
  * Waits until the client may run the request. Returns the response if the request is rejected instead. Throws
- * THROTTLING_QUOTA_EXCEEDED if too many throttled requests are already waiting.
+ * THROTTLING_QUOTA_EXCEEDED if the call ends first.
  */
 export async function throttleRequest<Context extends NodeContext, Request, Response>(
   context: Context,
-  { allow, mutations, recordBytes }: RequestDefinition<Context, Request, Response>,
+  { allow, mutations }: RequestDefinition<Context, Request, Response>,
   request: Request,
   call: ApiCall,
 ): Promise<Response | undefined> {
@@ -36,9 +39,20 @@ export async function throttleRequest<Context extends NodeContext, Request, Resp
     quota.use('controller_mutation_rate', mutations(request, context));
   }
   if (quota.waitMs('request_percentage') > 0) {
-    await quotas.readyHeld(quota, 'request_percentage', recordBytes?.(request) ?? 0, () => call.isClosed);
+    await waitForQuota(quota, 'request_percentage', call);
   }
   return undefined;
+}
+
+/** Waits until the quota allows the call. Throws THROTTLING_QUOTA_EXCEEDED if the call ends first. */
+export async function waitForQuota(
+  quota: CallerQuotas,
+  name: QuotaName,
+  call: Pick<ApiCall, 'isClosed'>,
+): Promise<void> {
+  await quota.ready(name, () => call.isClosed);
+  // A client must not get past its quota by cancelling its calls.
+  if (call.isClosed) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
 }
 
 const busy = errorDetail(

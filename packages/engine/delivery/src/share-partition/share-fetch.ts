@@ -3,16 +3,17 @@
 // Contract: nothing polls. A record that becomes available wakes one waiting member; if that member takes
 // something else, it wakes the next.
 
-import type { ByteBudget } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { countRecords } from '@tidemark/queue';
-import { fetchSizeBytes as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
+import { fetchSizeBytes as fetchedBytes, type ReplicaManager, type ResponseMemory } from '@tidemark/replica';
 import { NOTHING, type AcquiredBatches, type AcquireOptions } from './share-leader-types.ts';
 import type { SharePartitionLeader } from './share-partition-leader.ts';
 import { isMostlyUnacquired, sliceDelivery, trimDelivery } from './trimmed-delivery.ts';
 
 export interface ShareFetchRequest extends AcquireOptions {
   readonly member: string;
+  /** The batches of the response stay reserved in it. Only members within the node have none. */
+  readonly memory?: ResponseMemory | undefined;
   readonly maxWaitMs: number;
   /**
    * The fetch waits until the logs contain this many bytes from the group's next records on, before it locks
@@ -26,10 +27,6 @@ export interface ShareFetchRequest extends AcquireOptions {
 export type ShareFetchResult = readonly (AcquiredBatches | Failure)[];
 
 export interface PendingShareFetch {
-  /**
-   * Resolves with the fetched records. Their bytes stay reserved in the broker's response memory budget, and
-   * the caller must release them.
-   */
   readonly response: Promise<ShareFetchResult>;
   /** Stops waiting for records. */
   cancel(): void;
@@ -46,15 +43,11 @@ const PARTITION_BYTES = 1024 * 1024;
  */
 const PERMIT_WAIT_MS = 100;
 const RESOLVED_NOTHING = Promise.resolve(NOTHING);
-const OVERLOADED = failure(
-  'THROTTLING_QUOTA_EXCEEDED',
-  'too many fetches are waiting for memory: try again later',
-);
+const ENDED = failure('THROTTLING_QUOTA_EXCEEDED', 'the fetch has ended while it waited for memory');
 
 export class ShareFetchPath {
   readonly #clock: Clock;
   readonly #replicas: Pick<ReplicaManager, 'fetch' | 'trimmer'>;
-  readonly #responses: ByteBudget;
   readonly #maxWaiting: number;
   readonly #waiting = new Set<Wait>();
   /**
@@ -67,14 +60,9 @@ export class ShareFetchPath {
   #isClosed = false;
 
   /** `maxWaiting` limits the number of waiting fetches. Fetches above the limit respond without waiting. */
-  constructor(
-    clock: Clock,
-    replicas: Pick<ReplicaManager, 'fetch' | 'responseBudget' | 'trimmer'>,
-    maxWaiting: number,
-  ) {
+  constructor(clock: Clock, replicas: Pick<ReplicaManager, 'fetch' | 'trimmer'>, maxWaiting: number) {
     this.#clock = clock;
     this.#replicas = replicas;
-    this.#responses = replicas.responseBudget;
     this.#maxWaiting = maxWaiting;
   }
 
@@ -144,13 +132,14 @@ export class ShareFetchPath {
         maxBytes: PARTITION_BYTES,
       })),
       isolationLevel: reads[0]?.isolationLevel,
+      memory: request.memory,
       minBytes,
       maxBytes: Math.min(minBytes, request.maxBytes),
       maxWaitMs: endMs - this.#clock.monotonicMs(),
     });
     wait.end = () => fetching.cancel();
     const fetched = await fetching.response;
-    if (!isFailure(fetched)) this.#responses.release(fetchedBytes(fetched.outcomes));
+    if (!isFailure(fetched)) request.memory?.release(fetchedBytes(fetched.outcomes));
   }
 
   /**
@@ -158,7 +147,7 @@ export class ShareFetchPath {
    * can return records or an error.
    */
   async #take(request: ShareFetchRequest, updated: number[]): Promise<ShareFetchResult> {
-    const { member, partitions } = request;
+    const { member, memory, partitions } = request;
     const results = partitions.map((): Promise<AcquiredBatches | Failure> => RESOLVED_NOTHING);
     const urgencies: number[] = [];
     if (updated.length > 1 && partitions[0]!.hasPriorities) {
@@ -166,8 +155,12 @@ export class ShareFetchPath {
         updated.map(async (at) => (urgencies[at] = await partitions[at]!.urgency(member, request))),
       );
     }
-    const taken = Math.min(request.maxBytes, partitions.length * PARTITION_BYTES);
-    if (!(await this.#responses.acquire(taken))) return partitions.map(() => OVERLOADED);
+    const taken = Math.min(
+      request.maxBytes,
+      partitions.length * PARTITION_BYTES,
+      memory?.maxBytes ?? Infinity,
+    );
+    if (!(await (memory?.acquire(taken) ?? true))) return partitions.map(() => ENDED);
     let leftBytes = taken;
     let { maxRecords } = request;
     let minUrgency = 0;
@@ -191,13 +184,13 @@ export class ShareFetchPath {
     // Release the unused part of the memory reservation now, because persisting the locks takes round trips
     // to other brokers.
     const unusedBytes = Math.max(0, leftBytes);
-    this.#responses.release(unusedBytes);
+    memory?.release(unusedBytes);
     const response = (await Promise.all(results)).map((result, at) =>
       isFailure(result) ? result : partitions[at]!.deliveries.send(member, result, request),
     );
-    // Adjust the reservation to the actual size. The amount is negative, and overdraws the budget, if the
+    // Adjust the reservation to the actual size. The amount is negative if the
     // first batch alone was larger than the reservation.
-    this.#responses.release(taken - unusedBytes - shareFetchSizeBytes(response));
+    memory?.release(taken - unusedBytes - shareFetchSizeBytes(response));
     return response;
   }
 

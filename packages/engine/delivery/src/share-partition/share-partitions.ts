@@ -63,7 +63,7 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly codecs: Codecs;
   readonly replicas: Pick<
     ReplicaManager,
-    'fetch' | 'findPartition' | 'image' | 'routes' | 'followLeaderships' | 'responseBudget' | 'trimmer'
+    'fetch' | 'findPartition' | 'image' | 'routes' | 'followLeaderships' | 'trimmer'
   >;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;

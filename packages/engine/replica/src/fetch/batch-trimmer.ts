@@ -91,7 +91,7 @@ export class BatchTrimmer {
       }
       if (remainder !== undefined) batches.push(remainder);
     }
-    // If less than half of the bytes remain, copy them. The response budget counts only what is sent, so a
+    // If less than half of the bytes remain, copy them. The reader is charged for only what is sent, so a
     // few small batches must not keep the buffer of a large read in memory.
     const isSparse = 2 * totalByteLength(batches) < totalByteLength(stored);
     return { batches: isSparse ? batches.map(withOwnBuffer) : batches, failed, workedMs: scan.workedMs };

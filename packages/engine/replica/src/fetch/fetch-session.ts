@@ -6,7 +6,6 @@
 // position is in progress. The entry is replaced, so the result of that read is discarded. Every push carries
 // the position id that it belongs to.
 
-import { type ByteBudget, Sleeper } from '@tidemark/async';
 import {
   type BufferLease,
   type Clock,
@@ -26,6 +25,7 @@ import type {
   PartitionAddress,
   ReaderFilter,
   ReaderLocation,
+  ResponseMemory,
 } from '../requests.ts';
 import { DownloadQueue } from './download-queue.ts';
 import type { PartitionWatcher } from './fetch-purgatory.ts';
@@ -45,9 +45,6 @@ export interface SessionPartition extends FetchPartition {
   readonly filter?: ReaderFilter | undefined;
   readonly location?: ReaderLocation | undefined;
 }
-
-/** Delay before retrying when the memory queue is full. */
-const NO_MEMORY_BACKOFF_MS = 100;
 
 /**
  * If a caught-up reader's filter removes all new records, its new position is pushed after this delay,
@@ -125,7 +122,7 @@ class Entry implements PartitionWatcher {
 export class FetchSession {
   readonly #find: (address: PartitionAddress) => Partition | Failure;
   readonly #clock: Clock;
-  readonly #responses: ByteBudget;
+  readonly #memory: ResponseMemory | undefined;
   readonly #maxPartitions: number;
   readonly #readBarrier: ReadBarrier;
   readonly #reader: RackAwareReader;
@@ -143,20 +140,18 @@ export class FetchSession {
   #limits: SessionLimits = { maxBytes: 1024 * 1024, minBytes: 1, maxWaitMs: 0 };
   #wake: (() => void) | undefined;
   #closed = false;
-  readonly #sleeper: Sleeper;
 
   constructor(
     find: (address: PartitionAddress) => Partition | Failure,
     clock: Clock,
-    responses: ByteBudget,
+    memory: ResponseMemory | undefined,
     maxPartitions: number,
     readBarrier: ReadBarrier,
     reader: RackAwareReader,
   ) {
     this.#find = find;
     this.#clock = clock;
-    this.#sleeper = new Sleeper(clock);
-    this.#responses = responses;
+    this.#memory = memory;
     this.#maxPartitions = maxPartitions;
     this.#readBarrier = readBarrier;
     this.#reader = reader;
@@ -230,7 +225,7 @@ export class FetchSession {
 
   /**
    * The next push: at least one outcome with data, an error or a redirect. Its bytes stay reserved in the
-   * response budget until the caller releases them. `lease`: see `FetchRequest`. `undefined` after `close`.
+   * session's memory until the caller releases them. `lease`: see `FetchRequest`. `undefined` after `close`.
    */
   async next(lease?: BufferLease): Promise<readonly SessionPush[] | undefined> {
     for (;;) {
@@ -238,8 +233,7 @@ export class FetchSession {
       if (this.#rejected.length > 0) return this.#rejected.splice(0);
       if (this.#mayPush()) {
         const pushes = await this.#collect(lease);
-        if (pushes === undefined) await this.#sleeper.sleep(NO_MEMORY_BACKOFF_MS);
-        else if (pushes.length > 0) return pushes;
+        if (pushes === undefined || pushes.length > 0) return pushes;
         lease?.clear();
         continue;
       }
@@ -252,7 +246,6 @@ export class FetchSession {
   close(): void {
     this.#closed = true;
     this.#held?.cancel();
-    this.#sleeper.close();
     for (const entry of [...this.#entries.values()]) this.#forget(entry);
     this.#wakeUp();
   }
@@ -280,10 +273,10 @@ export class FetchSession {
     }
   }
 
-  /** Returns undefined if the memory queue is full. The ready entries then stay ready. */
+  /** Returns undefined if the reader is gone before memory is free. */
   async #collect(lease: BufferLease | undefined): Promise<readonly SessionPush[] | undefined> {
-    const taken = Math.min(this.#limits.maxBytes, this.#credit);
-    if (!(await this.#responses.acquire(taken))) return undefined;
+    const taken = Math.min(this.#limits.maxBytes, this.#credit, this.#memory?.maxBytes ?? Infinity);
+    if (!(await (this.#memory?.acquire(taken) ?? true))) return undefined;
     this.#held?.cancel();
     this.#held = undefined;
     this.#heldLongEnough = false;
@@ -336,7 +329,7 @@ export class FetchSession {
       }
     }
     this.#credit -= bytes;
-    this.#responses.release(taken - bytes);
+    this.#memory?.release(taken - bytes);
     return pushes;
   }
 

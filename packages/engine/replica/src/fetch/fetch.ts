@@ -1,8 +1,7 @@
 // The read path: read the available data. If that is all there is and less than `minBytes`, wait for the high
-// watermarks to advance and read once more. The memory for a response is reserved in the response budget
-// before reading.
+// watermarks to advance and read once more. The memory for a response is reserved before
+// reading.
 
-import type { ByteBudget } from '@tidemark/async';
 import { type Clock, failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 import type {
@@ -64,7 +63,6 @@ interface Targets {
 export class FetchPath {
   readonly #find: (address: PartitionAddress) => Partition | Failure;
   readonly #purgatory: FetchPurgatory;
-  readonly #responses: ByteBudget;
   readonly #maxBytes: number;
   readonly #readBarrier: ReadBarrier;
   readonly #reader: RackAwareReader;
@@ -75,7 +73,6 @@ export class FetchPath {
   constructor(
     find: (address: PartitionAddress) => Partition | Failure,
     purgatory: FetchPurgatory,
-    responses: ByteBudget,
     maxBytes: number,
     readBarrier: ReadBarrier,
     reader: RackAwareReader,
@@ -83,17 +80,12 @@ export class FetchPath {
   ) {
     this.#find = find;
     this.#purgatory = purgatory;
-    this.#responses = responses;
     this.#maxBytes = maxBytes;
     this.#readBarrier = readBarrier;
     this.#reader = reader;
     this.#clock = clock;
   }
 
-  /**
-   * The response bytes stay reserved in the response budget. The caller releases `fetchSizeBytes(answer)`
-   * once they are sent or the client has disconnected.
-   */
   fetch(request: FetchRequest): PendingFetch {
     let cancelled = false;
     let cancelWait = (): void => undefined;
@@ -145,10 +137,10 @@ export class FetchPath {
       if (readBytes === 0 || !mayWait || !result.outcomes.every(isIdle)) {
         // The response also contains the empty batches of earlier reads. Releasing a negative amount reserves
         // their bytes.
-        this.#responses.release(readBytes - fetchSizeBytes(outcomes));
+        request.memory?.release(readBytes - fetchSizeBytes(outcomes));
         return { ...result, outcomes };
       }
-      this.#responses.release(readBytes);
+      request.memory?.release(readBytes);
       skipped = outcomes;
       const partitions = request.partitions.map((each, at) => ({
         ...each,
@@ -182,7 +174,7 @@ export class FetchPath {
     // Include data and changes that arrived during the first read, otherwise a wake-up could be missed.
     const since = readableBytes(partitions, isolationLevel) - seen;
     const isInvalidated = invalidations(partitions) !== seenInvalidations;
-    this.#responses.release(fetchSizeBytes(first));
+    request.memory?.release(fetchSizeBytes(first));
     request.lease?.clear();
     if (since < missing && !isInvalidated) {
       const waiting = this.#purgatory.wait(partitions, missing - since, maxWaitMs, isolationLevel);
@@ -203,7 +195,7 @@ export class FetchPath {
     return isFailure(second) ? second : { outcomes: second, throttleMs: 0 };
   }
 
-  #targets({ partitions, maxBytes, location }: FetchRequest): Targets {
+  #targets({ partitions, maxBytes, location, memory }: FetchRequest): Targets {
     const found: Target[] = [];
     const missing = new Array<FetchOutcome>(partitions.length);
     let wanted = 0;
@@ -213,7 +205,11 @@ export class FetchPath {
       else found.push({ request, partition, offset: request.fetchOffset, at });
       wanted += request.maxBytes;
     }
-    return { found, missing, maxBytes: Math.min(maxBytes, this.#maxBytes, wanted) };
+    return {
+      found,
+      missing,
+      maxBytes: Math.min(maxBytes, this.#maxBytes, wanted, memory?.maxBytes ?? Infinity),
+    };
   }
 
   /**
@@ -222,14 +218,14 @@ export class FetchPath {
    */
   async #read(
     { found, missing, maxBytes: taken }: Targets,
-    { isolationLevel, maxBytes, lease, filter, location }: FetchRequest,
+    { isolationLevel, maxBytes, lease, filter, location, memory }: FetchRequest,
   ): Promise<readonly FetchOutcome[] | Failure> {
-    if (!this.#responses.tryAcquire(taken) && !(await this.#responses.acquire(taken))) {
-      return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
+    if (memory !== undefined && !memory.tryAcquire(taken) && !(await memory.acquire(taken))) {
+      return failure('THROTTLING_QUOTA_EXCEEDED', 'the fetch has ended while it waited for memory');
     }
     const outcomes = missing.slice();
     const progressList: PartitionFetchProgress[] = [];
-    let left = Math.min(maxBytes, this.#maxBytes);
+    let left = Math.min(maxBytes, this.#maxBytes, memory?.maxBytes ?? Infinity);
     let [hasRecords, earlierDownloads] = [false, 0];
     const beyondEnd = new OffsetOutOfRangeCheck(this.#readBarrier);
     for (const target of this.#order.sorted(found)) {
@@ -260,9 +256,7 @@ export class FetchPath {
       left = Math.max(0, left - Math.max(sizeBytes, outcome.scannedBytes ?? 0));
     }
     this.#order.responded(progressList);
-    // The first batch may be larger than the reserved size. The budget is then overdrawn, and the next fetch
-    // waits.
-    this.#responses.release(taken - fetchSizeBytes(outcomes));
+    memory?.release(taken - fetchSizeBytes(outcomes));
     return outcomes;
   }
 }

@@ -2,7 +2,7 @@
 // others within a budget per turn, which also paces the stages that follow.
 //
 // Contract: the result is that of `validateBatches`. The requests of a partition
-// finish in call order. Waiting requests hold no copies, and stay charged to `queued.max.request.bytes`.
+// finish in call order. Waiting requests hold no copies, and stay charged to their calls.
 
 import type { Clock } from '@tidemark/core';
 import { EventLoopBudget, type BatchWorker } from '@tidemark/log';
@@ -56,7 +56,8 @@ export class ValidationQueue {
 
   /**
    * Returns whether a request must go through this queue, because it has a compressed batch, many records or
-   * many partitions, or an earlier request of the partition is waiting. If not, the caller can validate and append the batches now.
+   * many partitions, or an earlier request of the partition is waiting. If not, the caller can validate and
+   * append the batches now.
    */
   isNeeded(partition: Partition, bytes: Uint8Array, partitionCount: number): boolean {
     let recordCount = 0;

@@ -5,7 +5,7 @@
 // caller gives `foundBytes` back to the budget when the response was sent. A search gives up its turn while
 // it waits for the object store.
 
-import { type ByteBudget, Mutex, withTimeout } from '@tidemark/async';
+import { Mutex, withTimeout } from '@tidemark/async';
 import {
   failure,
   isFailure,
@@ -29,9 +29,7 @@ import { SearchPage } from './search-page.ts';
 export interface RecordSearchOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
-  readonly replicas: Pick<ReplicaManager, 'findPartition'> & {
-    readonly responseBudget: Pick<ByteBudget, 'acquire'>;
-  };
+  readonly replicas: Pick<ReplicaManager, 'findPartition'>;
 }
 
 export interface RecordSearchRequest {
@@ -115,9 +113,7 @@ export class RecordSearch {
     // If the search has made progress, return that page. The client meets the error or the download with its
     // next request.
     if (obstacle !== undefined && page.nextOffset === request.fromOffset) return obstacle;
-    const { responseBudget } = this.#options.replicas;
-    if (page.foundBytes === 0 || (await responseBudget.acquire(page.foundBytes))) return page;
-    return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory: try again later');
+    return page;
   }
 
   /** Searches until the page or the time is over. */

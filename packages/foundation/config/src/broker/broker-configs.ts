@@ -382,7 +382,7 @@ const networkSpecs = {
     min: MIB,
     unit: 'bytes',
     own: true,
-    doc: "The heap for the connections, calls and streams of all clients. When it is used up, calls wait, and after a second the node ends the largest call of the client that uses the most (docs/operations/memory.md). The default is at most a third of the heap's old generation.",
+    doc: "The heap for the connections, calls and streams of all clients. When it is used up, calls wait, and after a second the node ends the largest call of the client that uses the most (docs/operations/memory.md). The default is at most a third of the heap's old generation, or up to 192 MiB on a small node.",
   }),
   'client.buffer.max.bytes': long(512 * MIB, {
     min: MIB,
@@ -395,18 +395,6 @@ const networkSpecs = {
     unit: 'bytes',
     own: true,
     doc: 'The maximum total size of produce requests in progress, for all connections. Further requests wait, up to the same total size, and are then rejected. Requests that are still being received have a separate limit of the same size. When that is exceeded, the call that uses the most memory ends with RESOURCE_EXHAUSTED. The default is lower if the node has little memory.',
-  }),
-  'queued.max.response.bytes': long(128 * MIB, {
-    min: 1024,
-    unit: 'bytes',
-    own: true,
-    doc: 'The maximum total size of fetched data that waits to be sent, for all connections. When it is reached, further fetches wait. The default is lower if the node has little memory.',
-  }),
-  'record.streams.max.bytes': long(512 * MIB, {
-    min: 0,
-    unit: 'bytes',
-    own: true,
-    doc: 'The memory for RecordService and QueueService, which clients in any language use (docs/guides/clients.md). A sixteenth is for data on its way to readers, a sixteenth for data from writers, and the rest for open streams (docs/operations/memory.md). When a part is full, new calls fail with RESOURCE_EXHAUSTED, and open streams wait. The default is lower if the node has little memory.',
   }),
   'fetch.max.bytes': int(55 * MIB, {
     min: 1024,

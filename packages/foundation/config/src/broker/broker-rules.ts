@@ -89,22 +89,13 @@ const rules: readonly ConfigRule<BrokerSpecs>[] = [
       'socket.request.max.bytes',
       'the queue must be able to hold one request',
     ),
-  (config) =>
-    atLeast(
-      config,
-      'queued.max.response.bytes',
-      'fetch.max.bytes',
-      'the queue must be able to hold one response',
-    ),
 ];
 
 type SizeKey =
   | 'socket.request.max.bytes'
   | 'max.inflated.batch.bytes'
   | 'queued.max.request.bytes'
-  | 'queued.max.response.bytes'
-  | 'message.max.bytes'
-  | 'fetch.max.bytes';
+  | 'message.max.bytes';
 
 function atLeast(
   config: BrokerConfig,
@@ -206,9 +197,7 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),
     'socket.request.max.bytes': defaultRequestBytes,
     'client.buffer.max.bytes': defaultBufferBytes,
-    'fetch.max.bytes': withinQueue('fetch.max.bytes', 'queued.max.response.bytes'),
     'queued.max.request.bytes': defaultOrSize('queued.max.request.bytes', 'socket.request.max.bytes'),
-    'queued.max.response.bytes': defaultOrSize('queued.max.response.bytes', 'fetch.max.bytes'),
     'producer.ids.max.bytes': partOfState('producer.ids.max.bytes', 1 / 6),
     'job.ids.max.bytes': partOfState('job.ids.max.bytes', 1 / 2),
     'offsets.topic.replication.factor': oneIfAlone(3),

@@ -9,7 +9,6 @@ import { addClientMemoryGauges } from './client-memory-gauges.ts';
 import { addDiskGauges } from './disk-gauges.ts';
 import { singleSample, type AddGauge } from './gauge.ts';
 import { followerLag } from './partition-metrics.ts';
-import { addStreamMemoryGauges } from './stream-memory-gauges.ts';
 
 /**
  * A transaction counts as late when it exceeds `transaction.max.timeout.ms` by this much, as in Kafka's
@@ -60,7 +59,6 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
     () => singleSample(received.PEER.abandonedCount),
   );
   addClientMemoryGauges(add, context);
-  addStreamMemoryGauges(add, context.streamMemory);
   addDiskGauges(add, disk, folder);
   if (context.replicas !== undefined) addReplicaGauges(add, context.replicas, context);
 }
@@ -109,27 +107,6 @@ function addReplicaGauges(
         all().filter((each) => each.isLeader && (each.oldestTransactionMs ?? Infinity) < lateMs).length,
       );
     },
-  );
-  add('tidemark_request_bytes_in_flight', 'Total size of produce requests in progress.', [], () =>
-    singleSample(replicas.requestBudget.usedBytes),
-  );
-  add('tidemark_request_bytes_limit', 'Value of queued.max.request.bytes.', [], () =>
-    singleSample(config.get('queued.max.request.bytes')),
-  );
-  add('tidemark_response_bytes_in_flight', 'Size of fetched data that waits to be sent.', [], () =>
-    singleSample(replicas.responseBudget.usedBytes),
-  );
-  add('tidemark_response_bytes_limit', 'Value of queued.max.response.bytes.', [], () =>
-    singleSample(config.get('queued.max.response.bytes')),
-  );
-  add(
-    'tidemark_memory_waiters',
-    'Number of produce requests and fetches that wait for memory.',
-    ['of'],
-    () => [
-      { labels: { of: 'request' }, value: replicas.requestBudget.waiterCount },
-      { labels: { of: 'response' }, value: replicas.responseBudget.waiterCount },
-    ],
   );
   add('tidemark_waiting_fetches', 'Number of fetches that wait for new records.', [], () =>
     singleSample(replicas.waitingFetches),

@@ -11,6 +11,10 @@ const MIB = 1024 * 1024;
 const MARGIN_BYTES = 64 * MIB;
 /** The number of steps from the usual default down to `smallMib`, and from there to `minMib`. */
 const STEPS = 32;
+/** The heap of a node without clients and state. */
+const RUNTIME_BYTES = 48 * MIB;
+/** The heap for 1,500 streams of mixed kinds, each with its own connection. */
+const MIN_CLIENT_BYTES = 192 * MIB;
 const SOURCE = { kind: 'default', where: 'memory limit' } as const;
 
 interface BufferSize {
@@ -46,11 +50,11 @@ const buffers = {
   },
   'fetch.max.bytes': { smallMib: 8, minMib: 4 },
   'client.buffer.max.bytes': {
-    smallMib: 128,
+    smallMib: 160,
     minMib: 64,
-    holds: (config) => 2 * (config.get('socket.request.max.bytes') + config.get('fetch.max.bytes')),
+    // The largest request must fit into the share of appends, which is a quarter.
+    holds: (config) => 4 * config.get('socket.request.max.bytes'),
   },
-  'queued.max.response.bytes': { smallMib: 16, minMib: 8, holds: (config) => config.get('fetch.max.bytes') },
   'replica.fetch.window.bytes': {
     smallMib: 8,
     minMib: 4,
@@ -67,16 +71,18 @@ const buffers = {
 
 /** The largest default of each setting that limits objects in the heap. */
 const heapShares = {
-  'client.heap.max.bytes': (heapBytes) => (heapBytes - YOUNG_BYTES) / 3,
+  // A third is too little for the streams that move to a small node when another one fails. So clients get up to
+  // `MIN_CLIENT_BYTES` of what stored state and the runtime leave.
+  'client.heap.max.bytes': (heapBytes) => {
+    const oldBytes = heapBytes - YOUNG_BYTES;
+    return Math.max(oldBytes / 3, Math.min(MIN_CLIENT_BYTES, (oldBytes * 5) / 8 - RUNTIME_BYTES));
+  },
   // The limits for job IDs and producers are derived from this one. An explicit one for producers must fit.
   'state.max.bytes': (heapBytes, config) =>
     Math.max(
       ((heapBytes - YOUNG_BYTES) * 3) / 8,
       config.isSet('producer.ids.max.bytes') ? 2 * config.get('producer.ids.max.bytes') : 0,
     ),
-  // Streams may use all of the heap that is otherwise unused. They need no fixed share, because new streams
-  // are refused when the heap is nearly full.
-  'record.streams.max.bytes': (heapBytes) => heapBytes - YOUNG_BYTES,
 } satisfies Record<string, (heapBytes: number, config: BrokerConfig) => number>;
 
 type BufferName = keyof typeof buffers;

@@ -2,7 +2,6 @@
 // not. Otherwise the kernel could kill a container under load without any message in the log.
 
 import type { Logger } from 'pino';
-import { maxThrottledBytes, STREAM_MEMORY_SHARES } from '@tidemark/api';
 import type { BrokerConfig } from '@tidemark/config';
 import { defaultCoordinatorLimits } from '@tidemark/coordinators';
 import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
@@ -34,19 +33,11 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     'record.ids.max.bytes': config.get('record.ids.max.bytes'),
     'log.index.cache.bytes': config.get('log.index.cache.bytes'),
     'log.search.cache.bytes': config.get('log.search.cache.bytes'),
-    // Requests being received, waiting, and being written.
-    '3 x queued.max.request.bytes': 3 * requests,
-    'requests held back by quotas': maxThrottledBytes(config),
     'messages arriving from nodes': Math.max(
       requests,
       peerMessageBytes(config, config.get('socket.request.max.bytes')),
     ),
-    // Responses as read from the log and as sent.
-    '2 x queued.max.response.bytes': 2 * config.get('queued.max.response.bytes'),
-    // The remainder of `record.streams.max.bytes` is for the open streams themselves, which are already
-    // counted as part of the heap.
-    'record.streams.max.bytes / 8':
-      config.get('record.streams.max.bytes') * (1 - STREAM_MEMORY_SHARES.streams),
+    'client.buffer.max.bytes': config.get('client.buffer.max.bytes'),
     // zlib's output and the buffer into which it is joined. Node decompresses one batch at a time.
     '2 x max.inflated.batch.bytes': 2 * config.get('max.inflated.batch.bytes'),
     // Counted twice, because the log cleaner's tables are copied when they grow.

@@ -42,7 +42,6 @@ import { backupCipherOf, brokerObjectStore } from './broker-object-store.ts';
 import { FailureSignal } from './failure-signal.ts';
 import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
 import { createLogger } from './logger.ts';
-import { watchFreeHeap } from './heap-watch.ts';
 import { warnIfMemoryLow } from './memory-sizing.ts';
 import { NodeClock } from './node-clock.ts';
 import { NodePrng } from './node-prng.ts';
@@ -219,12 +218,10 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     await serveConsole(server, listeners);
     const lifecycle = node.broker?.lifecycle;
     const serving = new ReadinessMonitor({ ...node, clock, config, readiness, lifecycle });
-    const stopHeapWatch = limitCallsToFreeHeap(server);
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {
       serving.close();
-      stopHeapWatch();
       readiness.block('draining', 'the node is shutting down');
       await closeNode(node, server, graceMs, clientServer(server, health, listeners, objectStore, graceMs));
       await batchWorker.close();
@@ -315,11 +312,4 @@ function followConnectionLimits(
     listeners.limitConnections(brokerConfigWith(config, image.brokerConfigs(''), image.brokerConfigs(self)));
   apply(metadata.image);
   metadata.onImage(apply);
-}
-
-/** Keeps streams and other gRPC calls from filling the heap. Returns the function that ends the watch. */
-function limitCallsToFreeHeap({ context }: RequestServer): () => void {
-  return watchFreeHeap((bytes) => {
-    context.streamMemory.limitGrowth(bytes);
-  });
 }

@@ -27,7 +27,6 @@ export const addJobs = defineRequest({
   name: 'AddJobs',
   cost: recordsCost,
   allow: allowAuthenticated,
-  recordBytes: ({ jobs }: AddJobsRequestOutput) => jobsBytes(jobs),
   async handle(
     context: QueueServiceContext,
     { queue, jobs }: AddJobsRequestOutput,

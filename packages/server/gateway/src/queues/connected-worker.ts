@@ -5,7 +5,7 @@
 // stream breaks, the jobs stay locked at their leaders and this broker keeps no state, so the worker can
 // resume on any broker.
 
-import { fieldInRange } from '@tidemark/api';
+import { fieldInRange, type StreamHeap } from '@tidemark/api';
 import { settledWithin } from '@tidemark/async';
 import {
   processRemotely,
@@ -15,7 +15,8 @@ import {
 } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import type { WorkerStartOutput, WorkerUpdateOutput } from '@tidemark/messages';
-import { openQueueClient, type QueueClient } from './queue-client.ts';
+import { chargeClient, WORKED_PARTITION_BYTES } from '../client-memory.ts';
+import { borrowQueueClient, type QueueClient } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import { WorkerIdentity } from './worker-identity.ts';
 import { WorkerOutbox, type JobStream } from './worker-outbox.ts';
@@ -42,6 +43,7 @@ export class ConnectedWorker {
   readonly #firstSlots: number;
   readonly #maxProcessingMs: number;
   readonly #resumeTimeoutMs: number | undefined;
+  readonly #memory: StreamHeap;
   readonly #client: QueueClient;
   readonly #outbox: WorkerOutbox;
   readonly #slots: WorkerSlots;
@@ -61,14 +63,27 @@ export class ConnectedWorker {
       fieldInRange('start.max_processing_ms', start.maxProcessingMs, 1, 2 ** 31 - 1) ?? HOUR_MS;
     this.#resumeTimeoutMs = fieldInRange('start.resume_timeout_ms', start.resumeTimeoutMs, 1, HOUR_MS);
     this.#outbox = new WorkerOutbox(stream);
-    this.#client = openQueueClient(context, stream.caller, {
-      queue: start.queue,
-      onError: (error) => this.#outbox.warn(TidemarkError.wrap(error)),
-    });
+    this.#memory = chargeClient(context, stream, 'worker');
+    try {
+      const { queue } = start;
+      const onError = (error: unknown): void => this.#outbox.warn(TidemarkError.wrap(error));
+      // The last argument makes the shared client declare the queue again, because the queue may have been
+      // deleted since that client first declared it.
+      this.#client = borrowQueueClient(
+        context.queueGateway.clients,
+        stream.caller,
+        'read',
+        { queue, onError },
+        queue,
+      );
+    } catch (thrown) {
+      this.#memory.close();
+      throw thrown;
+    }
     this.#slots = new WorkerSlots({
       stream,
       outbox: this.#outbox,
-      memory: context.streamMemory,
+      shares: context.memoryShares,
       tidemark: this.#client.tidemark,
       onChange: () => this.#processing?.slotsChanged(),
     });
@@ -125,7 +140,10 @@ export class ConnectedWorker {
    * earlier, because responses that the worker has not read stay in memory until the stream closes.
    */
   close(): void {
-    void this.#breakOff().then(() => this.#client.release());
+    void this.#breakOff().then(() => {
+      this.#client.release();
+      this.#memory.close();
+    });
   }
 
   get #isEnding(): boolean {
@@ -138,7 +156,10 @@ export class ConnectedWorker {
     const { queue } = this.#client;
     const check = (): void => {
       try {
-        if (!this.#isEnding) requireQueue(context, caller, queue.name, queueId);
+        if (this.#isEnding) return;
+        requireQueue(context, caller, queue.name, queueId);
+        const partitionCount = context.metadata.image.topicByName(queue.name)?.partitions.length ?? 0;
+        this.#memory.resize('partitions', partitionCount * WORKED_PARTITION_BYTES);
       } catch (thrown) {
         this.#fail(thrown);
       }
@@ -216,7 +237,6 @@ export class ConnectedWorker {
     const sent = this.#outbox.close();
     await this.#processing?.suspend(options);
     await this.#client.close(0);
-    this.#slots.close();
     await sent;
   }
 }

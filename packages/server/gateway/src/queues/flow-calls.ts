@@ -32,14 +32,12 @@ const STATES = {
  */
 const RESPONSE_BYTES = 2 * 1024 * 1024;
 
-const requestBytes = ({ jobs }: AddFlowRequestOutput): number =>
-  jobsBytes(jobs.flatMap(({ job }) => job ?? []));
+const requestBytes = ({ jobs }: AddFlowRequestOutput) => jobsBytes(jobs.flatMap(({ job }) => job ?? []));
 
 export const addFlow = defineRequest({
   name: 'AddFlow',
   cost: perItem,
   allow: allowAuthenticated,
-  recordBytes: requestBytes,
   async handle(
     context: QueueServiceContext,
     request: AddFlowRequestOutput,

@@ -15,8 +15,8 @@ import type {
   WatchJobsRequestOutput,
   WatchJobsResponse,
 } from '@tidemark/messages';
-import { WATCHER_BYTES } from '../client-memory.ts';
-import { eventBytes, eventMessage } from './job-result-messages.ts';
+import { chargeClient } from '../client-memory.ts';
+import { eventMessage } from './job-result-messages.ts';
 import { callEndedError } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
@@ -25,10 +25,8 @@ interface Following<Response> {
   readonly queue: Queue<JobData>;
   /** This signal is aborted when the stream has ended. */
   readonly signal: AbortSignal;
-  /**
-   * Sends a response, and charges `bytes` to the memory budget until the transport has accepted the response.
-   */
-  readonly send: (response: Response, bytes?: number) => Promise<void>;
+  /** Resolves when the transport has accepted the response. */
+  readonly send: (response: Response) => Promise<void>;
 }
 
 export const waitForJob = definePublicStream({
@@ -37,7 +35,7 @@ export const waitForJob = definePublicStream({
   open: (context: QueueServiceContext, stream: MessageStream<WaitForJobRequestOutput, WaitForJobResponse>) =>
     follow(context, stream, async ({ id }, { queue, signal, send }) => {
       const event = await waitForEnd(queue, id, signal);
-      if (event.type !== 'gap') await send({ ended: eventMessage(event) }, eventBytes(event));
+      if (event.type !== 'gap') await send({ ended: eventMessage(event) });
     }),
   liveness: ({ liveness }) => liveness,
 });
@@ -56,7 +54,7 @@ export const watchJobs = definePublicStream({
       await send({ started: {}, resumeToken: watcherToken.encode(scope, await events.ready) });
       for await (const event of events) {
         const kind = event.type === 'gap' ? { gap: {} } : { event: eventMessage(event) };
-        await send({ ...kind, resumeToken: watcherToken.encode(scope, event.position) }, eventBytes(event));
+        await send({ ...kind, resumeToken: watcherToken.encode(scope, event.position) });
       }
     }),
   liveness: ({ liveness }) => liveness,
@@ -64,18 +62,18 @@ export const watchJobs = definePublicStream({
 
 /** Runs `respond` for the only request of the stream, and then ends the stream. */
 function follow<Request extends { readonly queue: string }, Response>(
-  { queueGateway, streamMemory }: QueueServiceContext,
+  context: QueueServiceContext,
   stream: MessageStream<Request, Response>,
   respond: (request: Request, following: Following<Response>) => Promise<void>,
 ): StreamHandler {
   const { caller } = stream;
   const stop = new AbortController();
-  const release = streamMemory.admit(caller, WATCHER_BYTES, 'read');
-  const send = async (response: Response, bytes = 0): Promise<void> => {
-    if (!stream.isClosed) await stream.sent(response).finally(streamMemory.chargeUnsent(stream, bytes));
+  const memory = chargeClient(context, stream, 'watcher');
+  const send = async (response: Response): Promise<void> => {
+    if (!stream.isClosed) await stream.sent(response);
   };
   stream.onMessage((request) => {
-    queueGateway
+    context.queueGateway
       .call(
         caller,
         { queue: request.queue },
@@ -90,7 +88,7 @@ function follow<Request extends { readonly queue: string }, Response>(
   return {
     close() {
       stop.abort(callEndedError());
-      release();
+      memory.close();
     },
   };
 }

@@ -64,13 +64,6 @@ export const completedJobMessage = (job: CompletedJob): JobInfo => ({
   ...timestampFields(job),
 });
 
-/**
- * Returns the bytes to charge for an unsent event. Only the result of a completed job is counted, because all
- * other fields are small.
- */
-export const eventBytes = (event: JobEvent): number =>
-  event.type === 'completed' ? jsonBytes(event.result).length : 0;
-
 export function eventMessage(event: Exclude<JobEvent, { type: 'gap' }>): QueueJobEvent {
   const { id, name = '', attempt, at } = event;
   const common = { type: TYPES[event.type], id, name, attempt, timeMs: at.getTime() };

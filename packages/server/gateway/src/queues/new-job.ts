@@ -1,10 +1,10 @@
 // Converts a job of a request into the options of the client library, and estimates its memory.
 
+import type { MemoryBytes } from '@tidemark/async';
 import type { AddOptions } from '@tidemark/client';
 import { ownHeaders } from '@tidemark/client/internal';
 import type { HeaderOutput, NewJobOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
-import { CALL_BYTES } from './queue-call.ts';
 
 /** Estimated memory overhead of each pending job and of each header, on top of their content. */
 const JOB_BYTES = 400;
@@ -50,12 +50,16 @@ export function toHeaders(given: readonly HeaderOutput[]): AddOptions['headers']
   );
 }
 
-/** Estimates the memory, in bytes, of a call that adds these jobs. */
-export function jobsBytes(jobs: readonly NewJobOutput[]): number {
-  let bytes = CALL_BYTES;
+/** Returns the memory that these jobs take until they are stored, besides the request. */
+export function jobsBytes(jobs: readonly NewJobOutput[]): MemoryBytes {
+  let heapBytes = 0;
+  let bufferBytes = 0;
   for (const { data, id, key, name, backoffDelaysMs, headers } of jobs) {
-    bytes += JOB_BYTES + data.length + id.length + key.length + name.length + 10 * backoffDelaysMs.length;
-    for (const header of headers) bytes += HEADER_BYTES + header.key.length + (header.value?.length ?? 0);
+    heapBytes += JOB_BYTES + headers.length * HEADER_BYTES;
+    bufferBytes += data.length + id.length + key.length + name.length + 10 * backoffDelaysMs.length;
+    for (const header of headers) bufferBytes += header.key.length + (header.value?.length ?? 0);
   }
-  return bytes;
+  return { heapBytes, bufferBytes };
 }
+
+export const totalBytes = ({ heapBytes, bufferBytes }: MemoryBytes): number => heapBytes + bufferBytes;

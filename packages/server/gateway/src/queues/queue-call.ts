@@ -10,18 +10,19 @@ import {
   type ApiCall,
   type RequestDefinition,
 } from '@tidemark/api';
+import type { MemoryBytes } from '@tidemark/async';
 import type { Queue, Tidemark } from '@tidemark/client';
 import { requireQueueName } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import type { JobData } from './queue-client.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, type QueueServiceContext } from './queue-gateway.ts';
 
-/** Estimated memory of a pending call, excluding its jobs. */
-export const CALL_BYTES = 4 * 1024;
 /**
  * Memory that a call reserves for the page of jobs that it reads. A single large job can exceed this size.
  */
 export const PAGE_BYTES = 512 * 1024;
+/** What a waiting call counts towards the limit of its queue, besides its jobs. */
+const CALL_BYTES = 4 * 1024;
 const MAX_SEND_TIMEOUT_MS = 120_000;
 
 export const callEndedError = (): TidemarkError =>
@@ -34,10 +35,10 @@ export const callEndedError = (): TidemarkError =>
 export async function addWithin<Response>(
   context: QueueServiceContext,
   call: ApiCall,
-  { queue, bytes }: { readonly queue: string; readonly bytes: number },
+  { queue, bytes }: { readonly queue: string; readonly bytes: MemoryBytes },
   add: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<Response>,
 ): Promise<Response> {
-  const { clock, queueGateway, streamMemory } = context;
+  const { clock, memoryShares, queueGateway } = context;
   if (call.isClosed) throw callEndedError();
   requireQueueName(queue);
   // Check the `write` permission up front. Otherwise, the client's first internal request would fail for lack
@@ -46,17 +47,18 @@ export async function addWithin<Response>(
   if (denied !== undefined) throw TidemarkError.from(denied);
   const sendTimeout =
     call.deadlineMs === undefined ? DEFAULT_SEND_TIMEOUT_MS : timeLeftMs(clock, call, MAX_SEND_TIMEOUT_MS);
-  const release = streamMemory.reserve(call.caller, bytes, 'write');
+  const { heapBytes, bufferBytes } = bytes;
+  const memory = memoryShares.openData(call, 'write', heapBytes, bufferBytes);
+  if (!memory.tryCharge(heapBytes, bufferBytes)) throw memory.refusal(heapBytes, bufferBytes);
   const stop = new AbortController();
   let isPending = true;
   call.onEnd(() => isPending && stop.abort(callEndedError()));
   try {
-    return await queueGateway.limitPending(queue, bytes, () =>
+    return await queueGateway.limitPending(queue, CALL_BYTES + heapBytes + bufferBytes, () =>
       queueGateway.call(call.caller, { queue, sendTimeout, signal: stop.signal }, add),
     );
   } finally {
     isPending = false;
-    call.onEnd(release);
   }
 }
 
@@ -74,37 +76,15 @@ export function defineQueueCall<Request extends { readonly queue: string }, Resp
     cost: perEntry,
     allow: allowAuthenticated,
     async handle(context: QueueServiceContext, request: Request, call: ApiCall) {
-      const release = context.streamMemory.admit(call.caller, CALL_BYTES, 'write');
-      let releaseRead: (() => void) | undefined;
-      try {
-        if (readBytes > 0) releaseRead = await waitForMemory(context, call, readBytes);
-        if (call.isClosed) throw callEndedError();
-        return await context.queueGateway.call(call.caller, { queue: request.queue }, (queue) =>
-          respond(queue, request),
-        );
-      } finally {
-        call.onEnd(context.streamMemory.chargeUnsent(call, readBytes));
-        releaseRead?.();
-        call.onEnd(release);
+      if (readBytes > 0) {
+        const memory = context.memoryShares.openData(call, 'read', readBytes, readBytes);
+        if (!(await memory.wait(readBytes, readBytes)) && !call.isClosed)
+          throw memory.refusal(readBytes, readBytes);
       }
+      if (call.isClosed) throw callEndedError();
+      return context.queueGateway.call(call.caller, { queue: request.queue }, (queue) =>
+        respond(queue, request),
+      );
     },
-  });
-}
-
-/**
- * Waits until `bytes` of memory are reserved, and resolves with the function that releases them. If the call
- * ends first, the promise resolves with a no-op.
- */
-function waitForMemory(
-  { streamMemory }: QueueServiceContext,
-  call: ApiCall,
-  bytes: number,
-): Promise<() => void> {
-  return new Promise((resolve) => {
-    const cancel = streamMemory.wait(call.caller, bytes, 'read', resolve);
-    call.onEnd(() => {
-      cancel();
-      resolve(() => undefined);
-    });
   });
 }

@@ -1,7 +1,7 @@
 // Holds the state that all QueueService calls on a broker share: the pool of in-process clients, the size of
 // each queue's pending jobs, and the shutdown flag.
 
-import { shuttingDownError, type Caller, type MemoryUse, type NodeContext } from '@tidemark/api';
+import { shuttingDownError, type Caller, type StreamUse, type NodeContext } from '@tidemark/api';
 import { settledWithin } from '@tidemark/async';
 import type { Queue, Tidemark } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
@@ -11,10 +11,10 @@ import { borrowQueueClient, type JobData, type QueueClientOptions } from './queu
 
 export const DEFAULT_SEND_TIMEOUT_MS = 30_000;
 /**
- * Fraction of the gateway's memory that the pending jobs of one queue may use. Beyond this fraction, calls
+ * Fraction of the writers' memory that the pending jobs of one queue may use. Beyond this fraction, calls
  * that add jobs to the queue are rejected.
  */
-const PENDING_PART = 1 / 32;
+const PENDING_PART = 1 / 4;
 /**
  * Extra time that a shutdown allows for closing the in-process clients. The wait is bounded because the
  * brokers that these clients talk to may be stopping too.
@@ -62,7 +62,7 @@ export class QueueGateway {
     caller: Caller,
     { queue, sendTimeout = DEFAULT_SEND_TIMEOUT_MS, signal }: Omit<QueueClientOptions, 'onError'>,
     work: (queue: Queue<JobData>, tidemark: Tidemark) => Promise<T>,
-    use: MemoryUse = 'write',
+    use: StreamUse = 'write',
   ): Promise<T> {
     if (this.#isClosed) throw shuttingDownError();
     const client = borrowQueueClient(this.clients, caller, use, { queue, sendTimeout, signal });
@@ -83,9 +83,10 @@ export class QueueGateway {
    */
   async limitPending<T>(queue: string, bytes: number, add: () => Promise<T>): Promise<T> {
     const pending = this.#pendingBytes.get(queue) ?? 0;
-    const maxBytes = Math.floor(this.#context.streamMemory.maxBytes * PENDING_PART);
+    const { heapBytes, bufferBytes } = this.#context.memoryShares.data.write.limits;
+    const maxBytes = Math.floor(Math.min(heapBytes, bufferBytes) * PENDING_PART);
     if (pending > maxBytes) {
-      const text = `the jobs that wait to be added to ${queue} exceed ${maxBytes} bytes (1/32 of record.streams.max.bytes); the queue may be full, so try again later`;
+      const text = `the jobs that wait to be added to ${queue} exceed ${maxBytes} bytes, a quarter of the memory for writers; the queue may be full, so try again later`;
       throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text);
     }
     this.#pendingBytes.set(queue, pending + bytes);

@@ -24,7 +24,7 @@ import {
   type JobResultOutput,
 } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
-import { jobsBytes, toAddOptions, toHeaders } from './new-job.ts';
+import { jobsBytes, toAddOptions, toHeaders, totalBytes } from './new-job.ts';
 import { AS_BYTES, type JobData } from './queue-client.ts';
 
 export type JobOutcome = Pick<JobResultOutput, 'completed' | 'failed' | 'released'>;
@@ -122,7 +122,8 @@ export function toConfirmation({ thrown, unstored, duplicateJobs }: AttemptEnd):
 export function outcomeBytes({ completed, failed }: JobOutcome): number {
   if (!completed) return failed ? failed.error.length + failed.stack.length : 0;
   const { value, jobs, records } = completed;
-  let bytes = value.length + (jobs.length === 0 ? 0 : jobsBytes(jobs.flatMap(({ job }) => job ?? [])));
+  let bytes =
+    value.length + (jobs.length === 0 ? 0 : totalBytes(jobsBytes(jobs.flatMap(({ job }) => job ?? []))));
   for (const record of records) {
     bytes += 400 + record.key.length + (record.value?.length ?? 0);
     for (const header of record.headers) bytes += 100 + header.key.length + (header.value?.length ?? 0);

@@ -6,7 +6,7 @@
 // worker may still be running the job. A result that is blocked by a cluster limit, such as a full queue,
 // occupies a slot again. Each result gets exactly one confirmation.
 
-import type { StreamMemory } from '@tidemark/api';
+import { DataMemory, type MemoryShares } from '@tidemark/api';
 import { deferred, type Deferred } from '@tidemark/async';
 import type { QueueJob, Tidemark } from '@tidemark/client';
 import {
@@ -51,7 +51,7 @@ const FETCHED_PER_SLOT = 8;
 export interface WorkerSlotsOptions {
   readonly stream: JobStream;
   readonly outbox: WorkerOutbox;
-  readonly memory: Pick<StreamMemory, 'charge' | 'chargeUnsent' | 'hasWaiters' | 'tryReserve'>;
+  readonly shares: MemoryShares;
   readonly tidemark: Tidemark;
   /** Called whenever the worker may have become able to take more jobs. */
   readonly onChange: () => void;
@@ -101,8 +101,10 @@ export class WorkerSlots implements RemoteWorker {
    */
   readonly #blocked = new Set<Delivery>();
   #heldBytes = 0;
-  #buffered: { readonly bytes: number; readonly release?: () => void } = { bytes: 0 };
-  #isClosed = false;
+  /** The jobs on their way to the worker, and the reports and results from it. */
+  readonly #jobMemory: DataMemory;
+  readonly #resultMemory: DataMemory;
+  #bufferedBytes = 0;
   /** The size of the last job for which the worker has sent a result. */
   #lastJobBytes = 0;
   #size = 1;
@@ -113,6 +115,8 @@ export class WorkerSlots implements RemoteWorker {
 
   constructor(options: WorkerSlotsOptions) {
     this.#options = options;
+    this.#jobMemory = new DataMemory(options.shares, options.stream, 'read');
+    this.#resultMemory = new DataMemory(options.shares, options.stream, 'write');
   }
 
   get slots(): number {
@@ -129,7 +133,7 @@ export class WorkerSlots implements RemoteWorker {
 
   get isBehind(): boolean {
     const { bytes } = this.#unsent;
-    return bytes >= MAX_HELD_BYTES || (bytes > 0 && this.#options.memory.hasWaiters('read'));
+    return bytes >= MAX_HELD_BYTES || (bytes > 0 && this.#jobMemory.isWanted);
   }
 
   /**
@@ -137,21 +141,17 @@ export class WorkerSlots implements RemoteWorker {
    * memory is only probed and not kept reserved, because a fetch can wait a long time for jobs.
    */
   get spareBytes(): number {
-    const { memory, stream } = this.#options;
     const neededBytes = FETCHED_PER_SLOT * this.#size * this.#lastJobBytes;
     const bytes = Math.max(FETCH_BYTES.min, Math.min(neededBytes, FETCH_BYTES.max));
-    const release = memory.tryReserve(stream.caller, bytes, 'read');
-    release?.();
-    return release === undefined ? 0 : bytes;
+    if (!this.#jobMemory.tryAcquire(bytes)) return 0;
+    this.#jobMemory.release(bytes);
+    return bytes;
   }
 
   onBuffered(bytes: number): void {
-    const { memory, stream } = this.#options;
-    const former = this.#buffered;
-    if (bytes === former.bytes || this.#isClosed) return;
-    this.#buffered =
-      bytes === 0 ? { bytes } : { bytes, release: memory.charge(stream.caller, bytes, 'read') };
-    former.release?.();
+    const growth = bytes - this.#bufferedBytes;
+    this.#bufferedBytes = bytes;
+    this.#jobMemory.add(growth);
   }
 
   get hasRunningJobs(): boolean {
@@ -233,16 +233,15 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   onBlocked(record: RemoteAttempt['record']): void {
-    const { memory, stream } = this.#options;
     const delivery = this.#handled.get(record);
-    if (delivery?.state !== 'finished' || this.#blocked.has(delivery) || this.#isClosed) return;
+    if (delivery?.state !== 'finished' || this.#blocked.has(delivery)) return;
     this.#blocked.add(delivery);
     // A blocked result can wait for a long time. If the broker has spare memory, stop counting the result
     // toward this stream's backpressure limit, so that the stream keeps reading the results of other jobs.
-    const release = memory.tryReserve(stream.caller, outcomeBytes(delivery.outcome!), 'write');
-    if (release === undefined) return;
+    const bytes = outcomeBytes(delivery.outcome!);
+    if (!this.#resultMemory.tryAcquire(bytes)) return;
     delivery.releaseResult?.();
-    delivery.releaseResult = release;
+    delivery.releaseResult = () => this.#resultMemory.release(bytes);
   }
 
   onHandled(record: RemoteAttempt['record'], end: AttemptEnd): void {
@@ -266,16 +265,6 @@ export class WorkerSlots implements RemoteWorker {
     return this.#deliveries.size === this.#usedCount
       ? Promise.resolve()
       : (this.#stored ??= deferred()).promise;
-  }
-
-  /** Releases the memory that is still charged for fetched jobs, buffered reports and unstored results. */
-  close(): void {
-    this.onBuffered(0);
-    this.#isClosed = true;
-    for (const delivery of this.#deliveries.values()) {
-      this.#takeEarlyReports(delivery);
-      delivery.releaseResult?.();
-    }
   }
 
   #add(id: Uint8Array, state: 'unsent' | 'running'): Delivery {
@@ -309,10 +298,10 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   async #send(delivery: Delivery, job: QueueJob<JobData>): Promise<void> {
-    const { memory, onChange, outbox, stream } = this.#options;
+    const { onChange, outbox, stream } = this.#options;
     const { record } = job;
     const bytes = record.valueBytes?.length ?? 0;
-    const release = memory.chargeUnsent(stream, bytes);
+    this.#jobMemory.add(bytes);
     this.#unsent.retain(record);
     await outbox.send(() => {
       if (delivery.state !== 'unsent') return undefined;
@@ -322,7 +311,7 @@ export class WorkerSlots implements RemoteWorker {
       return { job: deliveredJobMessage(delivery.id, job) };
     });
     this.#unsent.release(record);
-    release();
+    this.#jobMemory.release(bytes);
     // The record object lives until the job ends. Clear its content, because these fields are views that
     // would keep the whole fetched batch in memory.
     Object.assign(record, { headers: [], keyBytes: null, valueBytes: null });
@@ -381,12 +370,12 @@ export class WorkerSlots implements RemoteWorker {
    * pending. Returns a function that releases the charge and resumes reading.
    */
   #chargeReceived(bytes: number): () => void {
-    const { memory, stream } = this.#options;
-    const release = memory.charge(stream.caller, bytes, 'write');
+    const { stream } = this.#options;
+    this.#resultMemory.add(bytes);
     this.#heldBytes += bytes;
-    if (this.#heldBytes >= MAX_HELD_BYTES || memory.hasWaiters('write')) stream.pause();
+    if (this.#heldBytes >= MAX_HELD_BYTES || this.#resultMemory.isWanted) stream.pause();
     return () => {
-      release();
+      this.#resultMemory.release(bytes);
       this.#heldBytes -= bytes;
       if (this.#heldBytes < MAX_HELD_BYTES && !stream.isClosed) stream.resume();
     };

@@ -62,7 +62,6 @@ class ConsumerStream implements StreamHandler {
   }
 
   close(): void {
-    this.#outbox.close();
     this.#end(false);
   }
 
@@ -91,7 +90,7 @@ class ConsumerStream implements StreamHandler {
     const join = parseJoin(this.#context.clusterId, request);
     const held = parseDeliveryIds('join.held_delivery_ids', request.heldDeliveryIds);
     this.#acknowledged = parseDeliveryIds('join.processed_delivery_ids', request.processedDeliveryIds);
-    const client = (this.#client = new ReadingClient(this.#context, caller, 'consumer', (thrown) =>
+    const client = (this.#client = new ReadingClient(this.#context, this.#stream, 'consumer', (thrown) =>
       this.#fail(thrown),
     ));
     const start = (): void => {

@@ -18,7 +18,6 @@ import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
 import type { ConsumerJoin } from './consumer-join.ts';
 import { GroupOffsets } from './group-offsets.ts';
-import { LedgerMemory } from './ledger-memory.ts';
 import { OffsetCommitter } from './offset-committer.ts';
 import { OpenDeliveries } from './open-deliveries.ts';
 import { OwnedPartitions } from './owned-partitions.ts';
@@ -28,6 +27,10 @@ import { isRetriable, READ_SETTINGS, type ReadingClient } from './reading-client
 import { RecordFeed, type RecordSink, type Room } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 import { checkStartPartitions } from './start-position.ts';
+
+/** Deliveries are charged in blocks of this many. The price of a consumer includes the first block. */
+const DELIVERY_BLOCK = 64;
+const DELIVERY_BYTES = 128;
 
 export interface GroupConsumerOptions {
   readonly client: ReadingClient;
@@ -62,7 +65,8 @@ export class GroupConsumer implements RecordSink {
   readonly #instanceId: string;
   readonly #feed: RecordFeed;
   readonly #deliveries: OpenDeliveries;
-  readonly #memory: LedgerMemory;
+  /** The number of uncommitted deliveries that are paid for. */
+  #paidDeliveries = DELIVERY_BLOCK;
   readonly #partitions: OwnedPartitions;
   readonly #membership: ConsumerMembership;
   readonly #offsets: GroupOffsets;
@@ -109,7 +113,6 @@ export class GroupConsumer implements RecordSink {
     this.#coordinatorHeardMs = listening.monotonicMs();
     this.#feed = feed;
     this.#deliveries = deliveries;
-    this.#memory = new LedgerMemory(client.context.streamMemory, client.caller);
     this.#partitions = new OwnedPartitions({
       client,
       outbox,
@@ -149,7 +152,7 @@ export class GroupConsumer implements RecordSink {
    */
   acknowledge(ids: readonly RecordDelivery[]): void {
     this.#deliveries.acknowledge(ids);
-    const error = this.#memory.resize(this.#deliveryCount);
+    const error = this.#payFor(this.#deliveryCount);
     if (error !== undefined) throw error;
     if (ids.length > 0) this.#committer.onAcknowledged();
     this.#commitSoon();
@@ -179,9 +182,8 @@ export class GroupConsumer implements RecordSink {
     const { records, bytes } = window.room;
     const wanted = Math.min(records, 2 * join.maxRecords - size);
     this.#lacksMemory =
-      wanted > 0 &&
-      this.#memory.resize(this.#deliveryCount + Math.min(wanted, MESSAGE_RECORDS)) !== undefined;
-    return { records: Math.min(wanted, this.#memory.capacity - this.#deliveryCount), bytes };
+      wanted > 0 && this.#payFor(this.#deliveryCount + Math.min(wanted, MESSAGE_RECORDS)) !== undefined;
+    return { records: Math.min(wanted, this.#paidDeliveries - this.#deliveryCount), bytes };
   }
 
   deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): Uint8Array | undefined {
@@ -198,7 +200,7 @@ export class GroupConsumer implements RecordSink {
   onIdle(): void {
     this.#partitions.update();
     this.#progress.update();
-    this.#memory.resize(this.#deliveryCount);
+    this.#payFor(this.#deliveryCount);
     const due = this.#deliveries.ledgers.filter((ledger) => ledger.isDue);
     if (due.some(({ size }) => size > 0)) this.#commitSoon();
     else if (due.length > 0)
@@ -246,9 +248,19 @@ export class GroupConsumer implements RecordSink {
     this.#feed.close();
     this.#progress.close();
     this.#commitTimer.cancel();
-    this.#memory.resize(0);
     this.#unregister?.();
     await this.#membership.close('the stream has ended', LEAVE_TIMEOUT_MS, leaves || !canResume);
+  }
+
+  /** Sets the charge for the entries of uncommitted records. Returns the error if they do not fit. */
+  #payFor(count: number): TidemarkError | undefined {
+    const paid = Math.max(1, Math.ceil(count / DELIVERY_BLOCK)) * DELIVERY_BLOCK;
+    const error = this.#options.client.memory.tryResize(
+      'deliveries',
+      (paid - DELIVERY_BLOCK) * DELIVERY_BYTES,
+    );
+    if (error === undefined) this.#paidDeliveries = paid;
+    return error;
   }
 
   get #deliveryCount(): number {

@@ -1,69 +1,54 @@
-// Charges the records that a stream has fetched, but not yet sent, to the node's memory budget.
+// Charges the records that a stream has fetched, until its client has taken them.
 //
-// An idle stream reserves no memory, so records can arrive when the budget is exhausted. The stream then
-// discards the records, waits for memory, and fetches them again.
+// An idle stream reserves no memory, so records can arrive when none is free. The stream then discards the
+// records, waits for memory, and fetches them again.
 
-import type { Caller, ReleaseMemory, StreamMemory } from '@tidemark/api';
+import type { DataMemory } from '@tidemark/api';
 
 /**
- * Fetched records up to this size are kept even if the budget is exhausted, because fetching them again would
- * take more memory than keeping them.
+ * Fetched records up to this size are kept even if no memory is free, because fetching them again would take
+ * more memory than keeping them.
  */
 const NEGLIGIBLE_BYTES = 2 * 1024;
 
 export class ReadAhead {
-  readonly #memory: StreamMemory;
-  readonly #caller: Caller;
-  #bytes = 0;
-  #release: ReleaseMemory | undefined;
-  #cancelWait: (() => void) | undefined;
+  readonly memory: DataMemory;
+  #isWaiting = false;
+  #isClosed = false;
 
-  constructor(memory: StreamMemory, caller: Caller) {
-    this.#memory = memory;
-    this.#caller = caller;
+  constructor(memory: DataMemory) {
+    this.memory = memory;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.memory.bytes;
   }
 
-  /** Grows the reservation to at least `bytes`. Returns false if the memory budget has no room. */
+  /** Grows the reservation to at least `bytes`. Returns false if they do not fit. */
   cover(bytes: number): boolean {
-    if (bytes <= Math.max(this.#bytes, NEGLIGIBLE_BYTES)) return true;
-    const release = this.#memory.tryReserve(this.#caller, bytes - this.#bytes, 'read');
-    if (release === undefined) return false;
-    this.resize(bytes);
-    release();
-    return true;
+    return bytes <= Math.max(this.bytes, NEGLIGIBLE_BYTES) || this.memory.tryAcquire(bytes - this.bytes);
   }
 
-  resize(bytes: number): void {
-    if (bytes === this.#bytes) return;
-    // Charge the new amount before releasing the old amount. In the opposite order, streams that wait for
-    // memory would take the whole reservation in between.
-    this.#replace(bytes, bytes === 0 ? undefined : this.#memory.charge(this.#caller, bytes, 'read'));
+  shrinkTo(bytes: number): void {
+    if (bytes < this.bytes) this.memory.release(this.bytes - bytes);
   }
 
-  /**
-   * Waits for a reservation of `bytes`, and then calls `onGranted`. The call is ignored if the stream is
-   * already waiting.
-   */
-  wait(bytes: number, onGranted: () => void): void {
-    this.#cancelWait ??= this.#memory.wait(this.#caller, bytes, 'read', (release) => {
-      this.#cancelWait = undefined;
-      this.#replace(bytes, release);
-      onGranted();
-    });
+  /** Calls `onGranted` when `bytes` more are reserved. Does nothing if the stream is already waiting. */
+  wait(bytes: number, onGranted: () => void, onFailed: (thrown: unknown) => void): void {
+    if (this.#isWaiting) return;
+    this.#isWaiting = true;
+    this.memory
+      .acquire(bytes)
+      .then((isGranted) => {
+        this.#isWaiting = false;
+        if (this.#isClosed) this.shrinkTo(0);
+        else if (isGranted) onGranted();
+      })
+      .catch(onFailed);
   }
 
   close(): void {
-    this.#cancelWait?.();
-    this.resize(0);
-  }
-
-  #replace(bytes: number, release: ReleaseMemory | undefined): void {
-    this.#release?.();
-    this.#bytes = bytes;
-    this.#release = release;
+    this.#isClosed = true;
+    this.shrinkTo(0);
   }
 }

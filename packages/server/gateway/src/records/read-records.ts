@@ -18,7 +18,7 @@ export const readRecords = definePublicStream({
   cost: HANDLER_BYTES,
   liveness: (request) => request.liveness,
   open(context: ReadingContext, stream: Stream): StreamHandler {
-    const client = new ReadingClient(context, stream.caller, 'reader', (thrown) => end(thrown));
+    const client = new ReadingClient(context, stream, 'reader', (thrown) => end(thrown));
     const outbox = new RecordOutbox(context, stream);
     let reader: TopicReader | undefined;
     const stop = (): void => {
@@ -36,12 +36,7 @@ export const readRecords = definePublicStream({
       reader.start();
     };
     stream.onMessage((request) => void client.supervise(planRead(client, request).then(start)));
-    return {
-      close: () => {
-        stop();
-        outbox.close();
-      },
-    };
+    return { close: stop };
   },
 });
 

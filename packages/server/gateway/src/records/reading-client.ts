@@ -4,7 +4,13 @@
 // An idle stream does not poll for metadata. It learns of new leaders, topics and permissions from this
 // broker's metadata image.
 
-import { topicPermission, type BrokerContext, type Caller } from '@tidemark/api';
+import {
+  topicPermission,
+  type BrokerContext,
+  type Caller,
+  type MessageStream,
+  type StreamHeap,
+} from '@tidemark/api';
 import { Interrupted, retryOnThrow } from '@tidemark/async';
 import {
   consumerSettings,
@@ -16,13 +22,15 @@ import {
   type Wiring,
 } from '@tidemark/client/internal';
 import { isFailure, isTopicName, TidemarkError, type IsolationLevel, type TopicId } from '@tidemark/core';
-import { connectCaller } from '../caller-connection.ts';
+import { chargeClient, KNOWN_PARTITION_BYTES, READ_PARTITION_BYTES } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
 import { BrokerLinks } from './broker-links.ts';
 import { SharingFetchStream } from './sharing-fetch-stream.ts';
 import { sharingPolicy } from './sharing-policy.ts';
 
 export type ReadingContext = GatewayContext & BrokerContext;
+
+type ChargedStream = Pick<MessageStream<never, never>, 'caller' | 'memory' | 'reset'>;
 
 export interface PartitionRef {
   readonly topic: string;
@@ -71,10 +79,13 @@ export const isRetriable = (thrown: unknown): thrown is TidemarkError =>
 export class ReadingClient {
   readonly context: ReadingContext;
   readonly caller: Caller;
+  readonly stream: ChargedStream;
+  /** Pays for the client and for the state of its stream. */
+  readonly memory: StreamHeap;
   readonly wiring: Wiring;
   readonly leaders: LeaderCalls;
+  readonly #partitionBytes: number;
   readonly #closing = new AbortController();
-  readonly #release: () => void;
   readonly #onFailed: (thrown: unknown) => void;
   readonly #links: BrokerLinks;
   readonly #stopWatching: () => void;
@@ -87,11 +98,15 @@ export class ReadingClient {
    */
   constructor(
     context: ReadingContext,
-    caller: Caller,
+    stream: ChargedStream,
     role: 'consumer' | 'reader',
     onFailed: (thrown: unknown) => void,
   ) {
-    const { connection, release } = connectCaller(context, caller, role);
+    this.memory = chargeClient(context, stream, role);
+    this.#partitionBytes = READ_PARTITION_BYTES[role];
+    this.stream = stream;
+    const { caller } = stream;
+    const connection = { ...context.gateway.connect(caller), clock: context.clock };
     const { requestTimeoutMs, retryBackoff } = READ_SETTINGS;
     this.context = context;
     this.caller = caller;
@@ -105,7 +120,6 @@ export class ReadingClient {
     const transport = (address: string) => this.#links.connect(address);
     this.wiring = createWiring({ ...connection, transport });
     this.leaders = new LeaderCalls({ ...this.wiring, requestTimeoutMs, retryBackoff });
-    this.#release = release;
     this.#onFailed = onFailed;
     this.#image = context.metadata.image;
     this.#stopWatching = context.imageFollowers.add(() => {
@@ -120,6 +134,11 @@ export class ReadingClient {
   /** This signal aborts when the client is closed. */
   get signal(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** Sets the number of partitions that the stream reads. Throws THROTTLING_QUOTA_EXCEEDED. */
+  chargePartitions(count: number): void {
+    this.memory.resize('partitions', count * this.#partitionBytes);
   }
 
   /** Ends the stream if `work` fails. The returned promise never rejects. */
@@ -165,7 +184,7 @@ export class ReadingClient {
     this.signal.throwIfAborted();
     this.#authorize(topics);
     const missing = topics.find((topic) => this.topicId(topic) === undefined);
-    if (missing === undefined) return;
+    if (missing === undefined) return this.#chargeMetadata(topics);
     throw isFailure(barrier)
       ? new TidemarkError(
           'REQUEST_TIMED_OUT',
@@ -213,7 +232,7 @@ export class ReadingClient {
     this.wiring.metadata.close();
     this.wiring.connections.close();
     this.#links.close();
-    this.#release();
+    this.memory.close();
   }
 
   #onImage(): void {
@@ -230,9 +249,17 @@ export class ReadingClient {
     const { topics, onChange } = this.#watch;
     this.#authorize(topics);
     if (topics.every((topic) => before.topicByName(topic) === image.topicByName(topic))) return;
+    this.#chargeMetadata(topics);
     // The error can be ignored, because the client library retries a failed metadata refresh by itself.
     metadata.refreshed(READ_SETTINGS.requestTimeoutMs).catch(() => undefined);
     onChange();
+  }
+
+  #chargeMetadata(topics: readonly string[]): void {
+    const { image } = this.context.metadata;
+    let count = 0;
+    for (const topic of topics) count += 1 + (image.topicByName(topic)?.partitions.length ?? 0);
+    this.memory.resize('metadata', count * KNOWN_PARTITION_BYTES);
   }
 
   #authorize(topics: readonly string[]): void {

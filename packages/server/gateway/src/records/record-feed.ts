@@ -3,6 +3,7 @@
 // Contract: the records of a partition are sent in order, and a gap is reported before the records after it.
 // Partitions take turns, and share each message equally.
 
+import { DataMemory } from '@tidemark/api';
 import { Fetcher, newConsumerMetrics } from '@tidemark/client/internal';
 import { DeadlineTimer, type TidemarkError } from '@tidemark/core';
 import { ReceivedRecordsWriter, receivedRecordBytes } from '@tidemark/grpc';
@@ -114,7 +115,7 @@ export class RecordFeed {
     this.#outbox = outbox;
     this.#sink = sink;
     this.#options = options;
-    this.#readAhead = new ReadAhead(client.context.streamMemory, client.caller);
+    this.#readAhead = new ReadAhead(new DataMemory(client.context.memoryShares, client.stream, 'read'));
     this.#timer = new DeadlineTimer(client.context.clock, wake);
     this.#fetcher = new Fetcher({
       ...client.wiring,
@@ -128,6 +129,7 @@ export class RecordFeed {
       onStall: (error) => outbox.warn(error),
     });
     outbox.onRoom = wake;
+    outbox.onTaken = () => this.#shrinkReservation();
   }
 
   get partitions(): ReadonlySet<PartitionFeed> {
@@ -139,7 +141,9 @@ export class RecordFeed {
     return true;
   }
 
+  /** Throws THROTTLING_QUOTA_EXCEEDED if there is no memory for another partition. */
   add(position: PartitionPosition): PartitionFeed {
+    this.#client.chargePartitions(this.#partitions.size + 1);
     const partition = new PartitionFeed(this.#fetcher, position, this.#neededBytes > 0);
     this.#partitions.add(partition);
     this.wake();
@@ -148,6 +152,7 @@ export class RecordFeed {
 
   remove(partition: PartitionFeed): void {
     if (this.#partitions.delete(partition)) partition.close();
+    this.#client.chargePartitions(this.#partitions.size);
     this.wake();
   }
 
@@ -205,7 +210,7 @@ export class RecordFeed {
 
   #onFetched(): void {
     if (this.#isClosed) return;
-    // If the memory budget cannot cover the fetched records, run the feed right away so that it discards
+    // If no memory is free for the fetched records, run the feed right away so that it discards
     // them.
     if (!this.#readAhead.cover(this.#heldBytes)) this.wake();
     const { rounds } = this.#client.context.gateway;
@@ -320,16 +325,13 @@ export class RecordFeed {
   }
 
   #adjustWindow(): void {
-    const { clock, gateway, streamMemory } = this.#client.context;
+    const { clock, gateway } = this.#client.context;
+    const { memory } = this.#readAhead;
     const window = this.#window;
     const leaderCount = Math.min(this.#partitions.size, gateway.brokerCount());
     if (window.isLarge) {
-      if (streamMemory.hasWaiters('read') || window.shouldShrink(leaderCount, clock.monotonicMs()))
-        this.#discard();
-    } else if (
-      this.#awaitsLeader() &&
-      window.grow(leaderCount, streamMemory.spareBytes('read'), clock.monotonicMs())
-    ) {
+      if (memory.isWanted || window.shouldShrink(leaderCount, clock.monotonicMs())) this.#discard();
+    } else if (this.#awaitsLeader() && window.grow(leaderCount, memory.spareBytes, clock.monotonicMs())) {
       if (this.#readAhead.cover(window.reservedBytes)) this.#fetcher.setLimits(window.limits);
       else window.shrink();
     }
@@ -352,20 +354,32 @@ export class RecordFeed {
    * memory again once its client can take more.
    */
   #settleMemory(): void {
-    const { clock, streamMemory } = this.#client.context;
+    const { clock } = this.#client.context;
     const nowMs = clock.monotonicMs();
     if (nowMs < this.#turnEndsMs && !this.#usesTurn()) this.#turnEndsMs = -Infinity;
-    if (nowMs >= this.#turnEndsMs && this.#heldBytes > 0 && streamMemory.hasWaiters('read')) this.#discard();
-    if (nowMs >= this.#turnEndsMs)
-      this.#readAhead.resize(Math.max(this.#heldBytes, this.#window.reservedBytes));
-    if (nowMs < this.#turnEndsMs || this.#readAhead.bytes > 0) this.#timer.setAt(nowMs + IDLE_HOLD_MS);
+    if (nowMs >= this.#turnEndsMs && this.#heldBytes > 0 && this.#readAhead.memory.isWanted) this.#discard();
+    this.#shrinkReservation();
+    if (nowMs < this.#turnEndsMs || this.#heldBytes > 0 || this.#window.isLarge)
+      this.#timer.setAt(nowMs + IDLE_HOLD_MS);
     if (this.#neededBytes === 0 || this.#room() === undefined) return;
-    this.#readAhead.wait(this.#neededBytes, () => {
+    const onGranted = (): void => {
       this.#neededBytes = 0;
       this.#turnEndsMs = clock.monotonicMs() + TURN_MS;
       this.#timer.setAt(this.#turnEndsMs);
       for (const partition of this.#partitions) partition.restart(false);
-    });
+    };
+    this.#readAhead.wait(this.#neededBytes, onGranted, (thrown) => this.#client.fail(thrown));
+  }
+
+  /**
+   * Sent records stay in the reservation until the transport has accepted them. So a client that stops
+   * reading holds memory of the readers' share, and loses its stream if other readers get none.
+   */
+  #shrinkReservation(): void {
+    if (this.#client.context.clock.monotonicMs() < this.#turnEndsMs) return;
+    this.#readAhead.shrinkTo(
+      Math.max(this.#heldBytes, this.#window.reservedBytes) + this.#outbox.unsentBytes,
+    );
   }
 
   #usesTurn(): boolean {

@@ -1,7 +1,7 @@
-// Sends the responses of a ReadRecords or ConsumeRecords stream, and charges each response to the memory
-// budget until the transport has accepted it.
+// Sends the responses of a ReadRecords or ConsumeRecords stream, and limits those that the transport has not
+// accepted yet.
 
-import type { MessageStream, ReleaseMemory } from '@tidemark/api';
+import type { MessageStream } from '@tidemark/api';
 import type { TidemarkError } from '@tidemark/core';
 import type { EncodedResponse } from '@tidemark/grpc';
 import { errorDetail, type ConsumeRecordsResponse, type ReadRecordsResponse } from '@tidemark/messages';
@@ -32,15 +32,20 @@ const WARNING_INTERVAL_MS = 10_000;
 export class RecordOutbox {
   /** This function is called when the outbox is no longer full. */
   onRoom: (() => void) | undefined;
+  /** This function is called whenever the transport has accepted a message. */
+  onTaken: (() => void) | undefined;
   readonly #context: ReadingContext;
   readonly #stream: MessageStream<unknown, RecordsResponse>;
-  readonly #unsent = new Set<ReleaseMemory>();
   #unsentBytes = 0;
   #warnedMs = -Infinity;
 
   constructor(context: ReadingContext, stream: MessageStream<unknown, RecordsResponse>) {
     this.#context = context;
     this.#stream = stream;
+  }
+
+  get unsentBytes(): number {
+    return this.#unsentBytes;
   }
 
   get isFull(): boolean {
@@ -51,15 +56,12 @@ export class RecordOutbox {
     const stream = this.#stream;
     if (stream.isClosed) return;
     const bytes = contentBytes + OVERHEAD_BYTES;
-    const release = this.#context.streamMemory.chargeUnsent(stream, bytes);
-    this.#unsent.add(release);
     this.#unsentBytes += bytes;
     if (this.#unsentBytes > MAX_UNSENT_BYTES) stream.pause();
     stream.send(message, () => {
       const wasFull = this.#unsentBytes >= MESSAGE_BYTES;
-      release();
-      this.#unsent.delete(release);
       this.#unsentBytes -= bytes;
+      this.onTaken?.();
       if (!wasFull || this.isFull) return;
       stream.resume();
       this.onRoom?.();
@@ -75,10 +77,5 @@ export class RecordOutbox {
     if (this.isFull || nowMs < this.#warnedMs + WARNING_INTERVAL_MS) return;
     this.#warnedMs = nowMs;
     this.send({ warning: errorDetail(error, detail) });
-  }
-
-  /** Releases the memory of all unsent messages. Call this method when the stream is closed. */
-  close(): void {
-    for (const release of this.#unsent) release();
   }
 }

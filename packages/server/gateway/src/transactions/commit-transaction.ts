@@ -5,12 +5,10 @@ import {
   defineRequest,
   longWork,
   RECORDS_PER_TURN,
-  recordsCost,
   requirePermission,
   timeLeftMs,
   TransactionWrites,
   WriteMemory,
-  writeMemoryBytes,
   type ApiCall,
 } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
@@ -33,24 +31,19 @@ const ITEM_BYTES = 256;
 const allRecords = ({ writes }: CommitTransactionRequestOutput) => writes.flatMap(({ records }) => records);
 
 const bytesBesidesRecords = ({ writes, consumed }: CommitTransactionRequestOutput): number =>
-  [
-    ...writes.map(({ topic }) => topic),
-    ...(consumed ? [consumed.resumeToken, ...consumed.deliveryIds] : []),
-  ].reduce((sum, { length }) => sum + ITEM_BYTES + length, CALL_BYTES);
+  CALL_BYTES + ITEM_BYTES * (writes.length + (consumed?.deliveryIds.length ?? 0));
 
 export const commitTransaction = defineRequest({
   name: 'CommitTransaction',
-  cost: recordsCost,
+  cost: bytesBesidesRecords,
   allow: checkedByHandler,
-  recordBytes: (request) => bytesBesidesRecords(request) + writeMemoryBytes(allRecords(request)),
   async handle(
     context: TransactionContext,
     request: CommitTransactionRequestOutput,
     call: ApiCall,
   ): Promise<CommitTransactionResponse> {
-    const { clock, publicCalls, streamMemory } = context;
+    const { clock, publicCalls } = context;
     if (call.isClosed) throw cancelledError();
-    const release = streamMemory.admit(call.caller, bytesBesidesRecords(request), 'write');
     const stopped = new AbortController();
     const timeoutMs = timeLeftMs(clock, call, MAX_CALL_MS);
     const deadlineMs = clock.monotonicMs() + timeoutMs;
@@ -71,7 +64,6 @@ export const commitTransaction = defineRequest({
     } finally {
       timer.cancel();
       publicCalls.remove(running);
-      call.onEnd(release);
     }
   },
 });
@@ -93,11 +85,8 @@ async function commit(
   const { caller } = call;
   const recordCount = request.writes.reduce((count, { records }) => count + records.length, 0);
   if (recordCount > RECORDS_PER_TURN) await longWork(context, caller).pause();
-  const writes = new TransactionWrites(
-    context,
-    call,
-    await reserveMemory(context, call, request, limits.signal),
-  );
+  await reserveMemory(context, call, request, limits.signal);
+  const writes = new TransactionWrites(context, call);
   const calls = new RoutedCalls(context, caller);
   const content = digestWrites(request.writes);
   const identity = consumed
@@ -117,17 +106,19 @@ function reserveMemory(
   call: ApiCall,
   request: CommitTransactionRequestOutput,
   signal: AbortSignal,
-): Promise<WriteMemory> {
+): Promise<void> {
+  const memory = new WriteMemory(context, call, allRecords(request), 'call');
+  call.onEnd(() => memory.release());
+  const { granted } = memory;
+  if (granted === undefined) return Promise.resolve();
   return new Promise((resolve, reject) => {
-    const memory: WriteMemory = new WriteMemory(context, call.caller, allRecords(request), () =>
-      resolve(memory),
-    );
-    call.onEnd(() => memory.release());
-    const giveUp = (): void => {
-      if (memory.isWaiting) reject(context.streamMemory.refuse(call.caller, memory.bytes, 'write'));
-    };
-    if (memory.isWaiting) signal.addEventListener('abort', giveUp);
-    else resolve(memory);
+    const giveUp = (): void => reject(memory.refusal());
+    signal.addEventListener('abort', giveUp);
+    void granted.then((isGranted) => {
+      signal.removeEventListener('abort', giveUp);
+      if (isGranted) resolve();
+      else if (!signal.aborted) giveUp();
+    });
   });
 }
 

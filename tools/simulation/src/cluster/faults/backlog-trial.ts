@@ -49,7 +49,6 @@ function read(world: SimWorld, reader: string, node: SimulatedNode, replicas: Re
     for (let left = PUSHES_PER_PARTITION * backlogs.length; left > 0; left--) {
       const pushes = await session.next();
       if (pushes === undefined) return;
-      replicas.responseBudget.release(pushes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
       const progressList = backlogs.map((backlog, at) => {
         const push = pushes.find(({ positionId }) => positionId === at);
         // A partition with an error has left the stream.

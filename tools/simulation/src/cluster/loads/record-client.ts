@@ -307,7 +307,6 @@ export class RecordConsumer {
       deadlineTimer.cancel();
       this.#isBusy = false;
       if (!('outcomes' in fetched)) return;
-      replicas.responseBudget.release(fetched.outcomes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
       const outcome = fetched.outcomes[0];
       if (host.node !== node || outcome === undefined || this.#position !== position) return;
       if (outcome.failure?.error === 'OFFSET_OUT_OF_RANGE') {

@@ -65,13 +65,10 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
     replicas: {
       replication: { ...variant.replication, requestTimeoutMs: REQUEST_TIMEOUT_MS },
       limits: {
-        maxRequestBytes: 1024 * 1024,
-        maxResponseBytes: 1024 * 1024,
         maxFetchBytes: 256 * 1024,
         maxInflatedBatchBytes: 64 * 1024,
         maxBatchesPerPartition: 100,
         maxWaitingFetches: 1_000,
-        maxQueuedForMemory: 1_000,
         maxPartitionsPerStream: 100,
       },
       intervals: {
@@ -157,7 +154,6 @@ function configOf(
     ...(hasDefaultTimeouts === true ? [] : [`broker.unreachable.timeout.ms=${unreachableMs}`]),
     'authorizer.class.name=StandardAuthorizer',
     'allow.everyone.if.no.acl.found=true',
-    // A share fetch reserves this much, so it has to be less than `maxResponseBytes`.
     `fetch.max.bytes=${768 * 1024}`,
     'offsets.topic.num.partitions=2',
     'transaction.state.log.num.partitions=2',

@@ -40,7 +40,6 @@ export const addParents = defineRequest({
   name: 'AddParents',
   cost: perItem,
   allow: checkedByHandler,
-  recordBytes,
   async handle(
     context: BrokerContext,
     request: AddParentsRequestOutput,
@@ -72,7 +71,7 @@ async function add(
 
   const bytes = recordBytes(request);
   const quota = context.quotas.of(call.caller);
-  if (!quota.mayOverdraw()) await waitForByteQuota(context, call, 'producer_byte_rate', bytes);
+  if (!quota.mayOverdraw()) await waitForByteQuota(context, call, 'producer_byte_rate');
   quota.use('producer_byte_rate', bytes);
   const missing = (): string | undefined =>
     metadata.image.topicByName(queue)?.id === request.topicId

@@ -15,11 +15,11 @@ import type { Partition } from '@tidemark/replica';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { HANDLER_BYTES } from '../../cost.ts';
+import { DataMemory } from '../../memory/data-memory.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
 import { catchUp } from '../linearizable-reads.ts';
-import { watchStalledReader } from '../log/stalled-reader.ts';
 import { jobEventResultMessage, parseJobEventQuery } from './job-event-messages.ts';
 
 type Stream = MessageStream<JobEventStreamRequestOutput, JobEventStreamResponse>;
@@ -38,6 +38,7 @@ export const jobEventStream = defineStream({
 class JobEventStream implements StreamHandler {
   readonly #context: BrokerContext;
   readonly #stream: Stream;
+  #memory: DataMemory | undefined;
   /** The queue that the stream's first message has named. Undefined before that message. */
   #queue: { readonly name: string; readonly topicId: string } | undefined;
   readonly #queries: MemoryMeter;
@@ -144,22 +145,21 @@ class JobEventStream implements StreamHandler {
     results: JobEventResult[],
     quota: ReadQuota,
   ): Promise<Failure | undefined> {
-    const { replicas, metrics } = this.#context;
+    const { memoryShares, metrics } = this.#context;
+    const memory = (this.#memory ??= new DataMemory(memoryShares, this.#stream, 'fetch'));
     // Build the messages before any `await`: they look up leader epochs in the log, which could be truncated
     // during a wait.
     const messages = results.map((result) => jobEventResultMessage(result, log));
     let bytes = 0;
     for (const { events } of results) for (const { sizeBytes } of events) bytes += sizeBytes;
-    if (bytes > 0 && !(await replicas.responseBudget.acquire(bytes)))
-      return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory');
+    if (bytes > 0 && !(await memory.acquire(bytes)))
+      return failure('THROTTLING_QUOTA_EXCEEDED', 'the stream has ended while it waited for memory');
     quota.sent(bytes);
     metrics.rpc('JobEventStream').responseBytes += bytes;
-    const stalled = watchStalledReader(this.#context, this.#stream);
     try {
       if (!this.#stream.isClosed) await this.#stream.sent({ topicId, results: messages });
     } finally {
-      stalled();
-      replicas.responseBudget.release(bytes);
+      memory.release(bytes);
     }
     return undefined;
   }

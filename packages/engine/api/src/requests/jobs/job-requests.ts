@@ -8,7 +8,7 @@ import type { PartitionAddress } from '@tidemark/replica';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { ApiCall } from '../../request.ts';
-import { releaseMemoryWhenSent } from '../log/fetch.ts';
+import { chargeResponse } from '../log/fetch.ts';
 import { checkPartitionAddress, type WirePartition } from '../partition-validation.ts';
 import { checkTopicNotRecreated } from '../share/share-redeliver.ts';
 
@@ -67,10 +67,6 @@ export async function chargeResponseQuota(
   sizeBytes: number,
 ): Promise<Failure | undefined> {
   if (sizeBytes === 0) return undefined;
-  if (!(await context.replicas.responseBudget.acquire(sizeBytes))) {
-    return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory: try again later');
-  }
   context.quotas.of(call.caller).use('consumer_byte_rate', sizeBytes);
-  releaseMemoryWhenSent(context, call, sizeBytes);
-  return undefined;
+  return chargeResponse(context, call, sizeBytes);
 }

@@ -19,6 +19,7 @@ import type {
 } from '@tidemark/replica';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
 import { HANDLER_BYTES } from '../../cost.ts';
+import { DataMemory } from '../../memory/data-memory.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
@@ -28,7 +29,6 @@ import { checkFetchPartition } from './fetch.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { readerFilterOf } from './reader-filter.ts';
 import { readerLocationOf } from './reader-location.ts';
-import { watchStalledReader } from './stalled-reader.ts';
 
 const DEFAULT_PUSH_BYTES = 1024 * 1024;
 
@@ -41,7 +41,8 @@ export const fetchStream = defineStream({
   name: 'FetchStream',
   cost: HANDLER_BYTES,
   open(context: BrokerContext, stream: Stream): StreamHandler {
-    const session = context.replicas.openFetchSession();
+    const memory = new DataMemory(context.memoryShares, stream, 'fetch');
+    const session = context.replicas.openFetchSession(memory);
     const permission = topicPermission(context, stream.caller, 'read');
     const quota = new ReadQuota(context.quotas.of(stream.caller));
     const filterOf = streamFilter(context, stream, quota);
@@ -59,7 +60,7 @@ export const fetchStream = defineStream({
     });
     // When the reader half-closes the stream, it can grant no more credit. The remaining credit is still used
     // until the reader cancels.
-    push(context, session, stream, permission, quota).catch((thrown: unknown) => stream.fail(thrown));
+    push(context, session, memory, stream, permission, quota).catch((thrown: unknown) => stream.fail(thrown));
     return { close: () => session.close() };
   },
 });
@@ -151,13 +152,13 @@ function reject(session: FetchSession, wire: FetchPartitionOutput, failed: Failu
 async function push(
   context: BrokerContext,
   session: FetchSession,
+  memory: DataMemory,
   stream: Stream,
   permission: TopicPermission,
   quota: ReadQuota,
 ): Promise<void> {
   const metrics = context.metrics.rpc('FetchStream');
   const { caller, traceParent } = stream;
-  const budget = context.replicas.responseBudget;
   const traffic = context.traffic.of(caller);
   // Waits for the quota before reading, because data that cannot be sent yet would hold memory that other
   // readers need.
@@ -177,18 +178,16 @@ async function push(
     upcoming = next();
     if (stream.isClosed) {
       lease.release();
-      budget.release(bytes);
+      memory.release(bytes);
       continue;
     }
     const startedMs = context.clock.monotonicMs();
     const span = context.tracing.fetch('push', traceParent);
-    const stalled = watchStalledReader(context, stream);
     try {
       await stream.sent({ results: pushes.map((each) => responseOf(each, permission)) });
     } finally {
-      stalled();
       lease.release();
-      budget.release(bytes);
+      memory.release(bytes);
       metrics.responseBytes += bytes;
     }
     const failed = pushes.find((each) => each.failure !== undefined)?.failure;

@@ -17,6 +17,7 @@ import {
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { entriesAt } from '../../cost.ts';
+import { DataMemory } from '../../memory/data-memory.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
@@ -26,7 +27,6 @@ import { toFetchPartitionResponse } from './fetch-responses.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { readerFilterOf } from './reader-filter.ts';
 import { readerLocationOf } from './reader-location.ts';
-import { watchStalledReader } from './stalled-reader.ts';
 
 /** Used when `partition_max_bytes` is 0. Same as Kafka's default for max.partition.fetch.bytes. */
 export const DEFAULT_PARTITION_BYTES = 1024 * 1024;
@@ -123,6 +123,7 @@ async function fetched(
         isolationLevel,
         partitions,
         lease,
+        memory: new DataMemory(context.memoryShares, call, 'fetch'),
         filter,
         location: readerLocationOf(caller, request.rackId),
       });
@@ -132,7 +133,7 @@ async function fetched(
       if (isFailure(response)) throw TidemarkError.from(response);
       throttleMs = Math.max(response.throttleMs, quota.sent(fetchSizeBytes(response.outcomes)));
       context.traffic.of(caller).fetched(response.outcomes);
-      releaseMemoryWhenSent(context, call, fetchSizeBytes(response.outcomes));
+      context.metrics.rpc('Fetch').responseBytes += fetchSizeBytes(response.outcomes);
       return response.outcomes.length === 0 ? partitions.map(() => cancelled) : response.outcomes;
     },
     (wire, result) => toFetchPartitionResponse(wire, wire.positionId, result),
@@ -142,13 +143,17 @@ async function fetched(
 
 const cancelled = failure('REQUEST_TIMED_OUT', 'the request was cancelled');
 
-/** Releases the memory of a response with records when it has been sent or the client has disconnected. */
-export function releaseMemoryWhenSent(context: BrokerContext, call: ApiCall, bytes: number): void {
+/**
+ * Charges the records that a call has read for its response, until the call ends. The call's price must
+ * include them while it waits here.
+ */
+export async function chargeResponse(
+  context: BrokerContext,
+  call: ApiCall,
+  bytes: number,
+): Promise<Failure | undefined> {
+  if (bytes === 0) return undefined;
   context.metrics.rpc('Fetch').responseBytes += bytes;
-  if (bytes === 0) return;
-  const stalled = watchStalledReader(context, call);
-  call.onEnd(() => {
-    stalled();
-    context.replicas.responseBudget.release(bytes);
-  });
+  if (await new DataMemory(context.memoryShares, call, 'fetch').acquire(bytes)) return undefined;
+  return failure('THROTTLING_QUOTA_EXCEEDED', 'the call has ended while its response waited for memory');
 }

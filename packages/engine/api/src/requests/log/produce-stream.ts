@@ -1,9 +1,10 @@
 // LogService.ProduceStream: appends requests in the order in which they arrive and responds to each one when
 // its acks are satisfied, possibly out of order. Reading pauses while too many requests of the stream are in
-// flight, the node is out of request memory, or the client is over a quota. The transport's flow control then
+// flight, no memory is free, or the client is over a quota. The transport's flow control then
 // slows the producer down.
 
-import { TidemarkError } from '@tidemark/core';
+import type { MemoryAccount } from '@tidemark/async';
+import type { BufferLease } from '@tidemark/core';
 import {
   MalformedRequest,
   THROTTLE_CORRELATION_ID,
@@ -45,6 +46,10 @@ const MAX_UNREAD_RESULTS = 10_000;
  * in ms.
  */
 const MIN_EARLIER_MS = 50;
+
+/** The heap of a request in flight, and of each of its partitions with its result. */
+const REQUEST_BYTES = 2 * 1024;
+const PARTITION_BYTES = 1024;
 
 type Stream = MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseData>;
 
@@ -111,56 +116,56 @@ class ProduceStream implements StreamHandler {
     });
   }
 
-  #onMessage(message: ProduceStreamRequestOutput): void {
-    if (this.#closed) return;
+  /** The transport charges a request that waits for memory, until the returned promise has settled. */
+  #onMessage(message: ProduceStreamRequestOutput): Promise<void> | undefined {
+    if (this.#closed) return undefined;
     const { request } = message;
     if (request === null) {
       this.#fail(new MalformedRequest('a message has no request'));
-      return;
+      return undefined;
     }
     const receivedMs = this.#context.clock.monotonicMs();
     const bytes = recordBytes(request);
     const traceParent = message.traceparent || this.#stream.traceParent;
     const arrival = { bytes, receivedMs, traceParent, traffic: this.#traffic, quota: this.#quota };
     const lease = retainRecords(request, bytes);
-    const memoryBytes = requestMemoryBytes(request, bytes);
-    const budget = this.#context.replicas.requestBudget;
-    const release = (): void => {
-      lease.release();
-      budget.release(memoryBytes);
-    };
+    const heapBytes = REQUEST_BYTES + request.partitions.length * PARTITION_BYTES;
+    const bufferBytes = requestMemoryBytes(request, bytes);
+    const memory = this.#context.memoryShares.openData(this.#stream, 'append', heapBytes, bufferBytes);
+    const run = (): void => this.#run(message.correlationId, request, arrival, lease, memory);
     this.#inFlight += 1;
     this.#inFlightBytes += bytes;
-    if (budget.tryAcquire(memoryBytes)) {
-      this.#run(message.correlationId, request, arrival, release);
-    } else {
-      this.#waiting = true;
-      void budget.acquire(memoryBytes).then((taken) => {
-        this.#waiting = false;
-        if (taken) this.#run(message.correlationId, request, arrival, release);
-        else {
-          lease.release();
-          this.#inFlight -= 1;
-          this.#inFlightBytes -= bytes;
-          this.#fail(
-            new TidemarkError(
-              'THROTTLING_QUOTA_EXCEEDED',
-              'too many requests are waiting for memory: try again later',
-            ),
-          );
-        }
-        this.#flow();
-      });
-    }
+    this.#waiting = !memory.tryCharge(heapBytes, bufferBytes);
+    if (!this.#waiting) run();
     this.#flow();
+    if (!this.#waiting) return undefined;
+    return memory.wait(heapBytes, bufferBytes).then((isGranted) => {
+      this.#waiting = false;
+      if (isGranted && !memory.isClosed) run();
+      else {
+        lease.release();
+        this.#inFlight -= 1;
+        this.#inFlightBytes -= bytes;
+        if (!this.#closed) this.#fail(memory.refusal(heapBytes, bufferBytes));
+      }
+      this.#flow();
+    });
   }
 
   #run(
     correlationId: number,
     request: NonNullable<ProduceStreamRequestOutput['request']>,
     arrival: ProduceArrival,
-    release: () => void,
+    lease: BufferLease,
+    memory: MemoryAccount,
   ): void {
+    // The batches stay in the write queue even if the stream ends, so they stay charged, too.
+    memory.hold();
+    const release = (): void => {
+      lease.release();
+      memory.release(0, memory.bufferBytes);
+      memory.unhold();
+    };
     const { bytes } = arrival;
     const { clock, metrics } = this.#context;
     const startedMs = clock.monotonicMs();
@@ -168,6 +173,7 @@ class ProduceStream implements StreamHandler {
     rpc.requestBytes += bytes;
     this.#quota.use('producer_byte_rate', bytes);
     const done = (): void => {
+      memory.close();
       this.#inFlight -= 1;
       this.#inFlightBytes -= bytes;
       this.#flow();

@@ -17,7 +17,7 @@ import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkOffset } from '../partition-validation.ts';
-import { releaseMemoryWhenSent } from './fetch.ts';
+import { chargeResponse } from './fetch.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 
 /** Used when `max_records` is 0. */
@@ -43,13 +43,15 @@ export const searchRecords = defineRequest({
       [request],
       (wire, address) =>
         permission(wire) ?? checkReadableTopic(context, address) ?? accepted(wire, address, call),
-      ([wanted]) => Promise.all([context.recordSearch.search(wanted!)]),
+      async ([wanted]) => {
+        const page = await context.recordSearch.search(wanted!);
+        return [isFailure(page) ? page : ((await chargeResponse(context, call, page.foundBytes)) ?? page)];
+      },
       (wire, page): SearchRecordsResponse => {
         const { topic, topicId, partition } = wire;
         if (isFailure(page)) return { topic, topicId, partition, error: failureDetail(page) };
         quota.use('consumer_byte_rate', page.foundBytes);
         quota.use('request_percentage', page.workedMs);
-        releaseMemoryWhenSent(context, call, page.foundBytes);
         const { records, nextOffset, searchedCount, searchedBytes, skippedBytes } = page;
         return {
           topic,

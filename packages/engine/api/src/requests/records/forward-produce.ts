@@ -10,6 +10,7 @@ import type {
   ForwardProduceRequestOutput,
   ForwardProduceResponse,
 } from '@tidemark/messages';
+import { ownerOf } from '../../access/caller.ts';
 import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
@@ -19,6 +20,8 @@ import { producePermission } from '../log/produce-permission.ts';
 /** How long the leader waits for its followers before the sender has to ask again. */
 const COMMIT_TIMEOUT_MS = 5_000;
 const MEMORY_BACKOFF_MS = 50;
+/** The heap of a batch until it has its result. */
+const BATCH_BYTES = 3 * 1024;
 
 type Stream = MessageStream<ForwardProduceRequestOutput, ForwardProduceResponse>;
 
@@ -70,7 +73,16 @@ export async function appendForwarded(
     return { correlationId, throttleMs };
   }
   const bytes = forwarded.batch.length;
-  if (!replicas.requestBudget.tryAcquire(bytes)) return { correlationId, throttleMs: MEMORY_BACKOFF_MS };
+  // The original client pays, not the broker that forwards its batch.
+  const shares = context.memoryShares.forData(caller, 'append');
+  const memory = context.memory.open(ownerOf(caller), {
+    shares: bytes > shares[1].buffers.maxBytes ? [] : shares,
+  });
+  if (!memory.demand(BATCH_BYTES, bytes)) {
+    memory.close();
+    return { correlationId, throttleMs: MEMORY_BACKOFF_MS };
+  }
+  memory.hold();
 
   // Copy a batch that is a small part of a large message, so that it does not keep the whole message in
   // memory.
@@ -99,12 +111,13 @@ export async function appendForwarded(
   );
   void released.then(() => {
     releaseBytes(batch);
-    replicas.requestBudget.release(bytes);
+    memory.release(0, bytes);
+    memory.unhold();
   });
   quota.use('producer_byte_rate', bytes);
   quota.use('request_percentage', clock.monotonicMs() - receivedMs);
 
-  const result = (await results)[0]!;
+  const result = (await results.finally(() => memory.close()))[0]!;
   const rpc = metrics.rpc('ForwardProduce');
   rpc.requestBytes += bytes;
   rpc.observe(clock.monotonicMs() - receivedMs, result.error !== undefined);

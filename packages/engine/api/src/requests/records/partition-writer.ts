@@ -7,7 +7,7 @@
 
 import { Backoff } from '@tidemark/async';
 import type { TopicImage } from '@tidemark/controller';
-import { failure, isFailure, occupiedBytesOf, releaseBytes, type Failure } from '@tidemark/core';
+import { failure, isFailure, releaseBytes, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { AcksOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
@@ -158,7 +158,7 @@ export class PartitionWriter {
   }
 
   #send({ producerId, producerEpoch, nextSequence, transactionalId = '' }: PartitionProducer): void {
-    const { clock, recordWriters, replicas, streamMemory } = this.#context;
+    const { clock, recordWriters, replicas } = this.#context;
     const { caller, acks, topic, partition, isShared } = this.#options;
     const isResend = this.#doubtCount > 0;
     if (!isResend) this.#doubtSinceMs = clock.monotonicMs();
@@ -171,12 +171,10 @@ export class PartitionWriter {
     const { principal, host, clientId } = caller;
     const traceparent = this.#queue.firstWrite!.options.traceParent ?? '';
     const recordCount = records.length;
-    const release = streamMemory.charge(caller, occupiedBytesOf(batch), 'write');
     const { writeCount } = this.#queue;
     recordWriters.router.addWritesInFlight(writeCount);
     const finish = (verdict: BatchVerdict): void => {
       recordWriters.router.addWritesInFlight(-writeCount);
-      release();
       this.#flightCount = 0;
       this.#apply(verdict, recordCount);
     };
@@ -277,10 +275,6 @@ export class PartitionWriter {
   }
 
   #sleep(delayMs: number): void {
-    // Throttling by a quota or a full queue can last long. Move the waiting writes to the memory budget for
-    // throttled requests, so that they do not block writers to other topics.
-    if (this.#lastCause?.error === 'THROTTLING_QUOTA_EXCEEDED')
-      for (const { options } of this.#queue.writes) options.memory?.moveToThrottled();
     this.#context.clock.setTimer(delayMs, () => this.#schedule());
   }
 

@@ -14,7 +14,7 @@ export interface PendingWriteOptions {
   readonly traceParent: string | undefined;
   readonly connection: ClientConnection | undefined;
   /** The memory reserved for the records. It is released when all records have a receipt. */
-  readonly memory?: Pick<WriteMemory, 'bytes' | 'moveToThrottled' | 'release'>;
+  readonly memory?: Pick<WriteMemory, 'release'>;
   readonly onSettled: () => void;
 }
 

@@ -11,8 +11,7 @@ import type {
   TopicRecordsOutput,
 } from '@tidemark/messages';
 import { HANDLER_BYTES } from '../../cost.ts';
-import type { ReleaseMemory } from '../../memory/memory-part.ts';
-import { STREAM_BYTES } from '../../memory/stream-memory.ts';
+import { StreamHeap } from '../../memory/stream-heap.ts';
 import type { MessageStream, StreamHandler } from '../../message-stream.ts';
 import { shuttingDownError } from '../../public/public-calls.ts';
 import { definePublicStream } from '../../public/public-stream.ts';
@@ -31,6 +30,10 @@ type Stream = MessageStream<ProduceRecordStreamRequestOutput, ProduceRecordStrea
  */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
+/** The heap of a producer's session for each of its topics, and for the sequence of each partition. */
+const TOPIC_BYTES = 1024;
+const PARTITION_BYTES = 64;
+
 export const produceRecordStream = definePublicStream({
   name: 'ProduceRecordStream',
   cost: HANDLER_BYTES,
@@ -43,7 +46,7 @@ class ProduceRecordStream implements StreamHandler {
   readonly #context: RecordsContext;
   readonly #stream: Stream;
   readonly #call: StreamedCall;
-  readonly #release: ReleaseMemory;
+  #state: StreamHeap | undefined;
   #producer: StreamProducer | undefined;
   /** A received write that waits for memory or metadata. The stream is paused in the meantime. */
   #held: { readonly write: TopicRecordsOutput; readonly memory: WriteMemory } | undefined;
@@ -59,10 +62,11 @@ class ProduceRecordStream implements StreamHandler {
     this.#context = context;
     this.#stream = stream;
     this.#call = new StreamedCall(stream, 0);
-    this.#release = context.streamMemory.admit(stream.caller, STREAM_BYTES, 'write');
     stream.onMessage((message) => {
       this.#attempt(() => this.#receive(message));
       this.#advance();
+      // The transport charges a write until its own charge is granted.
+      return this.#held?.memory.granted;
     });
     stream.onHalfClose(() => {
       this.#isHalfClosed = true;
@@ -73,8 +77,8 @@ class ProduceRecordStream implements StreamHandler {
   close(): void {
     this.#producer?.stop();
     this.#held?.memory.release();
+    this.#state?.close();
     this.#call.end();
-    this.#release();
     this.#onClosed?.();
   }
 
@@ -101,14 +105,23 @@ class ProduceRecordStream implements StreamHandler {
     }
     checkWrite(write);
     const isKnown = producer.knowsPartition(write);
-    const memory = new WriteMemory(this.#context, this.#stream.caller, write.records, () => this.#advance());
+    const memory = new WriteMemory(this.#context, this.#stream, write.records, 'stream');
     this.#held = { write, memory };
+    void memory.granted?.then((isGranted) => {
+      if (!isGranted && !this.#stream.isClosed) this.#stopAccepting(memory.refusal());
+      this.#advance();
+    });
     if (!isKnown) this.#prepare(resolveWritableTopic(this.#context, this.#call, write));
   }
 
   async #start(start: ProducerStartOutput): Promise<void> {
     const started = await startProducer(this.#context, this.#call, start);
     if (this.#stream.isClosed) return;
+    const { memoryShares, metadata } = this.#context;
+    let bytes = 0;
+    for (const { id } of started.topics.values())
+      bytes += TOPIC_BYTES + PARTITION_BYTES * (metadata.image.topicById(id)?.partitions.length ?? 0);
+    this.#state = new StreamHeap(memoryShares, this.#stream, 'write', bytes);
     this.#producer = new StreamProducer(this.#context, this.#call, started, () => this.#advance());
     this.#stream.send({ started: { resumeToken: this.#producer.token() } });
   }

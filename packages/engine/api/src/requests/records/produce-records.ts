@@ -28,7 +28,7 @@ import {
   requestedAcks,
   resolveWritableTopic,
 } from './writable-topic.ts';
-import { WriteMemory, writeMemoryBytes } from './write-memory.ts';
+import { WriteMemory } from './write-memory.ts';
 
 /** The limit for a call without a deadline. It equals the default of `delivery.timeout.ms`. */
 const MAX_CALL_MS = 120_000;
@@ -41,7 +41,6 @@ export const produceRecords = defineRequest({
   name: 'ProduceRecords',
   cost: recordsCost,
   allow: checkedByHandler,
-  recordBytes: ({ records }) => writeMemoryBytes(records),
   async handle(
     context: RecordsContext,
     request: ProduceRecordsRequestOutput,
@@ -51,10 +50,7 @@ export const produceRecords = defineRequest({
     if (request.records.length > RECORDS_PER_TURN) await longWork(context, call.caller).pause();
     let topic = findWritableTopic(context, call.caller, request);
     checkWrite(request);
-    if (topic === undefined) {
-      const release = context.streamMemory.admit(call.caller, writeMemoryBytes(request.records), 'write');
-      topic = await resolveWritableTopic(context, call, request).finally(release);
-    }
+    topic ??= await resolveWritableTopic(context, call, request);
     if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
     const receipts = await store(context, request, call, topic, acks);
     if (receipts.some(({ error }) => error == null)) return { receipts };
@@ -81,6 +77,7 @@ function store(
   });
   return new Promise((resolve, reject) => {
     const writers: PartitionWriter[] = [];
+    let hasGivenUp = false;
     const enqueue = (): void => {
       for (const group of groups) {
         const writer = recordWriters.shared(context, { caller, acks, topic, partition: group.partition });
@@ -89,17 +86,18 @@ function store(
       }
     };
     const giveUp = (): void => {
-      if (write.isSettled) return;
+      if (write.isSettled || (hasGivenUp && writers.length === 0)) return;
+      hasGivenUp = true;
       timer.cancel();
       if (writers.length === 0) {
-        if (memory.isWaiting) reject(context.streamMemory.refuse(caller, memory.bytes, 'write'));
+        reject(memory.refusal());
         memory.release();
         return;
       }
       for (const writer of writers) writer.withdraw(write);
       resolve(receiptsSoFar(write, groups));
     };
-    const memory = new WriteMemory(context, caller, request.records, enqueue);
+    const memory = new WriteMemory(context, call, request.records, 'call');
     const timer = clock.setTimer(timeLeftMs(clock, call, MAX_CALL_MS), giveUp);
     const write = new PendingWrite({
       recordCount: request.records.length,
@@ -112,7 +110,8 @@ function store(
         resolve(write.receipts);
       },
     });
-    if (!memory.isWaiting) enqueue();
+    if (memory.granted === undefined) enqueue();
+    else memory.granted.then((isGranted) => (isGranted && !hasGivenUp ? enqueue() : giveUp())).catch(reject);
     call.onEnd(giveUp);
   });
 }

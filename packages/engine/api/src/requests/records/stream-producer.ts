@@ -15,6 +15,7 @@ import type { WriteMemory } from './write-memory.ts';
 
 interface AcceptedWrite {
   readonly write: PendingWrite;
+  readonly memory: WriteMemory;
   readonly topic: SessionTopic;
   /**
    * The write's record indexes, grouped by partition. The records themselves are not kept, because their
@@ -126,14 +127,14 @@ export class StreamProducer {
     });
     for (const group of groups) this.#writer(named, topic, group.partition).add(write, group);
     const positions = groups.map(({ partition, indexes }) => ({ partition, indexes }));
-    this.#pending.push({ write, topic, groups: positions, partitionCount });
+    this.#pending.push({ write, memory, topic, groups: positions, partitionCount });
   }
 
   /** Returns the result of the oldest write if it has one. Throws if that write has to be sent again. */
   takeResult(): { readonly result: WriteResult; readonly memoryBytes: number } | undefined {
     const oldest = this.#pending[0];
     if (oldest === undefined || !oldest.write.isSettled) return undefined;
-    const { write, topic, groups, partitionCount } = oldest;
+    const { write, memory, topic, groups, partitionCount } = oldest;
     const { receipts, interruption } = write;
     if (interruption !== undefined) throw interruptionError(interruption);
     this.#pending.shift();
@@ -148,7 +149,8 @@ export class StreamProducer {
       );
     }
     if (this.isIdle) this.#writers.clear();
-    return { result: { receipts, resumeToken: this.token() }, memoryBytes: write.options.memory!.bytes };
+    memory.close();
+    return { result: { receipts, resumeToken: this.token() }, memoryBytes: memory.bytes };
   }
 
   /** Drops the records that have not been sent to their leader. */

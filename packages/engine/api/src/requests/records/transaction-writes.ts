@@ -13,7 +13,6 @@ import { PendingWrite } from './pending-write.ts';
 import type { PartitionProducer } from './producer-pool.ts';
 import type { RecordsContext } from './record-writers.ts';
 import { availablePartition, checkWrite, findWritableTopic, resolveWritableTopic } from './writable-topic.ts';
-import type { WriteMemory } from './write-memory.ts';
 
 /** Assigning this many records to partitions counts as one item of `LongWork`. */
 const RECORDS_PER_ITEM = 128;
@@ -29,21 +28,15 @@ interface Destination {
 export class TransactionWrites {
   readonly #context: RecordsContext;
   readonly #call: ApiCall;
-  readonly #memory: Pick<WriteMemory, 'bytes' | 'moveToThrottled' | 'release'>;
   readonly #destinations = new Map<string, Destination>();
   /** The position of the first record of each write. */
   readonly #starts: number[] = [];
   #recordCount = 0;
 
-  /** The caller releases `memory`, because another attempt may need the records. */
-  constructor(context: RecordsContext, call: ApiCall, memory: WriteMemory) {
+  /** The caller keeps the records in memory until the last attempt has ended. */
+  constructor(context: RecordsContext, call: ApiCall) {
     this.#context = context;
     this.#call = call;
-    this.#memory = {
-      bytes: memory.bytes,
-      moveToThrottled: () => memory.moveToThrottled(),
-      release: () => undefined,
-    };
   }
 
   /**
@@ -133,7 +126,6 @@ export class TransactionWrites {
         isResent: false,
         traceParent: this.#call.traceParent,
         connection: this.#call.caller.connection,
-        memory: this.#memory,
         onSettled: () => resolve(write),
       });
       writer.add(write, { partition, records, indexes: [...records.keys()] });

@@ -1,22 +1,15 @@
 // The memory of the records of one request, from their arrival until each of them has an outcome.
 
-import { BufferLease, occupiedBytesOf } from '@tidemark/core';
+import type { MemoryAccount } from '@tidemark/async';
+import { BufferLease, occupiedBytesOf, type TidemarkError } from '@tidemark/core';
 import type { NewRecordOutput } from '@tidemark/messages';
-import type { Caller } from '../../access/caller.ts';
-import type { ReleaseMemory } from '../../memory/memory-part.ts';
+import type { ChargedCall } from '../../memory/memory-shares.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { maxPackedBytes } from './new-records.ts';
 
-/** Estimated heap overhead of a request, and of each record or header. */
+/** The heap of a request, and of each record or header with its receipt. */
 const REQUEST_BYTES = 4 * 1024;
 const ITEM_BYTES = 512;
-/**
- * `moveToThrottled` ignores smaller requests, because the fixed charge for a throttled request would exceed
- * their own size.
- */
-const MIN_MOVED_BYTES = 32 * 1024;
-
-type Context = Pick<NodeContext, 'quotas' | 'streamMemory'>;
 
 /**
  * Returns the first key, value or header value of the records. Any one identifies the receive buffer, because
@@ -30,84 +23,82 @@ function findMessageView(records: readonly NewRecordOutput[]): Uint8Array | unde
   return undefined;
 }
 
-/**
- * Estimates the memory that the records occupy. Keys and values are views that pin the whole receive buffer,
- * so the buffer's size counts if it is larger than the content.
- */
-export function writeMemoryBytes(records: readonly NewRecordOutput[]): number {
-  let contentBytes = 0;
-  let items = records.length;
-  const view = findMessageView(records);
-  for (const record of records) {
-    contentBytes += maxPackedBytes(record);
-    items += record.headers.length;
-  }
-  return REQUEST_BYTES + items * ITEM_BYTES + Math.max(contentBytes, view ? occupiedBytesOf(view) : 0);
-}
-
 export class WriteMemory {
+  /** The size of the request for flow control. */
   readonly bytes: number;
-  readonly #context: Context;
+  /**
+   * Undefined if memory was free. Otherwise resolves with true when it is, or with false if the call ends
+   * first.
+   */
+  readonly granted: Promise<boolean> | undefined;
+  readonly #callMemory: MemoryAccount;
+  readonly #account: MemoryAccount;
+  readonly #heapBytes: number;
+  readonly #bufferBytes: number;
   /** Keeps the pooled buffer that holds the records from being reused. */
   readonly #lease = new BufferLease();
-  #release: ReleaseMemory | undefined;
-  #state: 'waiting' | 'granted' | 'throttled' | 'released' = 'waiting';
+  #state: 'waiting' | 'granted' | 'released' = 'granted';
 
   /**
-   * Reserves memory for the records. If none is free, `isWaiting` is true until `onGranted` is called. Throws
-   * THROTTLING_QUOTA_EXCEEDED if there is no room even for a waiting request.
+   * Charges the records and the batches into which they will be packed, also beyond the end of the call. The
+   * transport charges a unary request, but a message of a stream only until it is accepted. So for a stream,
+   * this charge includes the receive buffer that the keys and values pin.
    */
-  constructor(context: Context, caller: Caller, records: readonly NewRecordOutput[], onGranted: () => void) {
-    const { streamMemory } = context;
-    this.#context = context;
-    this.bytes = writeMemoryBytes(records);
-    this.#release = streamMemory.tryReserve(caller, this.bytes, 'write');
-    if (this.#release === undefined) this.#wait(caller, onGranted);
-    else this.#state = 'granted';
+  constructor(
+    { memoryShares }: Pick<NodeContext, 'memoryShares'>,
+    call: ChargedCall,
+    records: readonly NewRecordOutput[],
+    source: 'call' | 'stream',
+  ) {
+    let packedBytes = 0;
+    let items = records.length;
+    for (const record of records) {
+      packedBytes += maxPackedBytes(record);
+      items += record.headers.length;
+    }
     const view = findMessageView(records);
+    const messageBytes = Math.max(packedBytes, view ? occupiedBytesOf(view) : 0);
+    this.#heapBytes = REQUEST_BYTES + items * ITEM_BYTES;
+    this.#bufferBytes = packedBytes + (source === 'stream' ? messageBytes : 0);
+    this.bytes = this.#heapBytes + messageBytes;
+    this.#callMemory = call.memory;
+    this.#account = memoryShares.openData(call, 'write', this.#heapBytes, this.#bufferBytes);
+    call.memory.hold();
     if (view !== undefined) this.#lease.retain(view);
+    if (!this.#account.tryCharge(this.#heapBytes, this.#bufferBytes)) this.granted = this.#wait();
   }
 
   get isWaiting(): boolean {
     return this.#state === 'waiting';
   }
 
-  /**
-   * Moves the request to the memory for throttled requests, if it fits, so that it delays no other client.
-   */
-  moveToThrottled(): void {
-    if (this.#state !== 'granted' || this.bytes < MIN_MOVED_BYTES) return;
-    const release = this.#context.quotas.hold(this.bytes);
-    if (release === undefined) return;
-    this.#release?.();
-    this.#release = release;
-    this.#state = 'throttled';
+  /** Returns the THROTTLING_QUOTA_EXCEEDED for a caller that cannot wait any longer. */
+  refusal(): TidemarkError {
+    return this.#account.refusal(this.#heapBytes, this.#bufferBytes);
   }
 
   /**
-   * Releases the reservation and the pooled buffer. The keys and values of the records must not be read
-   * afterwards.
+   * Releases the records, whose keys and values must not be read afterwards. Their receipts stay charged
+   * until `close` or the end of the call. Idempotent.
    */
   release(): void {
-    this.#lease.release();
-    this.#release?.();
-    this.#release = undefined;
+    if (this.#state === 'released') return;
+    if (this.#state === 'waiting') this.#account.close();
+    else this.#account.release(0, this.#bufferBytes);
     this.#state = 'released';
+    this.#lease.release();
+    this.#callMemory.unhold();
   }
 
-  #wait(caller: Caller, onGranted: () => void): void {
-    const { streamMemory } = this.#context;
-    // A waiting request is already in memory, so it counts like an open stream of its size.
-    const leave = streamMemory.admit(caller, this.bytes, 'write');
-    const cancel = streamMemory.wait(caller, this.bytes, 'write', (release) => {
-      leave();
-      this.#release = release;
-      this.#state = 'granted';
-      onGranted();
-    });
-    this.#release = () => {
-      cancel();
-      leave();
-    };
+  close(): void {
+    this.release();
+    this.#account.close();
+  }
+
+  async #wait(): Promise<boolean> {
+    this.#state = 'waiting';
+    const isGranted = (await this.#account.wait(this.#heapBytes, this.#bufferBytes)) && this.isWaiting;
+    if (isGranted) this.#state = 'granted';
+    return isGranted;
   }
 }

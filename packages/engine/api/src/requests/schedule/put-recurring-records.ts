@@ -22,7 +22,6 @@ export const putRecurringRecords = defineRequest({
   name: 'PutRecurringRecords',
   cost: perEntry,
   allow: onTopics('records', 'write'),
-  recordBytes,
   async handle(
     context: BrokerContext,
     { records }: PutRecurringRecordsRequestOutput,
@@ -30,7 +29,7 @@ export const putRecurringRecords = defineRequest({
   ): Promise<PutRecurringRecordsResponse> {
     const { caller } = call;
     const bytes = recordBytes({ records });
-    const quota = await waitForByteQuota(context, call, 'producer_byte_rate', bytes);
+    const quota = await waitForByteQuota(context, call, 'producer_byte_rate');
     quota.use('producer_byte_rate', bytes);
     const results = await handleScheduleItems(
       context,

@@ -163,7 +163,7 @@ async function chargeContent(
       context.metrics.security.throttled('producer_byte_rate');
       return OVER_QUOTA;
     }
-    await waitForByteQuota(context, call, 'producer_byte_rate', bytes);
+    await waitForByteQuota(context, call, 'producer_byte_rate');
   }
   quota.use('producer_byte_rate', bytes);
   return undefined;

@@ -13,11 +13,11 @@ import { onGroup } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { entriesAt } from '../../cost.ts';
+import { DataMemory } from '../../memory/data-memory.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
-import { releaseMemoryWhenSent } from '../log/fetch.ts';
 import { handlePartitions, checkPartitionCount, type WirePartition } from '../partition-validation.ts';
 import { workerName } from './job-content.ts';
 import { checkShareMember, toSharePartitionResponse } from './share-requests.ts';
@@ -61,6 +61,7 @@ export const shareFetch = defineRequest({
         const fetching = context.sharePartitions.fetch({
           partitions,
           member: memberId,
+          memory: new DataMemory(context.memoryShares, call, 'fetch'),
           worker: workerName(call.caller),
           maxRecords,
           maxBytes,
@@ -79,7 +80,7 @@ export const shareFetch = defineRequest({
         const deliveries = await fetching.response;
         sizeBytes = sizeOfDeliveries(deliveries);
         rateLimited = partitions[0]?.isRateLimited ?? false;
-        releaseMemoryWhenSent(context, call, sizeBytes);
+        context.metrics.rpc('Fetch').responseBytes += sizeBytes;
         if (call.isClosed) takeBack(memberId, partitions, deliveries);
         else countTraffic(context.traffic.of(call.caller), partitions, deliveries);
         for (const each of deliveries) {

@@ -1,0 +1,124 @@
+// Divides the memory of a node's clients by its use, so that readers cannot lock out writers, nor one client
+// the others. The shares only limit: all memory is still charged to the account of a call.
+
+import { MemoryShare, type MemoryAccount, type NodeMemory } from '@tidemark/async';
+import { ownerOf, type Caller } from '../access/caller.ts';
+
+/**
+ * The stages in which a node holds records. A stream of the public API keeps its memory while it fetches or
+ * appends, so those stages need shares of their own. Otherwise the streams could wait for each other forever.
+ */
+const DATA_USES = {
+  read: 'data for readers and workers',
+  fetch: 'fetched batches',
+  write: 'records and jobs from writers',
+  append: 'batches that are being appended',
+} as const;
+
+export type DataUse = keyof typeof DATA_USES;
+export type StreamUse = 'read' | 'write';
+
+/** What a handler knows about its call or stream. */
+export interface ChargedCall {
+  readonly caller: Caller;
+  readonly memory: MemoryAccount;
+}
+
+/** Each use may take this part of the buffers. */
+const DATA_PART = 1 / 4;
+/** Records that are not stored yet may take this part of the heap. */
+const DATA_HEAP_PART = 1 / 2;
+/**
+ * Reading streams are admitted only while they leave this part of the heap. The transports keep a sixteenth
+ * for light clients, and the rest is for the calls of the client that has the streams.
+ */
+const RESERVED_PART = 1 / 16 + 1 / 64;
+/**
+ * Waiting for data memory is ordinary backpressure. Calls are ended only if the queue has not moved for this
+ * long, which exceeds a leader election and the turn of a reader.
+ */
+const PATIENCE_MS = 5_000;
+const MIN_SWEPT_PARTS = 1_000;
+
+export class MemoryShares {
+  readonly data: Readonly<Record<DataUse, MemoryShare>>;
+  readonly readers: MemoryShare;
+  readonly #total: MemoryShare;
+  readonly #findNamespace: (caller: Caller) => string | undefined;
+  /** The parts of shares, by share and by namespace or owner. */
+  readonly #parts = new Map<string, MemoryShare>();
+  #sweepAtCount = MIN_SWEPT_PARTS;
+
+  constructor({ total }: NodeMemory, findNamespace: (caller: Caller) => string | undefined) {
+    const limits = {
+      heapBytes: Math.floor(total.limits.heapBytes * DATA_HEAP_PART),
+      bufferBytes: Math.floor(total.limits.bufferBytes * DATA_PART),
+    };
+    const share = (use: DataUse) => new MemoryShare(DATA_USES[use], limits, { patienceMs: PATIENCE_MS });
+    this.data = {
+      read: share('read'),
+      fetch: share('fetch'),
+      write: share('write'),
+      append: share('append'),
+    };
+    const readers: MemoryShare = new MemoryShare('reading streams', {
+      get heapBytes() {
+        const { maxBytes, usedBytes } = total.heap;
+        return Math.max(
+          readers.heap.usedBytes,
+          maxBytes * (1 - RESERVED_PART) - usedBytes + readers.heap.usedBytes,
+        );
+      },
+      bufferBytes: Infinity,
+    });
+    this.readers = readers;
+    this.#total = total;
+    this.#findNamespace = findNamespace;
+  }
+
+  /**
+   * Returns the shares for a caller's records. A namespace, or else an owner, may hold as much as it leaves
+   * free.
+   */
+  forData(caller: Caller, use: DataUse): readonly [part: MemoryShare, whole: MemoryShare] {
+    const namespace = this.#findNamespace(caller);
+    const whole = this.data[use];
+    return [this.#part(whole, namespace === undefined ? ownerOf(caller) : `namespace ${namespace}`), whole];
+  }
+
+  /** Returns the shares for the state of a caller's streams. Only namespaces are limited to a part of it. */
+  forStream(caller: Caller, use: StreamUse): readonly MemoryShare[] {
+    const namespace = this.#findNamespace(caller);
+    const shares = use === 'read' ? [this.readers] : [];
+    return namespace === undefined ? shares : [this.#part(this.#total, `namespace ${namespace}`), ...shares];
+  }
+
+  /**
+   * Opens an account below that of `call`, for records that take these amounts. If they exceed the share by
+   * themselves, only the node's total limits them.
+   */
+  openData({ caller, memory }: ChargedCall, use: DataUse, heapBytes = 0, bufferBytes = 0): MemoryAccount {
+    const { limits } = this.data[use];
+    const fits = heapBytes <= limits.heapBytes && bufferBytes <= limits.bufferBytes;
+    return memory.open({ shares: fits ? this.forData(caller, use) : undefined });
+  }
+
+  #part(whole: MemoryShare, holder: string): MemoryShare {
+    const name = `${whole.name} (${holder} may use as much as it leaves free)`;
+    let part = this.#parts.get(name);
+    if (part !== undefined) return part;
+    if (this.#parts.size >= this.#sweepAtCount) this.#sweep();
+    part = new MemoryShare(name, whole.limits, { whole, patienceMs: whole.patienceMs });
+    this.#parts.set(name, part);
+    return part;
+  }
+
+  /**
+   * An idle stream may still refer to a removed part. Its holder then has two, which `whole` still limits.
+   */
+  #sweep(): void {
+    for (const [name, { heap, buffers }] of this.#parts)
+      if (heap.usedBytes + buffers.usedBytes === 0) this.#parts.delete(name);
+    this.#sweepAtCount = Math.max(MIN_SWEPT_PARTS, 2 * this.#parts.size);
+  }
+}
