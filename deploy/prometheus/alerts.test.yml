@@ -230,6 +230,7 @@ tests:
         values: '100x30'
       - series: 'tidemark_state_unloaded_partitions{instance="a"}'
         values: '2x30'
+      - series: 'tidemark_client_memory_bytes{instance="a",share="clients",kind="heap"}'
         values: '95x30'
       - series: 'tidemark_client_memory_bytes{instance="b",share="clients",kind="heap"}'
         values: '50x29 95'

@@ -28,6 +28,7 @@ export interface ClientConnectionOptions {
   readonly handshakeTripMs: () => number;
   readonly roundTripMs: () => number;
   readonly isCut: () => boolean;
+  readonly isReading: () => boolean;
   /** Undefined if nothing listens at the address. */
   readonly listener: () => SimListener | undefined;
 }
@@ -89,6 +90,7 @@ class Pipe {
 interface Session {
   readonly listener: SimListener;
   readonly identity?: ConnectionIdentity | undefined;
+  readonly isReading?: () => boolean;
   readonly up: Pipe;
   readonly down: Pipe;
   /** Calls that the broker may still be serving. */
@@ -118,6 +120,7 @@ class ClientCall {
         {
           peer,
           send: (bytes, taken) => {
+            if (session.isReading?.() === false) return;
             const { takesAtOnce } = down;
             if (takesAtOnce) listener.clock.after(0, taken);
             down.send(() => {
@@ -298,6 +301,7 @@ export class ClientConnection implements Connection {
     const session = (this.#session ??= {
       listener: listener!,
       identity: this.#options.identity,
+      isReading: this.#options.isReading,
       up: new Pipe(listener!.clock, this.#options, opensAtMs),
       down: new Pipe(clock, this.#options),
       calls: new Set(),

@@ -20,6 +20,7 @@ import { GatewayReadLoad } from './gateway-read-load.ts';
 import { JobEventLoad } from './job-event-load.ts';
 import type { GroupProtocolChoice } from './group-protocol.ts';
 import { GroupReader, type ReaderMode } from './group-reader.ts';
+import { MemoryLoad } from './memory-load.ts';
 import { PartitionOwnerHistory } from './partition-owner-history.ts';
 import { ProduceLoad } from './produce-load.ts';
 import { QueueLoad, type QueueLoadOptions } from './queue-load.ts';
@@ -61,6 +62,8 @@ export interface ClientLoadOptions {
   readonly results?: ApplicationLoadOptions | undefined;
   readonly commits?: ApplicationLoadOptions | undefined;
   readonly flows?: ApplicationLoadOptions | undefined;
+  /** Clients that compete for the memory of brokers with small limits. */
+  readonly memory?: ApplicationLoadOptions | undefined;
 }
 
 const PATTERN = new RegExp(`^${CLIENT_TOPIC_PREFIX}`);
@@ -137,6 +140,9 @@ export class ClientLoad {
     }
     if (options.flows !== undefined) {
       this.#applications.push(new FlowLoad(world, this.#network, options.flows, prng.fork('flows')));
+    }
+    if (options.memory !== undefined) {
+      this.#applications.push(new MemoryLoad(world, this.#network, options.memory, prng.fork('memory')));
     }
     if (options.gateway !== undefined) {
       this.#applications.push(new ProduceLoad(world, this.#network, options.gateway, prng.fork('produce')));

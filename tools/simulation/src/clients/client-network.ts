@@ -8,6 +8,7 @@ import { type ServingBroker } from '../cluster/nodes/simulated-node.ts';
 import { type NodeSimClock } from '../ports/node-sim-clock.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { ClientConnection } from './client-connection.ts';
+import { checkMemoryLimits } from './memory-checks.ts';
 import { SimListener, type ConnectionIdentity, type RequestObserver } from './sim-listener.ts';
 
 /** Keepalive closes a connection after messages have been blocked for this long. */
@@ -23,6 +24,8 @@ export class ClientNetwork {
   readonly #connections = new Set<ClientConnection>();
   /** Start times of cuts by `client broker`. */
   readonly #cuts = new Map<string, number>();
+  /** The clocks of the processes that take no responses. */
+  readonly #stalled = new WeakSet<NodeSimClock>();
   /** Add them before the first client connects. */
   readonly observers: RequestObserver[] = [];
   /** The distance between applications and brokers. Half of it is added to the delay of each message. */
@@ -60,6 +63,7 @@ export class ClientNetwork {
         // The gateways of a broker share its open connections to the others.
         handshakeTripMs: () => (identity?.gate === 'forwarded' ? 0 : this.roundTripMs),
         roundTripMs,
+        isReading: () => !this.#stalled.has(clock),
         isCut: () => this.#cuts.has(`${client} ${address}`),
         listener: () => this.#listenerAt(address),
       });
@@ -82,6 +86,11 @@ export class ClientNetwork {
   heal(client?: string, address?: string): void {
     if (client === undefined) this.#cuts.clear();
     else this.#cuts.delete(`${client} ${address ?? ''}`);
+  }
+
+  /** The process with this clock takes no more responses, but its connections stay open. */
+  stopReading(clock: NodeSimClock): void {
+    this.#stalled.add(clock);
   }
 
   /** Resets all connections of a client, as a firewall might. */
@@ -124,6 +133,7 @@ export class ClientNetwork {
         } else if (connection.isPeerDead) connection.break('the connection was closed by the broker');
         else if (nowMs - cutMs > KEEPALIVE_MS) connection.break('keepalive: the broker does not respond');
       }
+      checkMemoryLimits(this.#world);
       this.#check();
     });
   }

@@ -2,7 +2,7 @@
 // stdout is the result, and the exit code is 1 if a checker reported a violation. After an interrupt, running
 // seeds finish before the results are printed.
 //
-//   node tools/simulation/dist/cluster/main.js [--seeds N] [--from N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE|FOLDER] [--profile NAME] [--clients] [--job copies|queue|later|routing|connect|gateway|results|all] [--strict]
+//   node tools/simulation/dist/cluster/main.js [--seeds N] [--from N] [--events N] [--jobs N] [--twice] [--no-shrink] [--replay FILE|FOLDER] [--profile NAME] [--clients] [--job copies|queue|later|routing|connect|gateway|results|memory|all] [--strict]
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -18,6 +18,7 @@ import { groupMutants } from './group-mutants.ts';
 import { hangingDiskMutants } from './hanging-disk-mutants.ts';
 import { invariantMutants } from './invariant-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
+import { memoryMutants } from './memory-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { outageMutants } from './outage-mutants.ts';
 import { produceMutants } from './produce-mutants.ts';
@@ -143,6 +144,7 @@ export const mutants: readonly Mutant[] = [
   ...readMutants,
   ...followerReadMutants,
   ...bufferMutants,
+  ...memoryMutants,
   ...kafkaMutants,
   ...gatewayReadMutants,
   ...groupMutants,

@@ -71,8 +71,8 @@ const buffers = {
 
 /** The largest default of each setting that limits objects in the heap. */
 const heapShares = {
-  // A third is too little for the streams that move to a small node when another one fails. So clients get up to
-  // `MIN_CLIENT_BYTES` of what stored state and the runtime leave.
+  // A third is too little for the streams that move to a small node when another one fails. So clients get up
+  // to `MIN_CLIENT_BYTES` of what stored state and the runtime leave.
   'client.heap.max.bytes': (heapBytes) => {
     const oldBytes = heapBytes - YOUNG_BYTES;
     return Math.max(oldBytes / 3, Math.min(MIN_CLIENT_BYTES, (oldBytes * 5) / 8 - RUNTIME_BYTES));

@@ -44,6 +44,12 @@ export const checkerNames = [
   'sync-after-failure',
   /** A node has shut down cleanly, but pooled buffers still have references. */
   'buffer-leak',
+  /** The memory accounts of a node exceed a limit, or do not add up to its total. */
+  'memory-exceeded',
+  /** A memory account has outlived its client. */
+  'memory-leak',
+  /** Clients that hold much memory have kept a small one from making progress. */
+  'starved-client',
   /** A replica that may become leader contains records or keys whose deletion was acknowledged. */
   'deleted-record-back',
   /**

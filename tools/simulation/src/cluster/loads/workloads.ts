@@ -59,6 +59,7 @@ export const clientWorkloadKinds = [
   'results',
   'flows',
   'commits',
+  'memory',
   'all',
 ] as const;
 export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
@@ -113,6 +114,7 @@ export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): 
       connect: only === 'connect' ? drawApplication(prng.fork('connect')) : undefined,
       gateway: only === 'gateway' ? drawApplication(prng.fork('gateway')) : undefined,
       commits: only === 'commits' ? drawApplication(prng.fork('commits')) : undefined,
+      memory: only === 'memory' ? drawApplication(prng.fork('memory')) : undefined,
       flows: only === 'flows' ? drawApplication(prng.fork('flows')) : undefined,
       results: only === 'results' ? drawApplication(prng.fork('results')) : undefined,
     },

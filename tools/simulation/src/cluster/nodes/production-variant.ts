@@ -67,6 +67,14 @@ export interface ClusterVariant {
   readonly configs: Map<NodeId, BrokerConfig>;
 }
 
+/** The limits of brokers whose clients compete for memory. */
+const SMALL_MEMORY = [
+  'client.heap.max.bytes=8388608',
+  'client.buffer.max.bytes=1048576',
+  'message.max.bytes=262144',
+  'socket.request.max.bytes=524288',
+];
+
 /** The variant of the simulated cluster of `seed`. */
 export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant {
   // Use a separate random stream, so that the other settings of existing seeds do not change.
@@ -105,7 +113,8 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
       // In two of three runs, a long outage also outlasts the time for which the cleaners wait.
       purgeWaitMs: [0, 300, NO_LIMIT][new SimPrng(seed).fork('purge wait').below(3)]!,
     },
-    recordSegmentBytes: anyOf(1024, 4 * 1024, 1024 * 1024),
+    // The batches of clients that compete for memory must fit into a segment.
+    recordSegmentBytes: Math.max(anyOf(1024, 4 * 1024, 1024 * 1024), loads.clients?.memory ? 64 * 1024 : 0),
     highWatermarkMs: anyOf(50, 500),
     // Shared by all nodes, which makes comparisons cheaper.
     digester: new ImageDigester(),
@@ -122,7 +131,11 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
     hasOutages: loads.outages !== undefined,
     hasRacks: loads.hasRacks === true,
     hasKafkaListener: loads.kafka !== undefined,
-    brokerSettings: loads.hasFullStateTrial === true ? [`state.max.bytes=${TRIAL_STATE_BYTES}`] : [],
+    brokerSettings: loads.clients?.memory
+      ? SMALL_MEMORY
+      : loads.hasFullStateTrial === true
+        ? [`state.max.bytes=${TRIAL_STATE_BYTES}`]
+        : [],
     settings: new Map(),
     configs: new Map(),
   };

@@ -1,0 +1,116 @@
+// Greedy clients that want far more memory than the brokers have, and a small client beside them. The greedy
+// ones flood a topic, open readers, and stop reading.
+//
+// Once the faults have ended, the small client must make progress although the greedy ones continue, and so
+// must a reader with the identity of a greedy one. Then all of them leave, and their accounts must disappear.
+
+import { logService, recordService, type CallDefinition } from '@tidemark/grpc';
+import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
+import { ApplicationLoad, unless } from './application-load.ts';
+import type { ClientProcess } from './client-process.ts';
+import { findAccount } from './memory-checks.ts';
+
+const BULK = `${JOB_TOPIC_PREFIX}memory-bulk`;
+const SMALL = `${JOB_TOPIC_PREFIX}memory-small`;
+const GREEDY = ['gateway-greedy-1', 'gateway-greedy-2'];
+const SMALL_CLIENT = 'gateway-small';
+const VALUE = new Uint8Array(20_000);
+const BULK_RECORDS = 8;
+/** How long the small client may need to write a record and read it, in ms. */
+const SMALL_MS = 4_000;
+/** Several rounds in which a broker ends readers that have stopped reading, in ms. */
+const STALLED_MS = 18_000;
+/** How long an account may outlive its client, in ms. */
+const RELEASE_MS = 6_000;
+
+export class MemoryLoad extends ApplicationLoad {
+  readonly clients = [...GREEDY, SMALL_CLIENT];
+
+  start(): void {
+    this.track('the clients that compete for memory', this.#run());
+  }
+
+  async #run(): Promise<void> {
+    const operator = this.process('memory-operator');
+    const admin = this.admin(operator);
+    for (const name of [BULK, SMALL]) {
+      const topic = { name, partitions: 1, configs: { 'retention.ms': '-1' } };
+      await this.until(operator, () => admin.topics.create(topic).catch(unless('TOPIC_ALREADY_EXISTS')));
+    }
+    const small = this.process(SMALL_CLIENT);
+    const address = (): string => this.prng.pick(this.network.addresses);
+    for (let count = 0; count < BULK_RECORDS; count++)
+      await this.until(small, () => this.#write(small, address(), BULK, VALUE));
+    while (!this.faultsStopped) {
+      const greedy = this.#flood(this.prng.pick(GREEDY), address());
+      await operator.pause(this.prng.below(this.options.workerMs));
+      greedy.kill();
+    }
+
+    const target = address();
+    await this.until(small, () => this.#writeAndRead(small, target));
+    const greedy = GREEDY.map((name) => this.#flood(name, target));
+    await operator.pause(500);
+    await this.#expectWithin(SMALL_MS, small, () => this.#writeAndRead(small, target));
+    greedy[1]!.kill();
+    const sibling = this.process(GREEDY[0]!);
+    await this.#expectWithin(STALLED_MS, sibling, () => this.#read(sibling, target, BULK));
+
+    for (const process of [...greedy, small, sibling]) process.kill();
+    const owners = this.clients.map((name) => `User:${name}`);
+    for (let ms = 0; ms < RELEASE_MS && findAccount(this.world, owners) !== undefined; ms += 100)
+      await operator.pause(100);
+    const left = findAccount(this.world, owners);
+    if (left !== undefined) this.world.violations.report('memory-leak', `${left} has outlived its client`);
+  }
+
+  /** Starts a process that writes more than fits, and reads without taking any response. */
+  #flood(name: string, address: string): ClientProcess {
+    const process = this.process(name);
+    this.network.stopReading(process.clock);
+    const connection = process.options.transport!(address);
+    const open = <Request>(
+      method: CallDefinition<Request, unknown>,
+      ...requests: NoInfer<Request>[]
+    ): void => {
+      const stream = connection.stream(method);
+      for (const request of requests) stream.write(request);
+    };
+    const write = { write: { topic: BULK, records: [{ value: VALUE }] } };
+    open(recordService.ReadRecords, { topic: BULK, start: { earliest: {} }, follow: true });
+    open(logService.FetchStream, { add: [{ topic: BULK }], creditBytes: 2 ** 30 });
+    open(recordService.ProduceRecordStream, { start: { topics: [BULK] } }, write, write, write, write);
+    return process;
+  }
+
+  async #write({ options }: ClientProcess, address: string, topic: string, value: Uint8Array): Promise<void> {
+    const connection = options.transport!(address);
+    await connection
+      .unary(recordService.ProduceRecords, { topic, records: [{ value }] }, { timeoutMs: 1_000 })
+      .finally(() => connection.close());
+  }
+
+  /** Resolves when the first records have arrived. */
+  #read({ options }: ClientProcess, address: string, topic: string): Promise<void> {
+    const connection = options.transport!(address);
+    const stream = connection.stream(recordService.ReadRecords);
+    stream.write({ topic, start: { earliest: {} }, follow: true });
+    return new Promise<void>((resolve, reject) => {
+      stream.on('data', ({ records }) => records && resolve());
+      stream.on('error', reject);
+    }).finally(() => connection.close());
+  }
+
+  async #writeAndRead(process: ClientProcess, address: string): Promise<void> {
+    await this.#write(process, address, SMALL, new Uint8Array(3_000));
+    await this.#read(process, address, SMALL);
+  }
+
+  async #expectWithin(ms: number, process: ClientProcess, attempt: () => Promise<void>): Promise<void> {
+    const timer = process.clock.setTimer(ms, () =>
+      this.world.violations.report('starved-client', `${process.name} has made no progress for ${ms} ms`),
+    );
+    await this.until(process, attempt);
+    timer.cancel();
+  }
+}
