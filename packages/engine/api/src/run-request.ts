@@ -82,7 +82,9 @@ async function waitForPrice(
   );
 }
 
-/** Lets other work run between the decoding of a large request, its handler and the encoding of its response. */
+/**
+ * Lets other work run between the decoding of a large request, its handler and the encoding of its response.
+ */
 const respondInTurns: typeof respond = async (context, definition, request, call, onDenied) => {
   const work = longWork(context, call.caller);
   await work.pause();

@@ -67,7 +67,10 @@ describe('the turns of the event loop', () => {
     const calls = new PublicCalls(loop.clock, new ListeningClock(loop.clock), loop.scheduler, undefined);
     for (let count = 0; count < STREAM_COUNT; count++) {
       const stream = {
-        drain: () => Promise.resolve(loop.work(STREAM_MS)),
+        drain: () => {
+          loop.work(STREAM_MS);
+          return Promise.resolve();
+        },
         fail: () => calls.remove(stream),
       };
       calls.add(stream);

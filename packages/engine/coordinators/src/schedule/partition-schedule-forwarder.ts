@@ -213,7 +213,6 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     for (const batch of fetchedBatches(read)) {
       if (!batchIsControl(batch) || !isScheduledBatch(readBatchHeader(batch))) continue;
       while (this.#budget.pause !== undefined) await this.#budget.pause;
-      if (this.#sleeper.isClosed) return;
       const startedMs = this.#options.clock.monotonicMs();
       const found = readStagedRecords(batch, this.#options.codecs);
       this.#budget.spend(startedMs);

@@ -160,8 +160,9 @@ interface OwnedPartition {
 }
 
 /**
- * Moves partitions between members. Partitions with the same subscribers and racks are of one kind, and equally
- * good for every move. So a move looks at the kinds that a member has, not at its thousands of partitions.
+ * Moves partitions between members. Partitions with the same subscribers and racks are of one kind, and
+ * equally good for every move. So a move looks at the kinds that a member has, not at its thousands of
+ * partitions.
  */
 class PartitionMover {
   readonly #assignments: readonly MemberAssignment[];

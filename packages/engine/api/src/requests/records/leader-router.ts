@@ -25,8 +25,8 @@ const BUSY_WRITES = 8;
 const BUSY_INTERVAL_MS = 5;
 
 /**
- * A flush ends after this many records, and no batch has more. A record with an ID or a delay takes about 6 µs
- * to pack and append, so one call with 100,000 of them would otherwise block the event loop for 600 ms.
+ * A flush ends after this many records, and no batch has more. A record with an ID or a delay takes about 6
+ * µs to pack and append, so one call with 100,000 of them would otherwise block the event loop for 600 ms.
  */
 export const RECORDS_PER_TURN = 4_096;
 /** The fixed cost of a batch, in records. */
