@@ -57,7 +57,7 @@ describe('the validation of costly batches', () => {
         builder.append(NOW, null, null, [{ key: RECORD_ID_HEADER, value: Buffer.from(`${prefix}${count}`) }]);
       return builder.build().slice();
     };
-    const sent = [send('a', withIds('a')), send('b', withIds('b')), send('b', batch(['last']))];
+    const sent = [send('a', withIds('a')), send('b', withIds('b')), send('b', batch('last'))];
     expect(appended).deep.equal(['a']);
     const outcomes = await node.clock.settle(Promise.all(sent));
     expect(outcomes.map(({ receipt }) => receipt?.baseOffset)).deep.equal([0, 0, 4_096]);
