@@ -82,13 +82,17 @@ const STATE = '';
  * The price of a share partition in bytes of heap. Most of it is for the leader of the consumed partition,
  * which keeps the state in memory while the group uses it.
  */
-const SHARE_PARTITION_BYTES = 16 * 1024;
+const SHARE_PARTITION_BYTES = 64 * 1024;
+/** The state with the empty group ID belongs to the job IDs of a partition. */
+const JOB_ID_STATE_BYTES = 24 * 1024;
 const BATCH_BYTES = 96;
 /** The price of the object that enforces a group's limit on its rate or its active records. */
 const LIMITER_BYTES = 2_048;
 
 const stateBytes = ({ id, batches, changed }: KnownState): number =>
-  SHARE_PARTITION_BYTES + 2 * stringBytes(id.groupId) + BATCH_BYTES * (batches.length + changed.length);
+  (id.groupId === '' ? JOB_ID_STATE_BYTES : SHARE_PARTITION_BYTES) +
+  2 * stringBytes(id.groupId) +
+  BATCH_BYTES * (batches.length + changed.length);
 
 /** Kafka's key of a share partition. Its hash selects the partition of `__share_group_state`. */
 export const shareStateKey = ({ groupId, topicId, partition }: SharePartitionId): string =>
