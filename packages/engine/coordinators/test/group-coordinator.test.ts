@@ -587,16 +587,15 @@ describe('an overloaded or isolated group coordinator', () => {
   let node: GroupNode;
   afterEach(() => node.close());
 
-  it('limits waiting requests, their bytes and uncommitted bytes', async () => {
+  it('limits waiting requests and uncommitted bytes', async () => {
     node = await GroupNode.start(HELD);
     await node.close();
     node.decide({ isr: [1] });
-    node.limits = { ...node.limits, maxWaitingRequests: 5, maxWaitingBytes: 250, maxUncommittedBytes: 200 };
+    node.limits = { ...node.limits, maxWaitingRequests: 5, maxUncommittedBytes: 200 };
     await node.open();
     await node.clock.advance(10);
     node.decide({ isr: [1, 2] });
-    const joins = ['one', 'two', 'three'].map((name) => join(node, 'g', name));
-    expect(await joins[2]!.response).to.deep.include({ error: 'COORDINATOR_LOAD_IN_PROGRESS' });
+    for (const name of ['one', 'two']) join(node, 'g', name);
     const commits = [1, 2, 3, 4].map((offset) => seen(node.commit('h', offset)));
     await node.clock.advance(0);
     expect(commits.map(({ of }) => of)).to.deep.equal([

@@ -53,7 +53,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     this.options = options;
     this.sleeper = new Sleeper(options.clock);
     this.#shard = shard;
-    this.#parked = new PendingRequests(options.waiting);
+    this.#parked = new PendingRequests();
     this.#eventLoop = new CoordinatorEventLoop({
       ...options,
       shard,
@@ -109,12 +109,11 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   }
 
   /**
-   * Passes a request to the shard, unless the partition is unavailable or overloaded. `payloadBytes` is the
-   * memory that the request holds while it waits, not counting names.
+   * Passes a request to the shard, unless the partition is unavailable or overloaded.
    */
-  send(request: WithoutRequestId<T['request']>, payloadBytes = 0): PendingResponse<T['reply']['response']> {
-    const error = this.rejection() ?? this.overload(payloadBytes);
-    return error === undefined ? this.submit(request, payloadBytes) : immediateResponse(error);
+  send(request: WithoutRequestId<T['request']>): PendingResponse<T['reply']['response']> {
+    const error = this.rejection() ?? this.overload();
+    return error === undefined ? this.submit(request) : immediateResponse(error);
   }
 
   /** Why the partition currently cannot serve requests. Reads must check it, too. */
@@ -179,15 +178,11 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
    * Returns COORDINATOR_LOAD_IN_PROGRESS if there is no capacity for another request. The error names the
    * exceeded limit. A rejected request has no effect and can be retried.
    */
-  protected overload(payloadBytes: number): Failure | undefined {
-    const { maxWaitingRequests, maxWaitingBytes, maxUncommittedBytes } = this.options.limits;
+  protected overload(): Failure | undefined {
+    const { maxWaitingRequests, maxUncommittedBytes } = this.options.limits;
     const { waitingRequests, uncommittedBytes } = this;
     if (waitingRequests >= maxWaitingRequests) {
       return tooMuch(`${waitingRequests} requests are waiting for the coordinator`);
-    }
-    const waitingBytes = this.options.waiting.bytes;
-    if (waitingBytes > 0 && waitingBytes + payloadBytes > maxWaitingBytes) {
-      return tooMuch(`${waitingBytes} bytes of requests are waiting for the coordinator`);
     }
     if (uncommittedBytes < maxUncommittedBytes) return undefined;
     return tooMuch(`${uncommittedBytes} bytes are waiting to be committed in ${this.name}`);
@@ -199,11 +194,8 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   }
 
   /** Passes a request to the shard. Only the limit for stored state is checked. */
-  protected submit(
-    request: WithoutRequestId<T['request']>,
-    payloadBytes = 0,
-  ): PendingResponse<T['reply']['response']> {
-    const { requestId, response } = this.#parked.park(payloadBytes);
+  protected submit(request: WithoutRequestId<T['request']>): PendingResponse<T['reply']['response']> {
+    const { requestId, response } = this.#parked.park();
     const growth = this.growthOf?.(request);
     this.#eventLoop.input((time) => this.#shard.handle({ ...request, requestId }, time), undefined, growth);
     return { response, cancel: () => this.#parked.settle(requestId, ABANDONED) };

@@ -9,8 +9,6 @@ import type { HeldState, StateMemory } from '../state/state-memory.ts';
 export interface CoordinatorLimits {
   /** Maximum number of waiting requests per partition: parked requests and writes. */
   readonly maxWaitingRequests: number;
-  /** Maximum payload of the waiting requests, in bytes, over all partitions of this broker. */
-  readonly maxWaitingBytes: number;
   /** Maximum number of written but uncommitted bytes per partition. */
   readonly maxUncommittedBytes: number;
   /** Approximate size of one read when a partition is loaded, in bytes. */
@@ -51,11 +49,6 @@ export interface CoordinatedPartitionOptions extends CoordinatorOptions {
   /** Called when the state does not fit into memory. The partition must be ended, which drops the state. */
   readonly onNoRoom: (neededBytes: number) => void;
   /**
-   * Payload of the waiting requests in bytes, over all partitions of the coordinator. Each partition adds its
-   * own.
-   */
-  readonly waiting: { bytes: number };
-  /**
    * Limits the time for which all partitions of the coordinator handle deadlines and write in the background
    * in one turn.
    */
@@ -66,7 +59,6 @@ const MIB = 1024 * 1024;
 
 export const defaultCoordinatorLimits: CoordinatorLimits = {
   maxWaitingRequests: 10_000,
-  maxWaitingBytes: 32 * MIB,
   maxUncommittedBytes: 16 * MIB,
   loadChunkBytes: MIB / 4,
   appendLingerMs: 5,

@@ -57,7 +57,6 @@ export class Coordinator<
   readonly #config: CoordinatorConfig<P>;
   /** Map from partition index to the coordinator state of each partition that this broker currently leads. */
   readonly #led = new Map<number, Leadership<P>>();
-  readonly #waiting = { bytes: 0 };
   readonly #background: EventLoopBudget;
   #unfollow: (() => void) | undefined;
   #isClosed = false;
@@ -93,7 +92,6 @@ export class Coordinator<
       leading,
       held,
       onNoRoom,
-      waiting: this.#waiting,
       background: this.#background,
     });
     this.#led.set(partition.index, { leading, held, served });

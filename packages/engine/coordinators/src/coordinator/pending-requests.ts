@@ -13,23 +13,16 @@ export interface PendingResponse<R = Response> {
 }
 
 export class PendingRequests {
-  readonly #waiting = new Map<RequestId, { readonly resolve: (response: Response) => void; bytes: number }>();
-  readonly #total: { bytes: number };
+  readonly #waiting = new Map<RequestId, (response: Response) => void>();
   #nextId = 1;
-
-  /** The payload of the waiting requests is added to `total`. */
-  constructor(total: { bytes: number }) {
-    this.#total = total;
-  }
 
   get count(): number {
     return this.#waiting.size;
   }
 
-  park(bytes: number): { readonly requestId: RequestId; readonly response: Promise<Response> } {
+  park(): { readonly requestId: RequestId; readonly response: Promise<Response> } {
     const requestId = this.#nextId++ as RequestId;
-    const response = new Promise<Response>((resolve) => this.#waiting.set(requestId, { resolve, bytes }));
-    this.#total.bytes += bytes;
+    const response = new Promise<Response>((resolve) => this.#waiting.set(requestId, resolve));
     return { requestId, response };
   }
 
@@ -38,11 +31,9 @@ export class PendingRequests {
   }
 
   settle(requestId: RequestId, response: Response): void {
-    const waiting = this.#waiting.get(requestId);
-    if (waiting === undefined) return;
+    const resolve = this.#waiting.get(requestId);
     this.#waiting.delete(requestId);
-    this.#total.bytes -= waiting.bytes;
-    waiting.resolve(response);
+    resolve?.(response);
   }
 
   failAll(why: Failure): void {

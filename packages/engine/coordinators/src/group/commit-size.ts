@@ -2,7 +2,7 @@
 // had no effect.
 
 import { failure, type Failure } from '@tidemark/core';
-import type { CommitOffsetsRequest, GroupRequest } from '@tidemark/group';
+import type { CommitOffsetsRequest } from '@tidemark/group';
 import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
 import { OFFSET_RECORD_BYTES } from './offset-chunks.ts';
@@ -35,12 +35,4 @@ export function checkCommitSize(
   if (isWithinLimit || sizeBytes <= maxBatchBytes) return undefined;
   const message = `${uncommittedBytes} bytes are waiting to be committed, and these offsets need ${sizeBytes} more: try again later`;
   return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
-}
-
-/** Bytes that a waiting request keeps in memory, apart from its names. */
-export function payloadBytes(request: WithoutRequestId<GroupRequest>): number {
-  let bytes = 0;
-  if (request.type === 'join') for (const { metadata } of request.protocols) bytes += metadata.length;
-  else if (request.type === 'sync') for (const each of request.assignments.values()) bytes += each.length;
-  return bytes;
 }

@@ -28,7 +28,7 @@ import type { TransactionMarker } from '@tidemark/replica';
 import { CoordinatedPartition, type WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
 import { immediateResponse, type PendingResponse } from '../coordinator/pending-requests.ts';
-import { checkCommitSize, payloadBytes } from './commit-size.ts';
+import { checkCommitSize } from './commit-size.ts';
 import { DeletedTopics } from './deleted-topics.ts';
 import { topicsOfImage } from './image-topics.ts';
 import { MarkerEpochs } from './marker-epochs.ts';
@@ -83,10 +83,9 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
   }
 
   override send(request: WithoutRequestId<GroupRequest>): PendingResponse<GroupResponse> {
-    const bytes = payloadBytes(request);
     const error =
       this.#rejectionReason(request.groupId) ??
-      this.#overload(request, bytes) ??
+      this.#overload(request) ??
       this.#checkTransaction(request) ??
       this.#checkRoom(request);
     if (error !== undefined) return immediateResponse(error);
@@ -119,9 +118,9 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
       case 'endTransaction':
       case 'endWait':
       case 'changeShares':
-        return this.submit(request, bytes);
+        return this.submit(request);
       case 'consumerHeartbeat':
-        return this.submit(this.#canHold ? request : { ...request, maxWaitMs: 0 }, bytes);
+        return this.submit(this.#canHold ? request : { ...request, maxWaitMs: 0 });
     }
   }
 
@@ -288,11 +287,11 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     return this.waitingRequests < this.options.limits.maxWaitingRequests / 2;
   }
 
-  #overload(request: WithoutRequestId<GroupRequest>, bytes: number): Failure | undefined {
+  #overload(request: WithoutRequestId<GroupRequest>): Failure | undefined {
     // Heartbeats write little or nothing. Rejecting them would make all groups rebalance.
     if (request.type === 'heartbeat' || request.type === 'endWait') return undefined;
     if (request.type === 'consumerHeartbeat' && request.memberEpoch !== 0) return undefined;
-    const error = this.overload(bytes);
+    const error = this.overload();
     if (error !== undefined || request.type !== 'commitOffsets') return error;
     return checkCommitSize(request, this.uncommittedBytes, this.options);
   }

@@ -228,17 +228,15 @@ const responses: {
       owner: owners?.[at],
       dueMs: isDelay ? Math.max(0, dueMs + differenceMs) : dueMs,
     }));
-    const payloadBytes = records.reduce((sum, { payload }) => sum + payload.length, 0);
-    return send<'accept'>(served, { type: 'accept', destination, records, forwarded }, payloadBytes);
+    return send<'accept'>(served, { type: 'accept', destination, records, forwarded });
   },
   forward: async (served, { origin, records, maxWaiting, ...request }) => {
     const destination = { ...request.destination, origin };
     const producerId = served.shard?.producerIdOf(destination) ?? (await served.newProducerId());
     if (isFailure(producerId)) return producerId;
-    const payloadBytes = records.reduce((sum, { payload }) => sum + payload.length, 0);
     return (
       served.rejection() ??
-      send<'forward'>(served, { type: 'forward', destination, records, producerId, maxWaiting }, payloadBytes)
+      send<'forward'>(served, { type: 'forward', destination, records, producerId, maxWaiting })
     );
   },
   list: (served, { destination, fromOffset, maxCount }) => {
@@ -278,7 +276,7 @@ const responses: {
     if (isFailure(payload)) return payload;
     const expired = waiting && checkExpiration(decodePayload(payload).headers, request.dueMs);
     if (expired !== undefined) return expired;
-    return send<'reschedule'>(served, { type: 'reschedule', ...request, payload }, payload.length);
+    return send<'reschedule'>(served, { type: 'reschedule', ...request, payload });
   },
   release: async (served, { token, rejection, ...request }) => {
     const waiting = served.shard?.find(request.destination, request.offset);
@@ -293,7 +291,7 @@ const responses: {
       ...content,
       headers: [...content.headers, ...jobOptionHeaders({ rejection })],
     });
-    return send<'reschedule'>(served, { type: 'reschedule', ...request, dueMs: 0, payload }, payload.length);
+    return send<'reschedule'>(served, { type: 'reschedule', ...request, dueMs: 0, payload });
   },
   listRecurring: async (served, { destination, name }) => {
     const all = served.shard?.listRecurring(destination) ?? [];
@@ -313,7 +311,7 @@ const responses: {
     // If the stored payload cannot be read, it counts as different and is replaced.
     const isSame = stored instanceof Uint8Array && stored.every((byte, at) => byte === payload[at]);
     const samePayloadAt = isSame ? known?.storedAt : undefined;
-    return send<'repeat'>(served, { type: 'repeat', ...request, samePayloadAt }, payload.length);
+    return send<'repeat'>(served, { type: 'repeat', ...request, samePayloadAt });
   },
   cancelRecurring: (served, request) =>
     send<'cancelRecurring'>(served, { type: 'cancelRecurring', ...request }),
@@ -367,10 +365,9 @@ async function committedPosition(
 async function send<T extends Request['type']>(
   served: CoordinatedSchedules,
   request: WithoutRequestId<Extract<Request, { readonly type: T }>>,
-  payloadBytes = 0,
 ): Promise<ResponseTo<T>> {
   const requested = request as unknown as WithoutRequestId<Request>;
-  return (await served.send(requested, payloadBytes).response) as ResponseTo<T>;
+  return (await served.send(requested).response) as ResponseTo<T>;
 }
 
 const withOffset = ({

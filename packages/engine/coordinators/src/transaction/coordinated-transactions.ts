@@ -42,9 +42,6 @@ type Response = TransactionReply['response'];
 
 const CONCURRENT = failure('CONCURRENT_TRANSACTIONS', 'the transaction is being ended');
 
-/** Memory of a partition in a waiting request, without its name. */
-const PARTITION_BYTES = 64;
-
 /**
  * How long InitProducerId waits for the markers of the previous transaction before its client has to retry.
  */
@@ -99,7 +96,7 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
   }
 
   #sendNow(request: WithoutRequestId<TransactionRequest>): PendingResponse<Response> {
-    const pending = super.send(request, payloadBytes(request));
+    const pending = super.send(request);
     const response = pending.response.then((response) =>
       response === NEEDS_PRODUCER_ID ? this.#sendWithProducerId(request) : response,
     );
@@ -199,8 +196,4 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
       async () => this.rejection() === undefined && (await this.submit(request).response).ok,
     );
   }
-}
-
-function payloadBytes(request: WithoutRequestId<TransactionRequest>): number {
-  return 'partitions' in request ? request.partitions.length * PARTITION_BYTES : 0;
 }

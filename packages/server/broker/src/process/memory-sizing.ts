@@ -3,7 +3,6 @@
 
 import type { Logger } from 'pino';
 import type { BrokerConfig } from '@tidemark/config';
-import { defaultCoordinatorLimits } from '@tidemark/coordinators';
 import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
 import { defaultPeerRequestLimits } from '@tidemark/quorum';
 import { MAX_METRICS_PAGES } from '../listeners/http-listener.ts';
@@ -51,7 +50,6 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
           'remote.log.cache.bytes': config.get('remote.log.cache.bytes'),
           '3 x remote.log.object.bytes': 3 * config.get('remote.log.object.bytes'),
         }),
-    'requests to group coordinators': defaultCoordinatorLimits.maxWaitingBytes,
     'requests between nodes': maxCallBytes + maxServedBytes,
     'pages of metrics': MAX_METRICS_PAGES * METRICS_PAGE_BYTES,
     'the process': PROCESS_BYTES,
