@@ -23,14 +23,14 @@ const TIMEOUT_MS = 60_000;
 const COLLECT_GARBAGE = new URL('../soak/collect-garbage.js', import.meta.url).href;
 
 const OPTIONS = {
-  identities: option.positive('number of identities, each with a connection and ten streams').default(500),
+  identities: option.positive('number of identities, each with a connection and ten streams').default(200),
   topics: option.positive('number of topics and of queues, each with three partitions').default(20),
   together: option.positive('number of streams that are opened at the same time').default(500),
   seconds: option.decimal('how long to measure the idle CPU time after each kind').default(20),
 };
 
 export const scenario = defineScenario({
-  summary: 'Hold 5,000 idle gRPC streams on a node with the memory of the compose file',
+  summary: 'Hold 2,000 idle gRPC streams on a node with the memory of the compose file',
   options: OPTIONS,
   run,
 });

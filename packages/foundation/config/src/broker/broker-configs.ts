@@ -394,7 +394,7 @@ const networkSpecs = {
     min: 1024,
     unit: 'bytes',
     own: true,
-    doc: 'The maximum total size of produce requests in progress, for all connections. Further requests wait, up to the same total size, and are then rejected. Requests that are still being received have a separate limit of the same size. When that is exceeded, the call that uses the most memory ends with RESOURCE_EXHAUSTED. The default is lower if the node has little memory.',
+    doc: 'The maximum total size of the messages from other nodes that are still being received. When it is exceeded, the connection that uses the most is closed. For clients, see client.buffer.max.bytes. The default is lower if the node has little memory.',
   }),
   'fetch.max.bytes': int(55 * MIB, {
     min: 1024,
