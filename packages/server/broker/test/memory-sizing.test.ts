@@ -59,7 +59,7 @@ describe('defaults that follow the memory', () => {
 
   it('give clients a third of the old generation, and more on a small node', () => {
     expect(fitted(2400).get('client.heap.max.bytes')).to.equal(384 * MIB);
-    expect(composeFile('docker-compose.yml').config.get('client.heap.max.bytes')).to.equal(192 * MIB);
+    expect(composeFile('docker-compose.yml').config.get('client.heap.max.bytes')).to.equal(208 * MIB);
   });
 
   it('give stored state three eighths of the old generation, including job IDs and producers', () => {

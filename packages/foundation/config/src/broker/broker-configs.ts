@@ -382,7 +382,7 @@ const networkSpecs = {
     min: MIB,
     unit: 'bytes',
     own: true,
-    doc: "The heap for the connections, calls and streams of all clients. When it is used up, calls wait, and after a second the node ends the largest call of the client that uses the most (docs/operations/memory.md). The default is at most a third of the heap's old generation, or up to 192 MiB on a small node.",
+    doc: "The heap for the connections, calls and streams of all clients. When it is used up, calls wait, and after a second the node ends the largest call of the client that uses the most (docs/operations/memory.md). The default is at most a third of the heap's old generation, or up to 208 MiB on a small node.",
   }),
   'client.buffer.max.bytes': long(512 * MIB, {
     min: MIB,

@@ -11,10 +11,13 @@ const MIB = 1024 * 1024;
 const MARGIN_BYTES = 64 * MIB;
 /** The number of steps from the usual default down to `smallMib`, and from there to `minMib`. */
 const STEPS = 32;
-/** The heap of a node without clients and state. */
-const RUNTIME_BYTES = 48 * MIB;
-/** The heap for 1,500 streams of mixed kinds, each with its own connection. */
-const MIN_CLIENT_BYTES = 192 * MIB;
+/** The least that the limits for clients and for stored state leave for everything else. */
+const RUNTIME_BYTES = 32 * MIB;
+/**
+ * The heap for 1,500 streams of mixed kinds, each with its own connection, and the room that is kept for
+ * light clients.
+ */
+const MIN_CLIENT_BYTES = 208 * MIB;
 const SOURCE = { kind: 'default', where: 'memory limit' } as const;
 
 interface BufferSize {
