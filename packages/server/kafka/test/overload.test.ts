@@ -31,7 +31,7 @@ describe('a Kafka client of an overloaded node', () => {
       const beat = member.send(apis.heartbeat, 4, { groupId: 'g', memberId: 'm', generationId: 1 });
       await until(() => scheduler.waitingCount === 2);
       nowMs += 1_500;
-      let responses: { readonly throttleTimeMs?: number }[] | undefined;
+      let responses: { readonly throttleTimeMs?: number | undefined }[] | undefined;
       void Promise.all([...read, beat]).then((all) => (responses = all));
       await until(() => {
         for (const step of turn.splice(0)) step();

@@ -134,16 +134,13 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   const readiness = startingReadiness(health);
   let page: MetricsPage | undefined;
   const requests = new RequestMetrics();
-  const scheduler = new WorkScheduler(clock, setImmediate);
+  const shared = { config, clock, log, scheduler: new WorkScheduler(clock, setImmediate) };
   warnIfMemoryLow(config, log);
   const verifyToken = await openTokenVerifier(config, clock, log);
   const objectStore = await brokerObjectStore(config, options.environment);
   const listeners = await Listeners.bind({
-    config,
-    clock,
-    scheduler,
+    ...shared,
     memory: clientMemory(config, clock),
-    log,
     metrics: requests.security,
     http: httpOptions(readiness, log, () => page),
   });
@@ -156,13 +153,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const [storage, replication] = [new StorageMetrics(), new ReplicationMetrics()];
     const tracing = new Tracing(() => options.tracer ?? registeredTracer(), clock);
     const folder = resolve(config.get('log.dirs')[0]!);
-    const peerCalls: PeerCalls = new PeerCalls({
-      config,
-      clock,
-      scheduler,
-      listeners,
-      metadata: () => node.metadata,
-    });
+    const peerCalls: PeerCalls = new PeerCalls({ ...shared, listeners, metadata: () => node.metadata });
     let network: TcpNetwork | undefined;
     const peerContext = { config, clock, log, listeners, metrics: requests.security, calls: peerCalls };
     const node = await openNode(
@@ -187,12 +178,9 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       nodeSettings(config),
     );
     const process = {
-      config,
-      clock,
-      scheduler,
+      ...shared,
       memory: listeners.received.CLIENT.node,
       tracing,
-      log,
       metrics: requests,
       peerCalls,
       onFatal: (cause: unknown) => failure.raise(cause, 'the process exits because of a bug'),

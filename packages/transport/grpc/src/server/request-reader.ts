@@ -121,8 +121,10 @@ class RequestReader implements RequestSource {
   #payment: 'none' | 'waiting' | 'paid' = 'none';
   /** The account for those objects. A small request needs none. */
   #decoded: MemoryAccount | undefined;
-  /** Whether the next request waits in the scheduler, or is being started by it. */
-  #turn: 'none' | 'waiting' | 'granted' = 'none';
+  /** True while the next request waits in the scheduler. */
+  #isQueued = false;
+  /** True while the scheduler lets this call start the request that has waited. */
+  #hasTurn = false;
   /** No message of the stream has been passed on yet. */
   #isFirst = true;
   /** The handler has received the whole request, so it may have stored something. */
@@ -301,12 +303,12 @@ class RequestReader implements RequestSource {
 
   /** Returns true if the next request may start now. Otherwise it starts in a later turn, or is refused. */
   #mayStart(sizeBytes: number): boolean {
-    if (this.#turn === 'waiting' || this.#isDone) return false;
+    if (this.#isQueued || this.#isDone) return false;
     const { turns, isSingle } = this.#options;
     const priority = turns.priority(sizeBytes, this.#isFirst && !isSingle);
-    const mayStart = this.#turn === 'granted' || turns.mayStart(priority);
-    this.#turn = mayStart ? 'none' : 'waiting';
-    if (mayStart) return true;
+    this.#isQueued = !this.#hasTurn && !turns.mayStart(priority);
+    this.#hasTurn = false;
+    if (!this.#isQueued) return true;
     // The messages of a stream are not refused. Its client waits in HTTP/2's flow control instead.
     if (!isSingle) turns.wait(priority, this.#onTurn);
     else
@@ -317,9 +319,10 @@ class RequestReader implements RequestSource {
   }
 
   readonly #onTurn = (): void => {
-    this.#turn = 'granted';
+    this.#isQueued = false;
+    this.#hasTurn = true;
     this.#deliver();
-    if (this.#turn === 'granted') this.#turn = 'none';
+    this.#hasTurn = false;
   };
 
   #passOn({ bytes, occupiedBytes }: AssembledMessage): void {
