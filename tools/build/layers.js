@@ -269,6 +269,7 @@ export const layers = {
     imports: [
       'core',
       'config',
+      'async',
       'record',
       'raft',
       'messages',

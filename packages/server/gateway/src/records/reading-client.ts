@@ -184,7 +184,10 @@ export class ReadingClient {
     this.signal.throwIfAborted();
     this.#authorize(topics);
     const missing = topics.find((topic) => this.topicId(topic) === undefined);
-    if (missing === undefined) return this.#chargeMetadata(topics);
+    if (missing === undefined) {
+      this.#chargeMetadata(topics);
+      return;
+    }
     throw isFailure(barrier)
       ? new TidemarkError(
           'REQUEST_TIMED_OUT',
