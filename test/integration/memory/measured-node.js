@@ -1,0 +1,95 @@
+// A broker in a process of its own, which reports its heap and its charges to the test. It runs the built
+// packages, because the heap of code that was transformed for tests differs.
+
+import { subscribe } from 'node:diagnostics_channel';
+import { setTimeout as delay } from 'node:timers/promises';
+import { requests } from '@tidemark/api';
+import { createLogger, RequestServer, startBroker } from '@tidemark/broker';
+import { brokerConfigs, resolveConfig } from '@tidemark/config';
+import * as gateway from '@tidemark/gateway';
+
+const definitions = [...Object.values(requests), ...Object.values(gateway.requests)];
+const costs = new Map(definitions.map((definition) => [definition, definition.cost]));
+/** While it is set, the results of handlers wait for it, as if the handlers were slow. */
+let gate;
+let startedCount = 0;
+
+for (const definition of definitions) {
+  const { handle } = definition;
+  definition.handle = async (...parameters) => {
+    const closed = gate;
+    startedCount += 1;
+    try {
+      return await handle(...parameters);
+    } finally {
+      await closed?.promise;
+    }
+  };
+}
+
+let clientCount = 0;
+subscribe('net.server.socket', ({ socket }) => {
+  if (socket.localPort === broker.ports.get('PEER')) return;
+  clientCount += 1;
+  socket.once('close', () => (clientCount -= 1));
+});
+
+let context;
+const { serve } = RequestServer.prototype; // oxlint-disable-line typescript/unbound-method -- called with its object
+RequestServer.prototype.serve = function (...parameters) {
+  context = this.context;
+  serve.apply(this, parameters);
+};
+
+/**
+ * Collects garbage when the node has finished its work. With `isClosed`, it first waits until no client is
+ * connected.
+ */
+async function measure({ isClosed, isThorough }) {
+  const { heap } = context.memory.total;
+  if (isClosed) while (clientCount > 0) await delay(1);
+  const untilMs = performance.now() + 3000;
+  for (let calmCount = 0, last; calmCount < 2;) {
+    const before = performance.eventLoopUtilization();
+    await delay(4);
+    // A handler that divides its work over turns changes no charge meanwhile.
+    const isIdle = performance.eventLoopUtilization(before).utilization < 0.5 || performance.now() > untilMs;
+    const state = `${heap.usedBytes} ${startedCount}`;
+    calmCount = isIdle && state === last ? calmCount + 1 : 0;
+    last = state;
+  }
+  globalThis.gc();
+  // Node frees the objects of closed streams only in the turns after a collection.
+  if (isThorough) {
+    await delay(20);
+    globalThis.gc();
+  }
+  return { heapBytes: process.memoryUsage().heapUsed, chargedBytes: heap.usedBytes, startedCount };
+}
+
+const commands = {
+  measure,
+  closeGate() {
+    gate = {};
+    gate.promise = new Promise((resolve) => (gate.open = resolve));
+  },
+  openGate() {
+    gate?.open();
+    gate = undefined;
+  },
+  /** Plants a missing charge in the request with this name, and removes any other. */
+  makeFree(name) {
+    for (const [definition, cost] of costs) definition.cost = definition.name === name ? () => 0 : cost;
+  },
+};
+
+const { config } = resolveConfig(brokerConfigs, { options: JSON.parse(process.argv[2]) });
+const broker = await startBroker({ config, log: createLogger('fatal', {}) });
+void broker.failed.then((cause) => {
+  throw cause;
+});
+process.on('message', ([id, name, argument]) => {
+  void Promise.resolve(commands[name](argument)).then((result) => process.send([id, result]));
+});
+process.on('disconnect', () => process.exit());
+process.send(Object.fromEntries(broker.ports));
