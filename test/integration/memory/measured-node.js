@@ -2,6 +2,7 @@
 // packages, because the heap of code that was transformed for tests differs.
 
 import { subscribe } from 'node:diagnostics_channel';
+import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { requests } from '@tidemark/api';
 import { createLogger, RequestServer, startBroker } from '@tidemark/broker';
