@@ -18,7 +18,7 @@ import { NodeClock } from '../../../packages/server/broker/src/process/node-cloc
 import { testConfig } from '../../../packages/server/broker/test/harness.ts';
 import type { TcpNetwork } from '../../../packages/transport/net/src/peer/tcp-network.ts';
 import { sendUntilHeard, until } from '../../../packages/transport/net/test/peer-scenario.ts';
-import { TestMemory } from '../../../packages/transport/net/test/test-memory.ts';
+import { TestMemory } from '../../../packages/transport/grpc/test/test-memory.ts';
 import { Authority, type Identity } from '../certificates.ts';
 
 interface Node {

@@ -11,6 +11,7 @@ export type { RecentLoad } from './load-history.ts';
 export * from './mutex.ts';
 export * from './node-memory.ts';
 export * from './periodic-task.ts';
+export * from './request-memory.ts';
 export * from './retry.ts';
 export * from './semaphore.ts';
 export * from './sleeper.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { deferred } from '@tidemark/async';
 import { Channel, defaultGrpcLimits, GrpcListener, healthService } from '@tidemark/grpc';
-import { TestMemory } from '../../../transport/net/test/test-memory.ts';
+import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { withAuthInterceptor } from '../src/security/auth-interceptor.ts';
 
 describe('calls that wait for their authentication', () => {

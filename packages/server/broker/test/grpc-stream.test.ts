@@ -5,7 +5,7 @@ import { NodeMemory } from '@tidemark/async';
 import { BufferPool } from '@tidemark/core';
 import { Channel, defaultGrpcLimits, GrpcListener, logService, serverLogService } from '@tidemark/grpc';
 import type { ProduceStreamRequestOutput } from '@tidemark/messages';
-import { TestMemory } from '../../../transport/net/test/test-memory.ts';
+import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { GrpcStream, type StreamCall } from '../src/grpc/grpc-stream.ts';
 
 /** A call that completes a write only when the test says so. */

@@ -3,7 +3,7 @@
 
 import { expect } from 'chai';
 import { ThreeNodes } from '../../../transport/net/test/peer-scenario.ts';
-import { TestMemory } from '../../../transport/net/test/test-memory.ts';
+import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { createListenerMemoryPools } from '../src/listeners/listeners.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from '../src/network/peer-limits.ts';
 import { testConfig } from './harness.ts';

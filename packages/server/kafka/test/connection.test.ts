@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
-import { TestMemory } from '../../../transport/net/test/test-memory.ts';
+import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';

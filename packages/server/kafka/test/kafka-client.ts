@@ -5,7 +5,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { ANONYMOUS_CALLER, type BrokerContext, type Caller } from '@tidemark/api';
 import { RequestServer } from '@tidemark/broker';
 import { WireReader } from '@tidemark/codec';
-import { TestMemory } from '../../../transport/net/test/test-memory.ts';
+import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { TestBroker } from '../../broker/test/harness.ts';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';

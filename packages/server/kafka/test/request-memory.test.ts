@@ -3,11 +3,11 @@
 import { mock } from 'node:test';
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { SMALL_MESSAGE } from '@tidemark/async';
 import { WireReader } from '@tidemark/codec';
 import { BufferPool } from '@tidemark/core';
-import { SMALL_MESSAGE } from '@tidemark/net';
 import { until } from '../../../../test/eventually.ts';
-import { TestMemory } from '../../../transport/net/test/test-memory.ts';
+import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import { apiVersions, describeGroups, produce, syncGroup } from '../src/generated/apis.ts';
 import { handlers } from '../src/requests/index.ts';

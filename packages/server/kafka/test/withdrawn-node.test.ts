@@ -5,7 +5,7 @@ import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { NodeMemory } from '@tidemark/async';
 import { WireReader } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { TestMemory } from '../../../transport/net/test/test-memory.ts';
+import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { apiVersions } from '../src/requests/api-versions.ts';
 import { findCoordinator } from '../src/requests/groups/find-coordinator.ts';
 import { heartbeat } from '../src/requests/groups/heartbeat.ts';

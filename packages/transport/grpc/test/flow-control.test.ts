@@ -10,7 +10,7 @@ import {
   type RequestSource,
 } from '@tidemark/grpc';
 import { MIN_WINDOW_BYTES } from '@tidemark/net';
-import { TestMemory } from '../../net/test/test-memory.ts';
+import { TestMemory } from './test-memory.ts';
 
 const MESSAGE = Buffer.alloc(10_000);
 MESSAGE.writeUInt32BE(MESSAGE.length - 5, 1);

@@ -13,7 +13,7 @@ import {
   reflectionHandlers,
   type GrpcLimits,
 } from '@tidemark/grpc';
-import { TestMemory } from '../../net/test/test-memory.ts';
+import { TestMemory } from './test-memory.ts';
 
 /**
  * Counts the output of all decompression streams in this process, and reports when the last one has ended.

@@ -5,11 +5,11 @@ import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } f
 import { gzipSync } from 'node:zlib';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { expect } from 'chai';
+import { SMALL_MESSAGE } from '@tidemark/async';
 import { BufferPool } from '@tidemark/core';
 import { defaultGrpcLimits, directCallOf, GrpcListener, resetCall } from '@tidemark/grpc';
-import { SMALL_MESSAGE } from '@tidemark/net';
 import { until } from '../../../../test/eventually.ts';
-import { TestMemory } from '../../net/test/test-memory.ts';
+import { TestMemory } from './test-memory.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 

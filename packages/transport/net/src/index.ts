@@ -11,10 +11,9 @@ export {
   type DynamicConnectionLimits,
 } from './connection-acceptor.ts';
 export { FrameAssembler, LENGTH_PREFIX_BYTES, LengthPrefix } from './frame-assembler.ts';
-export * from './listener-memory.ts';
 export { identifyPeer } from './peer/identify-peer.ts';
 export { TcpNetwork, type PeerQueueStats, type TcpNetworkOptions } from './peer/tcp-network.ts';
-export { MIN_WINDOW_BYTES, type ReceiveWindow, type ReceiveWindows } from './receive-windows.ts';
+export { MIN_WINDOW_BYTES, type ReceiveWindow, ReceiveWindows } from './receive-windows.ts';
 export { ReceiveMemory, type ReceiveAllocation } from './receive-memory.ts';
 export { entryLimits, REQUEST_HEAP_BYTES, type EntryLimits } from './request-entries.ts';
 export { secureConnection, type TlsConnectionOptions } from './security/tls-connection.ts';

@@ -18,14 +18,19 @@ import {
   listenerConfig,
 } from '@tidemark/config';
 import { BufferPool, type Clock } from '@tidemark/core';
-import { defaultGrpcLimits, GrpcListener, type GrpcLimits, type ServiceRegistration } from '@tidemark/grpc';
+import {
+  defaultGrpcLimits,
+  GrpcListener,
+  ListenerMemory,
+  type GrpcLimits,
+  type ServiceRegistration,
+} from '@tidemark/grpc';
 import { FetchSessionCache, KafkaListener, type KafkaService } from '@tidemark/kafka';
 import {
   type ConnectionAcceptorOptions,
   type ConnectionLimits,
   type ConnectionThrottle,
   normalizeIpAddress,
-  ListenerMemory,
   ReceiveMemory,
   type ListenerTls,
   type PeerConnection,

@@ -15,9 +15,14 @@ import {
   type OnDenied,
 } from '@tidemark/api';
 import {
+  CHUNK_HEAP_BYTES,
   MAX_QUEUE_MS,
   MAX_URGENT_BYTES,
   MemoryMeter,
+  openRequestAccount,
+  RESERVED_PARTS,
+  reservedForRequests,
+  SMALL_MESSAGE,
   type MemoryAccount,
   type Priority,
 } from '@tidemark/async';
@@ -29,6 +34,7 @@ import {
   TidemarkError,
   unpoolBytes,
   writeInt32,
+  type BufferPool,
 } from '@tidemark/core';
 import {
   errorDetail,
@@ -36,16 +42,7 @@ import {
   errorDetailFromThrown,
   type ResponseError as ErrorDetail,
 } from '@tidemark/messages';
-import {
-  CHUNK_HEAP_BYTES,
-  entryLimits,
-  LENGTH_PREFIX_BYTES,
-  openRequestAccount,
-  RESERVED_PARTS,
-  reservedForRequests,
-  SMALL_MESSAGE,
-  type ListenerMemory,
-} from '@tidemark/net';
+import { entryLimits, LENGTH_PREFIX_BYTES } from '@tidemark/net';
 import { apiVersions } from '../requests/api-versions.ts';
 import { fetch } from '../requests/fetch.ts';
 import { metadata } from '../requests/metadata.ts';
@@ -97,7 +94,7 @@ export interface ConnectionOptions {
   /** See `entryLimits`. */
   readonly heapBytes: number;
   /** Shared by all connections. */
-  readonly received: Pick<ListenerMemory, 'buffers'>;
+  readonly received: { readonly buffers: BufferPool };
   /** Shared by all connections. */
   readonly fetchSessions: FetchSessionCache;
   /** Shared by all connections. */

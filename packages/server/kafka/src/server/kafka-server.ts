@@ -2,8 +2,8 @@
 // the simulator its own streams.
 
 import type { BrokerContext, OnDenied } from '@tidemark/api';
-import type { Timer } from '@tidemark/core';
-import { type PeerConnection, normalizeIpAddress, type ListenerMemory } from '@tidemark/net';
+import type { BufferPool, Timer } from '@tidemark/core';
+import { type PeerConnection, normalizeIpAddress } from '@tidemark/net';
 import { handlers } from '../requests/index.ts';
 import type { ByteStream } from './byte-stream.ts';
 import { Connection } from './connection.ts';
@@ -25,8 +25,8 @@ export interface RequestLimits {
 
 export interface KafkaServerOptions {
   readonly limits: RequestLimits;
-  /** Shared with other listeners. Its accounts must be those of the context. */
-  readonly received: Pick<ListenerMemory, 'buffers'>;
+  /** Shared with other listeners. */
+  readonly received: { readonly buffers: BufferPool };
   /** Shared with other listeners, because their clients read the same partitions. */
   readonly fetchSessions: FetchSessionCache;
 }

@@ -13,7 +13,7 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { WorkScheduler } from '@tidemark/async';
-import type { ListenerMemory, PeerConnection, ReceiveWindow } from '@tidemark/net';
+import type { PeerConnection, ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { baseCallOf, peerName } from '../grpc-internals/server-call.ts';
 import { onServerSession, takeOverStreams } from '../grpc-internals/server-sessions.ts';
@@ -22,6 +22,7 @@ import { ConnectionMemory, type CallMemory } from './connection-memory.ts';
 import type { PricedMethod } from './decode-limits.ts';
 import { HeldConnections } from './held-connections.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
+import type { ListenerMemory } from './listener-memory.ts';
 import { poolResponses } from './pooled-responses.ts';
 import { requestReaders } from './request-reader.ts';
 import { openSessionWindow } from './session-window.ts';

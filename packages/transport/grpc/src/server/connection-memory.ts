@@ -7,9 +7,9 @@ import {
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2';
-import type { MemoryAccount, NodeMemory } from '@tidemark/async';
+import { RESERVED_PARTS, SMALL_MESSAGE, type MemoryAccount, type NodeMemory } from '@tidemark/async';
 import type { TidemarkError } from '@tidemark/core';
-import { normalizeIpAddress, RESERVED_PARTS, SMALL_MESSAGE, type PeerConnection } from '@tidemark/net';
+import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
 import { abortSession } from './abort-session.ts';
 import { errorStatus, trailersOnly } from './grpc-status.ts';
 

@@ -11,10 +11,10 @@ import {
   type ConnectionLimits,
   type ListenerTls,
   type PeerConnection,
-  ListenerMemory,
 } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { CallServer, type CallLimits, type ServiceRegistration } from './call-server.ts';
+import { ListenerMemory } from './listener-memory.ts';
 
 export type GrpcLimits = ConnectionLimits & CallLimits;
 

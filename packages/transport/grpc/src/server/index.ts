@@ -6,6 +6,7 @@ export * from './fetch-codec.ts';
 export * from './forward-codec.ts';
 export * from './grpc-listener.ts';
 export * from './health.ts';
+export * from './listener-memory.ts';
 export * from './log-service.ts';
 export {
   decodeProduceStreamRequest,

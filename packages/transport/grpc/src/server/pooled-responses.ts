@@ -2,9 +2,8 @@
 // only after its write has completed on an open stream. Otherwise the socket may still refer to it, so it is
 // left to the garbage collector. A frame is charged to its call until then.
 
-import { MemoryMeter } from '@tidemark/async';
+import { CHUNK_HEAP_BYTES, MemoryMeter, SMALL_MESSAGE } from '@tidemark/async';
 import { occupiedBytesOf, releaseBytes, unpoolBytes, type BufferPool } from '@tidemark/core';
-import { CHUNK_HEAP_BYTES, SMALL_MESSAGE } from '@tidemark/net';
 import type { BaseCall } from '../grpc-internals/server-call.ts';
 import { frameOf } from '../message-frame.ts';
 import type { CallMemory } from './connection-memory.ts';

@@ -5,7 +5,14 @@
 // it is returned only if that is safe and can help.
 
 import { status } from '@grpc/grpc-js';
-import { MemoryMeter, type MemoryAccount } from '@tidemark/async';
+import {
+  CHUNK_HEAP_BYTES,
+  MemoryMeter,
+  openRequestAccount,
+  reservedForRequests,
+  SMALL_MESSAGE,
+  type MemoryAccount,
+} from '@tidemark/async';
 import {
   BufferPool,
   MessageProgress,
@@ -14,14 +21,7 @@ import {
   TidemarkError,
   unpoolBytes,
 } from '@tidemark/core';
-import {
-  CHUNK_HEAP_BYTES,
-  openRequestAccount,
-  reservedForRequests,
-  SMALL_MESSAGE,
-  type ListenerMemory,
-  type ReceiveWindow,
-} from '@tidemark/net';
+import type { ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import type { BaseCall, CallStatus, RequestSource } from '../grpc-internals/server-call.ts';
 import { abortSession } from './abort-session.ts';
@@ -30,6 +30,7 @@ import type { CallMemory } from './connection-memory.ts';
 import type { PricedMethod } from './decode-limits.ts';
 import { errorStatus } from './grpc-status.ts';
 import { inflateMessage } from './inflate-message.ts';
+import type { ListenerMemory } from './listener-memory.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
 import { EncodedRequest } from './single-request.ts';
 import { UnreadData } from './unread-data.ts';

@@ -2,7 +2,8 @@
 // such stream, and neither reports that nor counts it as memory of the session.
 
 import type { Readable } from 'node:stream';
-import { CHUNK_HEAP_BYTES, type ReceiveWindow, type ReceiveWindows } from '@tidemark/net';
+import { CHUNK_HEAP_BYTES } from '@tidemark/async';
+import type { ReceiveWindow, ReceiveWindows } from '@tidemark/net';
 
 /**
  * Returns whether a chunk can be buffered without copying it. A chunk is a view that keeps the socket's whole

@@ -2,7 +2,7 @@
 
 import { NodeMemory } from '@tidemark/async';
 import type { BufferPool, Clock } from '@tidemark/core';
-import { ListenerMemory } from '@tidemark/net';
+import { ListenerMemory } from '@tidemark/grpc';
 
 const clock: Clock = {
   wallMs: () => Date.now(),

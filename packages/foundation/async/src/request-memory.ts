@@ -1,8 +1,7 @@
-// The memory that the client listeners of a node share, and the rules by which every protocol charges it.
+// The rules by which the transports of all protocols charge connections, calls and requests.
 
-import type { MemoryAccount, MemoryBytes, NodeMemory } from '@tidemark/async';
-import { BufferPool, TidemarkError } from '@tidemark/core';
-import { ReceiveWindows } from './receive-windows.ts';
+import { TidemarkError } from '@tidemark/core';
+import type { MemoryAccount, MemoryBytes } from './memory-account.ts';
 
 /**
  * The part of the node's total that a client may use for each purpose only if another client is much heavier
@@ -28,20 +27,6 @@ const LARGE_REQUEST_BYTES = 64 * 1024;
 /** Returns the `reservedPart` for a call or connection that holds `bytes` of received data. */
 export const reservedForRequests = (bytes: number): number =>
   bytes > LARGE_REQUEST_BYTES ? RESERVED_PARTS.largeRequest : 0;
-
-export class ListenerMemory {
-  readonly node: NodeMemory;
-  /** The pool in which requests are assembled and responses are framed. */
-  readonly buffers: BufferPool;
-  /** The flow control windows of gRPC connections, which share a sixteenth of the memory for buffers. */
-  readonly windows: ReceiveWindows;
-
-  constructor(node: NodeMemory, buffers = new BufferPool()) {
-    this.node = node;
-    this.buffers = buffers;
-    this.windows = new ReceiveWindows(node.total.buffers.maxBytes / 16);
-  }
-}
 
 /**
  * Opens the account for the objects of a decoded request, which take `heapBytes`. Returns undefined if
