@@ -4,7 +4,7 @@ import {
   allowAuthenticated,
   defineRequest,
   longWork,
-  recordsCost,
+  HANDLER_BYTES,
   shuttingDownError,
   type ApiCall,
 } from '@tidemark/api';
@@ -25,7 +25,8 @@ import type { QueueServiceContext } from './queue-gateway.ts';
 
 export const addJobs = defineRequest({
   name: 'AddJobs',
-  cost: recordsCost,
+  // The handler charges the jobs itself. This pays for the call's way through the queue client.
+  cost: () => 3 * HANDLER_BYTES,
   allow: allowAuthenticated,
   async handle(
     context: QueueServiceContext,
