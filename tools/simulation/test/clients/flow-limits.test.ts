@@ -149,6 +149,8 @@ describe('flows @extended', () => {
       await tidemark.addFlow(
         flowOf('stuck', [{ data: 'x' }, { id: 'later', data: 'y', delay: '1h' }], 'lonely'),
       );
+      // The markers of that transaction must reach the only replica, or its producer cannot begin another.
+      await fixture.pause(200);
       const { leaderId } = (await fixture.admin.topics.describe('lonely-job-events')).partitions[0]!;
       const host = fixture.hosts.find(({ id }) => id === leaderId)!;
       host.end('kill');
@@ -170,6 +172,8 @@ describe('flows @extended', () => {
     'can take longer to add than a small transaction may',
     scenario(
       async ({ fixture, tidemark, resize, flowOf }) => {
+        // `onCommitted` also reports that a broker begins to lead a new partition.
+        await fixture.pause(200);
         let healing: Promise<void> | undefined;
         fixture.onCommitted((topic) => {
           if (topic !== 'resize' || healing !== undefined) return;
