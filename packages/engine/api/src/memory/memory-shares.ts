@@ -32,7 +32,7 @@ const DATA_HEAP_PART = 1 / 2;
  * Reading streams are admitted only while they leave this part of the heap. The transports keep a sixteenth
  * for light clients, and the rest is for the calls of the client that has the streams.
  */
-const RESERVED_PART = 1 / 16 + 1 / 64;
+const RESERVED_PART = 1 / 8;
 /**
  * Waiting for data memory is ordinary backpressure. Calls are ended only if the queue has not moved for this
  * long, which exceeds a leader election and the turn of a reader.
