@@ -2,7 +2,7 @@
 import { withMemoryDefaults } from '@tidemark/broker';
 import { brokerConfigs, Config } from '@tidemark/config';
 import { serverHeapMib } from '../../packages/cli/src/heap-limit.ts';
-import { YOUNG_BYTES } from '../../packages/server/broker/src/process/heap-watch.ts';
+import { YOUNG_BYTES } from '../../packages/server/broker/src/process/heap-limits.ts';
 
 const MIB = 1024 * 1024;
 export const COMPOSE_MEMORY_MB = 1024;

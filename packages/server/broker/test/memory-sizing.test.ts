@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import type { Logger } from 'pino';
 import { serverHeapMib } from '../../../cli/src/heap-limit.ts';
 import { largestPeerMessageBytes } from '../src/network/peer-limits.ts';
-import { YOUNG_BYTES } from '../src/process/heap-watch.ts';
+import { YOUNG_BYTES } from '../src/process/heap-limits.ts';
 import { withMemoryDefaults } from '../src/process/memory-defaults.ts';
 import { cgroupLimitBytes } from '../src/process/memory-limit.ts';
 import { memoryNeededBytes, memoryBreakdown, warnIfMemoryLow } from '../src/process/memory-sizing.ts';

@@ -42,7 +42,7 @@ import {
   type ServiceRegistration,
 } from '@tidemark/grpc';
 import { entryLimits, type EntryLimits } from '@tidemark/net';
-import { oldSpaceLimitBytes } from '../process/heap-watch.ts';
+import { oldSpaceLimitBytes } from '../process/heap-limits.ts';
 import type { ProcessContext } from './grpc-context.ts';
 import { streamCallHandler } from './grpc-stream.ts';
 import { unaryCallHandler } from './unary-call.ts';

@@ -40,7 +40,7 @@ import { StartupError } from '@tidemark/node';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import { largestPeerMessageBytes } from '../network/peer-limits.ts';
 import { maxClientDescriptor, processLimits } from '../process/file-descriptors.ts';
-import { oldSpaceLimitBytes } from '../process/heap-watch.ts';
+import { oldSpaceLimitBytes } from '../process/heap-limits.ts';
 import { openListenerTls } from '../security/listener-tls.ts';
 import { RejectionLog } from '../security/rejection-log.ts';
 import type { ReloadingTls } from '../security/reloading-tls.ts';

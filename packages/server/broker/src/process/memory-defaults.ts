@@ -2,7 +2,7 @@
 // an explicit setting never changes, no default grows, and the result passes the rules of the configuration.
 
 import type { BrokerConfig } from '@tidemark/config';
-import { heapLimitBytes, YOUNG_BYTES } from './heap-watch.ts';
+import { heapLimitBytes, YOUNG_BYTES } from './heap-limits.ts';
 import { memoryShareBytes } from './memory-limit.ts';
 import { memoryNeededBytes } from './memory-sizing.ts';
 
@@ -75,7 +75,7 @@ const buffers = {
 /** The largest default of each setting that limits objects in the heap. */
 const heapShares = {
   // A third is too little for the streams that move to a small node when another one fails. So clients get up
-  // to `MIN_CLIENT_BYTES` of what stored state and the runtime leave.
+  // to `MIN_CLIENT_BYTES` of what stored state and the runtime leave. `shareHeap` keeps the sum in bounds.
   'client.heap.max.bytes': (heapBytes) => {
     const oldBytes = heapBytes - YOUNG_BYTES;
     return Math.max(oldBytes / 3, Math.min(MIN_CLIENT_BYTES, (oldBytes * 5) / 8 - RUNTIME_BYTES));

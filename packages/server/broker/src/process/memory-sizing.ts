@@ -7,7 +7,7 @@ import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
 import { defaultPeerRequestLimits } from '@tidemark/quorum';
 import { MAX_METRICS_PAGES } from '../listeners/http-listener.ts';
 import { peerMessageBytes } from '../network/peer-limits.ts';
-import { heapLimitBytes } from './heap-watch.ts';
+import { heapLimitBytes } from './heap-limits.ts';
 import { memoryShareBytes } from './memory-limit.ts';
 
 const MIB = 1024 * 1024;

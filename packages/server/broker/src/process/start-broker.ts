@@ -5,6 +5,7 @@
 import { join, resolve } from 'node:path';
 import type { Tracer } from '@opentelemetry/api';
 import type { Logger } from 'pino';
+import { isBrokerContext } from '@tidemark/api';
 import { WorkScheduler } from '@tidemark/async';
 import { nodeCodecs } from '@tidemark/compression';
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
@@ -41,10 +42,12 @@ import { registeredTracer, Tracing } from '../tracing.ts';
 import { backupCipherOf, brokerObjectStore } from './broker-object-store.ts';
 import { FailureSignal } from './failure-signal.ts';
 import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
+import { oldSpaceLimitBytes } from './heap-limits.ts';
 import { createLogger } from './logger.ts';
 import { warnIfMemoryLow } from './memory-sizing.ts';
 import { NodeClock } from './node-clock.ts';
 import { NodePrng } from './node-prng.ts';
+import { shareHeap } from './shared-heap.ts';
 import { ThreadBatchWorker } from './thread-batch-worker.ts';
 
 export interface BrokerOptions {
@@ -206,10 +209,12 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     await serveConsole(server, listeners);
     const lifecycle = node.broker?.lifecycle;
     const serving = new ReadinessMonitor({ ...node, clock, config, readiness, lifecycle });
+    const stopSharing = shareHeapOf(server);
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {
       serving.close();
+      stopSharing();
       readiness.block('draining', 'the node is shutting down');
       await closeNode(node, server, graceMs, clientServer(server, health, listeners, objectStore, graceMs));
       await batchWorker.close();
@@ -300,4 +305,10 @@ function followConnectionLimits(
     listeners.limitConnections(brokerConfigWith(config, image.brokerConfigs(''), image.brokerConfigs(self)));
   apply(metadata.image);
   metadata.onImage(apply);
+}
+
+function shareHeapOf({ context }: RequestServer): () => void {
+  const stateBytes = (): number =>
+    isBrokerContext(context) ? context.config.get('state.max.bytes') - context.stateMemory.freeBytes : 0;
+  return shareHeap({ ...context, heapBytes: oldSpaceLimitBytes(), stateBytes });
 }
