@@ -22,6 +22,8 @@ export interface MessageShape {
     /** The name of a scalar type, an enum or a message. */
     readonly type: string;
     readonly kind: 'single' | 'list' | 'map';
+    /** The scalar type of a map's keys. */
+    readonly keyType?: string | undefined;
     /** The name of the oneof to which the field belongs. */
     readonly oneof: string | undefined;
     readonly message: MessageShape | undefined;
@@ -76,14 +78,18 @@ export class ServiceCodecs {
 function shapeOf(message: protobuf.Type): MessageShape {
   return {
     name: message.name,
-    fields: message.fieldsArray.map(({ name, id, type, map, repeated, partOf, resolvedType }) => ({
-      name,
-      id,
-      type,
-      kind: map ? 'map' : repeated ? 'list' : 'single',
-      oneof: partOf?.name,
-      message: resolvedType instanceof protobuf.Type ? shapeOf(resolvedType) : undefined,
-    })),
+    fields: message.fieldsArray.map((field) => {
+      const { name, id, type, map, repeated, partOf, resolvedType } = field;
+      return {
+        name,
+        id,
+        type,
+        kind: map ? 'map' : repeated ? 'list' : 'single',
+        keyType: field instanceof protobuf.MapField ? field.keyType : undefined,
+        oneof: partOf?.name,
+        message: resolvedType instanceof protobuf.Type ? shapeOf(resolvedType) : undefined,
+      };
+    }),
   };
 }
 

@@ -63,7 +63,7 @@ const numberWireOf = (type: string): number =>
 function planOf(shape: MessageShape): MessagePlan {
   const fields: (FieldPlan | undefined)[] = [];
   let objectBytes = OBJECT_BYTES;
-  for (const { id, type, kind, message } of shape.fields) {
+  for (const { id, type, kind, keyType = 'string', message } of shape.fields) {
     const isEntry = kind !== 'single';
     objectBytes += FIELD_BYTES + (isEntry ? LIST_BYTES : 0) + (type === 'bytes' && !isEntry ? VIEW_BYTES : 0);
     const value: FieldPlan = {
@@ -72,7 +72,12 @@ function planOf(shape: MessageShape): MessagePlan {
       numberWire: numberWireOf(type),
       message: message && planOf(message),
     };
-    const key: FieldPlan = { type: 'string', isEntry: false, numberWire: 0, message: undefined };
+    const key: FieldPlan = {
+      type: keyType === 'string' ? 'string' : 'number',
+      isEntry: false,
+      numberWire: numberWireOf(keyType),
+      message: undefined,
+    };
     const pair: MessagePlan = { objectBytes: 2 * OBJECT_BYTES, fields: [undefined, key, value] };
     fields[id] = kind === 'map' ? { type: 'message', isEntry, numberWire: 0, message: pair } : value;
   }
