@@ -3,6 +3,8 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { ANONYMOUS_CALLER } from '@tidemark/api';
+import { WorkScheduler } from '@tidemark/async';
 import { WireReader, WireWriter } from '@tidemark/codec';
 import { errorTable, TidemarkError, type ErrorName } from '@tidemark/core';
 import {
@@ -11,6 +13,7 @@ import {
   type FetchOffsetsRequestOutput,
   type FetchOffsetsResponse,
 } from '@tidemark/messages';
+import { SimClock } from '@tidemark/simulation';
 import { handlers } from '../src/requests/index.ts';
 import type { offsetFetch } from '../src/requests/groups/offset-fetch.ts';
 import type { ResponseOf } from '../src/wire/api.ts';
@@ -105,7 +108,10 @@ describe('errors of consumer group requests', () => {
     };
     const topics = ['open', 'secret'].map((name) => ({ name, partitionIndexes: [0] }));
     const request = { groupId: 'g', topics };
-    const response = await handlers.get(9)!.handle({ run, version: 7 } as KafkaCall, request);
+    const context = { scheduler: new WorkScheduler(new SimClock()) };
+    const response = await handlers
+      .get(9)!
+      .handle({ run, context, caller: ANONYMOUS_CALLER, version: 7 } as KafkaCall, request);
     const { topics: responses, errorCode } = response as ResponseOf<typeof offsetFetch>;
     expect(errorCode).to.equal(0);
     expect(
