@@ -61,6 +61,10 @@ export class FairQueue<Item> {
     return this.#items?.first;
   }
 
+  get branchCount(): number {
+    return this.#branches?.size ?? 0;
+  }
+
   find(key: unknown): FairQueue<Item> | undefined {
     return this.#branches?.get(key);
   }

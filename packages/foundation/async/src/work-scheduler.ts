@@ -36,7 +36,9 @@ export const MAX_URGENT_BYTES = 64 * 1024;
  * delay the new calls of a light one.
  */
 const GROUPS = { urgent: 'urgent', begun: 'calls', new: 'calls', opening: 'opening' } as const;
-const QUANTUM_MS = { urgent: 1, calls: 1, opening: 1 / 8, begun: 4, new: 1 / 2 } as const;
+/** Work for many owners at once, such as a round of deliveries, needs more than the share of one of them. */
+const groupOf = (owner: string, priority: Priority) => (owner === '' ? 'shared' : GROUPS[priority]);
+const QUANTUM_MS = { urgent: 1, calls: 1, shared: 1, opening: 1 / 8, begun: 4, new: 1 / 2 } as const;
 const OWNER_QUANTUM_MS = 1;
 const LANE_QUANTUM_MS = 0.25;
 /** For how long a lane that has got its turn may go on with further work, which it then owes. */
@@ -54,12 +56,15 @@ export const MAX_QUEUE_MS = 1_000;
 const WAIT_PART = 1 / 2;
 /** An owner with less waiting work is light. Its queue is old only if the whole node has been slow. */
 const MIN_REFUSED_QUEUE = 16;
-/** With this much waiting work, only flows that have none are admitted, however short the wait has been. */
+/**
+ * With this much waiting work, an owner with more than an equal part of it is refused, however short the
+ * wait.
+ */
 const MAX_WAITING = 4_096;
 
 /** Whose work it is. Owners get equal shares of the time, and so do the lanes of one owner. */
 export interface Flow {
-  /** The principal, or the address of an anonymous client. */
+  /** The principal, or the address of an anonymous client. It is empty if the work serves many owners. */
   readonly owner: string;
   /**
    * Identifies a connection or another source of work, by identity. Its work of one priority stays in order.
@@ -153,7 +158,7 @@ export class WorkScheduler {
    * for example by not reading from the client meanwhile.
    */
   enqueue({ owner, lane }: Flow, priority: Priority, start: (waitedMs: number) => void): void {
-    const group = GROUPS[priority];
+    const group = groupOf(owner, priority);
     this.#waitingCounts[priority] += 1;
     this.#waiting
       .branch(group, QUANTUM_MS[group])
@@ -178,14 +183,7 @@ export class WorkScheduler {
       call.start(0);
       return;
     }
-    const own = this.#waiting.find(GROUPS[priority])?.find(flow.owner)?.find(priority);
-    const oldest =
-      own !== undefined && own.length >= MIN_REFUSED_QUEUE ? own.find(flow.lane)?.first : undefined;
-    const maxAgeMs = Math.min(MAX_QUEUE_MS, call.timeoutMs * QUEUE_PART);
-    const isFull =
-      oldest !== undefined &&
-      (this.#waiting.length >= MAX_WAITING || this.#clock.monotonicMs() - oldest.sinceMs > maxAgeMs);
-    if (isFull) this.refuse(flow, call);
+    if (this.#isFull(flow, priority, call.timeoutMs)) this.refuse(flow, call);
     else {
       this.enqueue(flow, priority, (waitedMs) => {
         if (waitedMs > call.timeoutMs * WAIT_PART) this.refuse(flow, call);
@@ -209,6 +207,18 @@ export class WorkScheduler {
     this.#refusedCount += 1;
     this.#history.addRefusal(this.#clock.monotonicMs(), owner);
     call.refuse();
+  }
+
+  #isFull({ owner, lane }: Flow, priority: Priority, timeoutMs: number): boolean {
+    const group = this.#waiting.find(groupOf(owner, priority));
+    const own = group?.find(owner)?.find(priority);
+    if (own === undefined || own.length < MIN_REFUSED_QUEUE) return false;
+    const oldest = own.find(lane)?.first;
+    // A lane without waiting work gets more room, but not without limit, because clients can make up lanes.
+    const maxLength = ((oldest === undefined ? 2 : 1) * MAX_WAITING) / group!.branchCount;
+    if (this.#waiting.length >= MAX_WAITING && own.length >= maxLength) return true;
+    const maxAgeMs = Math.min(MAX_QUEUE_MS, timeoutMs * QUEUE_PART);
+    return oldest !== undefined && this.#clock.monotonicMs() - oldest.sinceMs > maxAgeMs;
   }
 
   #hasTime(nowMs: number): boolean {

@@ -159,6 +159,20 @@ describe('the work scheduler', () => {
     expect([scheduler.waitingCount, count(refused, 'other')]).to.deep.equal([4_097, 0]);
   });
 
+  it('limits an owner that uses a new lane for each call, and admits the others meanwhile', () => {
+    call(HEAVY, TURN_MS);
+    for (let lane = 0; lane < 20_000; lane++) call(flow('heavy', lane), 0);
+    for (let at = 0; at < 100; at++) call(LIGHT, 0);
+    expect([scheduler.waitingCount, count(refused, 'light')]).to.deep.equal([8_292, 0]);
+  });
+
+  it('gives the work for many owners as much time as all their calls together', () => {
+    for (let at = 0; at < 300; at++) keepBusy(flow(`owner ${at}`), 'new', 1, 'call');
+    for (let at = 0; at < 20; at++) keepBusy(flow(''), 'begun', 1, 'round');
+    while (started.length < 1_000) turn();
+    expect(count(started, 'round')).to.be.closeTo(500, 10);
+  });
+
   it('refuses no caller with a short queue, however slow the node has been', () => {
     call(HEAVY, TURN_MS);
     for (let at = 0; at < 16; at++, nowMs += 50) call(LIGHT, 0, 2_000);
