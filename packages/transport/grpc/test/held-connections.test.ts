@@ -72,6 +72,13 @@ describe('connections whose calls are refused', () => {
     expect(open(all)).to.have.length(20);
   });
 
+  it('are released although a few calls are still refused', async () => {
+    const all = sessions(20);
+    await turns(20, all, () => REFUSALS_PER_TURN);
+    await turns(20, all, (session) => (session === all.at(-1) ? 1 : 0));
+    expect(open(all)).to.have.length(20);
+  });
+
   it('are never held if there is only one', async () => {
     const all = sessions(1);
     await turns(20, all, () => BURST_REFUSALS);

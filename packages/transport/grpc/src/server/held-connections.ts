@@ -17,6 +17,8 @@ export const BURST_REFUSALS = 1_000;
  * deadline, because a released connection sends all calls that have not expired yet.
  */
 export const HOLD_MS = 10_000;
+/** With so few refusals in a turn, the node has room for more connections. */
+const CALM_REFUSALS = REFUSALS_PER_TURN / 20;
 /** Connections are released a few at a time, so that their waiting calls do not arrive in one turn. */
 const RELEASE_PART = 1 / 100;
 const RELEASE_MS = { overloaded: 100, calm: 20 };
@@ -35,7 +37,7 @@ export class HeldConnections {
   readonly #held = new Map<HeldSession, number>();
   readonly #releasedMs = new WeakMap<HeldSession, number>();
   #excess = 0;
-  #lastRefusalMs = -Infinity;
+  #overloadedMs = -Infinity;
   #timer: Timer | undefined;
 
   /** `maxStreams` is the usual limit for the concurrent streams of a connection. */
@@ -60,7 +62,8 @@ export class HeldConnections {
     const count = refusals.reduce((sum, [, each]) => sum + each, 0);
     this.#refusals.clear();
     if (this.#isCalm) this.#excess = 0;
-    this.#lastRefusalMs = this.#clock.monotonicMs();
+    const nowMs = this.#clock.monotonicMs();
+    if (count > CALM_REFUSALS) this.#overloadedMs = nowMs;
     this.#excess = Math.max(0, this.#excess + count - REFUSALS_PER_TURN);
     if (this.#excess <= BURST_REFUSALS) return;
     this.#excess = 0;
@@ -74,13 +77,13 @@ export class HeldConnections {
       if (left <= Math.max(REFUSALS_PER_TURN, count / 2)) break;
       left -= each;
       session.settings({ maxConcurrentStreams: 0 });
-      this.#held.set(session, this.#lastRefusalMs);
+      this.#held.set(session, nowMs);
     }
     if (this.#timer === undefined) this.#release();
   }
 
   get #isCalm(): boolean {
-    return this.#clock.monotonicMs() - this.#lastRefusalMs > 2 * RELEASE_MS.overloaded;
+    return this.#clock.monotonicMs() - this.#overloadedMs > 2 * RELEASE_MS.overloaded;
   }
 
   #release(): void {
