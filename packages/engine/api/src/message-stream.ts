@@ -17,6 +17,10 @@ export interface MessageStream<Received, Sent> {
   readonly isClosed: boolean;
   /** True under backpressure: the client has not yet read everything that was sent. */
   readonly isBehind: boolean;
+  /**
+   * True while the node delays a message that has arrived. The client's later ones are not read meanwhile.
+   */
+  readonly hasWaitingMessage?: boolean;
   /** True if the client sends only the request with which it has opened the stream. */
   readonly hasSingleRequest?: boolean;
   /**

@@ -26,6 +26,7 @@ class FakeTransport implements Stream {
   readonly traceParent = undefined;
   readonly messages: Message[] = [];
   hasSingleRequest = false;
+  hasWaitingMessage = false;
   isBehind = false;
   status: string | undefined;
   receive: (message: Message) => void = () => undefined;
@@ -88,6 +89,17 @@ describe('a public stream', () => {
       transport.receive({ kind: 'data', liveness: { heartbeatIntervalMs, clientTimeoutMs } });
     return { transport, stream, received, start };
   }
+
+  it('does not blame a client whose message waits in the queue of the node', async () => {
+    const { transport, start } = open();
+    start(0, 1_000);
+    transport.hasWaitingMessage = true;
+    await clock.advance(5_000);
+    expect(transport.status).to.equal(undefined);
+    transport.hasWaitingMessage = false;
+    await clock.advance(1_200);
+    expect(transport.status).to.include('has sent nothing');
+  });
 
   it('waits for a client while its large message arrives', async () => {
     const { transport, start } = open();

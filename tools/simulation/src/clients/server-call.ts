@@ -53,6 +53,7 @@ export class ServerCall extends EventEmitter {
       },
       onHalfClose: (listener) => void this.on('end', listener),
       onArriving: () => undefined,
+      isWaiting: false,
       takeTurn: (start) => start(),
       pause: () => {
         this.#isPaused = true;

@@ -179,9 +179,10 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   }
 
   onClientSilent(error: TidemarkError): void {
+    if (this.#transport.hasWaitingMessage === true) this.#liveness.expectClient();
     // If the client is not reading, reset the stream. An error status would be queued behind the unread
     // messages, and the handler would hold on to the client's work meanwhile.
-    if (this.isBehind) this.reset();
+    else if (this.isBehind) this.reset();
     else this.fail(error);
   }
 

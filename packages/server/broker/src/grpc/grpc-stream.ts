@@ -74,6 +74,10 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
     return this.#requests === undefined;
   }
 
+  get hasWaitingMessage(): boolean {
+    return this.#requests?.isWaiting === true;
+  }
+
   get isBehind(): boolean {
     return this.#unwrittenCount > 0;
   }

@@ -24,6 +24,8 @@ export interface RequestSource {
   onHalfClose(listener: () => void): void;
   /** Calls the listener repeatedly while a large message arrives. */
   onArriving(listener: () => void): void;
+  /** True while a message has arrived, and waits for its turn or its memory. */
+  readonly isWaiting: boolean;
   /** Both are idempotent. A paused call reads nothing from its client. */
   pause(): void;
   resume(): void;

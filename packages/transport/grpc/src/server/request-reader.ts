@@ -183,6 +183,10 @@ class RequestReader implements RequestSource {
     this.#onHalfClose = listener;
   }
 
+  get isWaiting(): boolean {
+    return this.#isQueued || this.#payment === 'waiting';
+  }
+
   onArriving(listener: () => void): void {
     this.#onArriving = listener;
   }
