@@ -24,6 +24,9 @@ import { releaseRetention, retainingTopics } from './retention-groups.ts';
  */
 const MAX_IN_FLIGHT = 100;
 
+/** The call refers to each request to the coordinator until the client has read the response. */
+const DELETION_BYTES = 1024;
+
 const OK = { ok: true } as const;
 
 /**
@@ -68,6 +71,8 @@ export const deleteGroups = defineRequest({
     if (error !== undefined) {
       return { results: groupIds.map((groupId) => ({ groupId, error: failureDetail(error) })) };
     }
+    const keptBytes = groupIds.length * DELETION_BYTES;
+    if (!call.memory.demand(keptBytes, 0)) throw call.memory.refusal(keptBytes);
     const deleteGroup = async (groupId: string): Promise<DeleteGroupResult> => {
       const { image } = context.metadata;
       const retaining = retainingTopics(image, groupId);
