@@ -157,6 +157,7 @@ export class NodeMemory implements AccountRoot {
     for (const account of accounts) {
       const bytes = account.sumOf(kind);
       if (bytes <= mostBytes) continue;
+      if (areOwners && !hasCalls(account)) continue;
       if (!areOwners && (account.end === undefined || account.isClosed || this.#ended.has(account))) continue;
       [largest, mostBytes] = [account, bytes];
     }
@@ -325,6 +326,12 @@ function takeLargest(owners: readonly Weight[]): MemoryAccount | undefined {
     each.endableBytes -= endableBytes;
   }
   return account;
+}
+
+/** An owner without connections or calls, such as stored state, is not a client and cannot give way. */
+function hasCalls(account: MemoryAccount): boolean {
+  for (const child of account.children) if (child.end !== undefined || hasCalls(child)) return true;
+  return false;
 }
 
 function chargedTo(account: MemoryAccount, limit: MemoryLimit): number {

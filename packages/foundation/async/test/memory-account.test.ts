@@ -161,6 +161,16 @@ describe('a shortage of memory', () => {
     expect(events).to.deep.equal([]);
   });
 
+  it('does not count an owner without calls as a heavier client', () => {
+    const { node, events, open } = scene();
+    node.open('stored state').tryCharge(6 * MB);
+    const greedy = open('ann', 'greedy', 2).account;
+    expect(greedy.demand(MB / 2, 0, 0.2)).to.equal(false);
+    expect(greedy.tryCharge(2 * MB)).to.equal(true);
+    expect(open('bob', 'light').account.demand(1000, 0, 0.2)).to.equal(true);
+    expect(events).to.deep.equal(['greedy ended']);
+  });
+
   it('never exceeds a limit, leaves no charge waiting, and leaves nothing behind', async () => {
     const step = fc.tuple(
       fc.constantFrom(
