@@ -27,6 +27,11 @@ export interface MemoryWaiter extends MemoryBytes {
  * ones.
  */
 const SMALL_BYTES = 64 * 1024;
+/**
+ * A charge above this part of a whole share counts as a first charge if it exceeds what its part holds.
+ * Otherwise it would need an almost empty part, which steady small charges prevent.
+ */
+const LARGE_PART = 1 / 4;
 
 /** One kind of memory in one share. Only accounts change it. */
 export class MemoryLimit {
@@ -62,6 +67,7 @@ export class MemoryLimit {
   fits(usedBytes: number, bytes: number): boolean {
     const { whole } = this.share;
     if (whole === undefined || usedBytes === 0) return usedBytes + bytes <= this.maxBytes;
+    if (bytes > usedBytes && bytes > this.maxBytes * LARGE_PART) return usedBytes + bytes <= this.maxBytes;
     return whole[this.kind].usedBytes - this.usedBytes + 2 * (usedBytes + bytes) <= this.maxBytes;
   }
 }

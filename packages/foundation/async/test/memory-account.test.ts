@@ -171,6 +171,15 @@ describe('a shortage of memory', () => {
     expect(events).to.deep.equal(['greedy ended']);
   });
 
+  it('does not arise from a charge above half of a share while its part holds small ones', () => {
+    const { open } = scene();
+    const whole = new MemoryShare('writers', { heapBytes: 5 * MB, bufferBytes: 0 });
+    const shares = [new MemoryShare('ann', whole.limits, { whole }), whole];
+    open('ann', 'small', 0.1, shares);
+    const { account } = open('ann', 'large', 0, shares);
+    expect([account.tryCharge(3 * MB), account.tryCharge(1.5 * MB)]).to.deep.equal([true, false]);
+  });
+
   it('never exceeds a limit, leaves no charge waiting, and leaves nothing behind', async () => {
     const step = fc.tuple(
       fc.constantFrom(
