@@ -20,6 +20,8 @@ export const MEMORY_WAIT_MS = 1000;
 const MIN_ROUND_MS = 100;
 /** Ending a call takes time, too. The remaining waiters are served in the next round. */
 const MAX_ENDED_PER_ROUND = 256;
+/** For this long, the memory that an ended call still holds counts as about to be released. */
+const RELEASE_WAIT_MS = 5000;
 
 /**
  * Decoded requests and the prices of handlers may each take this part of the heap, so that neither blocks the
@@ -54,7 +56,8 @@ export class NodeMemory implements AccountRoot {
   readonly #names = new Map<MemoryAccount, string>();
   /** Ordered by `dueMs`. */
   readonly #waiters = new Set<MemoryWaiter>();
-  readonly #ended = new WeakSet<MemoryAccount>();
+  /** When each account was ended, in ms on the monotonic clock. */
+  readonly #ended = new WeakMap<MemoryAccount, number>();
   #timer: Timer | undefined;
 
   constructor(clock: Clock, limits: MemoryBytes) {
@@ -229,14 +232,17 @@ export class NodeMemory implements AccountRoot {
     };
     const owners = [...this.#owners.values()].map((owner) => weigh(owner, false, false));
     const ending: MemoryAccount[] = [];
+    const earlier = this.#endedSince(this.#clock.monotonicMs() - RELEASE_WAIT_MS, this.#owners.values());
+    const earlierBytes = earlier.reduce((sum, account) => sum + chargedTo(account, limit), 0);
     let endedCount = 0;
     let neededBytes = 0;
     const isWaiting = (waiter: MemoryWaiter): boolean => limit.waiters.has(waiter);
-    const endingBytes = (): number => ending.reduce((sum, account) => sum + chargedTo(account, limit), 0);
+    const endingBytes = (): number =>
+      ending.reduce((sum, account) => sum + chargedTo(account, limit), earlierBytes);
     for (const waiter of due) {
       while (
         isWaiting(waiter) &&
-        !limit.fits(limit.usedBytes - endingBytes() + neededBytes, limit.of(waiter))
+        !limit.fits(Math.max(0, limit.usedBytes - endingBytes()) + neededBytes, limit.of(waiter))
       ) {
         if (endedCount++ === MAX_ENDED_PER_ROUND) return;
         const largest = takeLargest(owners);
@@ -255,8 +261,21 @@ export class NodeMemory implements AccountRoot {
     }
   }
 
+  /** Returns the topmost of `accounts` and their descendants that were ended after `sinceMs`. */
+  #endedSince(
+    sinceMs: number,
+    accounts: Iterable<MemoryAccount>,
+    found: MemoryAccount[] = [],
+  ): MemoryAccount[] {
+    for (const account of accounts) {
+      if ((this.#ended.get(account) ?? -Infinity) > sinceMs) found.push(account);
+      else this.#endedSince(sinceMs, account.children, found);
+    }
+    return found;
+  }
+
   #end(account: MemoryAccount, limit: MemoryLimit): void {
-    this.#ended.add(account);
+    this.#ended.set(account, this.#clock.monotonicMs());
     this.endedCounts[limit.kind] += 1;
     account.end!(this.#shortageError(limit, 'this call is the largest of the client that uses the most'));
     account.cancelWaits();

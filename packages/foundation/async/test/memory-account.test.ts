@@ -180,6 +180,17 @@ describe('a shortage of memory', () => {
     expect([account.tryCharge(3 * MB), account.tryCharge(1.5 * MB)]).to.deep.equal([true, false]);
   });
 
+  it('ends another call only if an ended one has kept its memory for five seconds', async () => {
+    const { clock, events, open } = scene();
+    open('ann', 'writing', 6).account.hold();
+    open('eve', 'other', 3);
+    open('bob', 'b').wait(2);
+    await clock.advance(6 * MEMORY_WAIT_MS - 1);
+    expect(events).to.deep.equal(['writing ended']);
+    await clock.advance(1);
+    expect(events).to.deep.equal(['writing ended', 'other ended', 'b granted']);
+  });
+
   it('never exceeds a limit, leaves no charge waiting, and leaves nothing behind', async () => {
     const step = fc.tuple(
       fc.constantFrom(
