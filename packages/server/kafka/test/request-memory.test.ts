@@ -125,6 +125,26 @@ describe('the memory of waiting Kafka requests', () => {
     expect(await responded).to.have.length(1);
   });
 
+  /** Fills the share for batches that are being appended, until the result is closed. */
+  function blockAppends() {
+    const { append } = context.memoryShares.data;
+    const other = context.memory.open('another client', { shares: [append] });
+    expect(other.tryCharge(0, append.buffers.maxBytes)).to.equal(true);
+    return other;
+  }
+
+  it('includes a Produce request that waits for memory', async () => {
+    const { received, receive, responded } = connect();
+    const other = blockAppends();
+    receive(large);
+    await until(() => received.node.waiterCount === 1);
+    const { bufferBytes } = received;
+    other.close();
+    expect(bufferBytes).to.be.above(850_000);
+    expect(errorCodeOf(await responded)).to.equal(0);
+    await until(() => received.bufferBytes < 10_000);
+  });
+
   it('is the whole buffer of the message while its batches are written', async () => {
     const { receive, responded } = connect();
     receive(framed(Buffer.concat([produceOf('x'.repeat(20_000)).subarray(4), Buffer.alloc(40_000)])));

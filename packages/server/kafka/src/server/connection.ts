@@ -154,6 +154,8 @@ export class Connection {
   #isClosed = false;
   /** The memory of the message that waits for the memory to be decoded, or 0. */
   #waitingBytes = 0;
+  /** The Produce request that waits for memory, with the memory of its message. */
+  #parked: { readonly bytes: number; readonly settled: Promise<void> } | undefined;
   #unsentCount = 0;
   #unsentBytes = 0;
   /** Time of the connection's latest activity, on the monotonic clock. */
@@ -253,6 +255,7 @@ export class Connection {
       this.#isBusy ||
       this.#isQueued ||
       this.#waitingBytes > 0 ||
+      this.#parked !== undefined ||
       this.#isDraining
     );
   }
@@ -311,7 +314,7 @@ export class Connection {
 
   /** Charges the received data, and closes the connection if there is no memory for it. */
   #hold(): void {
-    const bytes = this.#frames.heldBytes + this.#waitingBytes;
+    const bytes = this.#frames.heldBytes + this.#waitingBytes + (this.#parked?.bytes ?? 0);
     const heapBytes = this.#frames.chunkCount * CHUNK_HEAP_BYTES;
     if (!this.#received.set(heapBytes, bytes, reservedForRequests(bytes)) && !this.memory.isClosed)
       this.fail(this.memory.refusal(heapBytes, bytes));
@@ -368,7 +371,7 @@ export class Connection {
     else if (action === 'not-coordinator') {
       const rejected = handler.errorResponse(request, WITHDRAWN, header.apiVersion);
       this.#sendResponse(this.#busySlot(), handler, header, rejected);
-    } else if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
+    } else if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage, message);
     else {
       const { count, stringBytes } = reader.decoded;
       const heapBytes = Math.ceil(ELEMENT_BYTES * count) + 2 * stringBytes;
@@ -413,16 +416,24 @@ export class Connection {
     });
   }
 
-  #produce(header: Header, handler: Handler, request: ProduceMessage): void {
+  #produce(header: Header, handler: Handler, request: ProduceMessage, message: Buffer): void {
     const converted = produceRequest(request, header.apiVersion);
     const slot = request.acks === 0 ? undefined : this.#slot();
     this.#producer ??= new ProducerStream(this.#options.context, this);
-    this.#producer.receive(converted, (result, taken) => {
+    const waiting = this.#producer.receive(converted, (result, taken) => {
       if (slot === undefined) return;
       const response = produceResponse(this.#options.context, result, header.apiVersion);
       slot.taken = taken;
       this.#sendResponse(slot, handler, header, response);
     });
+    if (waiting === undefined) return;
+    const settled = waiting
+      .catch((thrown: unknown) => this.fail(thrown))
+      .then(() => {
+        this.#parked = undefined;
+        this.#proceed();
+      });
+    this.#parked = { bytes: occupiedBytesOf(message), settled };
   }
 
   /** Stops handling requests until the returned slot has been sent. */

@@ -30,7 +30,7 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
   readonly #connection: ProducerConnection;
   readonly #handler: StreamHandler;
   readonly #responded = new Map<number, ItemResponse>();
-  #onMessage: (message: ProduceStreamRequestOutput) => void = () => undefined;
+  #onMessage: (message: ProduceStreamRequestOutput) => unknown = () => undefined;
   #next = 0;
 
   constructor(context: BrokerContext, connection: ProducerConnection) {
@@ -51,13 +51,18 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
     return false;
   }
 
-  receive(request: ProduceStreamRequestOutput['request'], onResponse: ItemResponse): void {
+  /** Returns a promise if the request waits for memory. Its message must stay charged until that settles. */
+  receive(
+    request: ProduceStreamRequestOutput['request'],
+    onResponse: ItemResponse,
+  ): Promise<unknown> | undefined {
     const correlationId = this.#next++;
     if (request?.acks !== 'ACKS_NONE') this.#responded.set(correlationId, onResponse);
-    this.#onMessage({ correlationId, request, traceparent: '' });
+    const inUse = this.#onMessage({ correlationId, request, traceparent: '' });
+    return inUse instanceof Promise ? inUse : undefined;
   }
 
-  onMessage(listener: (message: ProduceStreamRequestOutput) => void): void {
+  onMessage(listener: (message: ProduceStreamRequestOutput) => unknown): void {
     this.#onMessage = listener;
   }
 
