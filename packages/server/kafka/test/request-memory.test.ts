@@ -20,9 +20,9 @@ import { responseHeader } from '../src/wire/header.ts';
 import { startWithContext } from './kafka-client.ts';
 import { encoded, framed } from './raw-client.ts';
 
-const produceOf = (value: string): Buffer =>
+const produceOf = (value: string, acks = -1): Buffer =>
   encoded(produce, 9, {
-    acks: -1,
+    acks,
     timeoutMs: 60_000,
     transactionalId: null,
     topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records: batchOf([value]) }] }],
@@ -47,12 +47,13 @@ describe('the memory of waiting Kafka requests', () => {
     const ignore = (): void => undefined;
     const fail = (cause: unknown): void => expect.fail(String(cause));
     let receive!: (chunk: Buffer) => void;
+    let close!: () => void;
     let write!: (messages: readonly OutgoingMessage[]) => void;
     const responded = new Promise<readonly OutgoingMessage[]>((resolve) => (write = resolve));
     const connection = new Connection({
       stream: {
         write,
-        onClose: ignore,
+        onClose: (listener) => (close = listener),
         pause: ignore,
         resume: ignore,
         end: ignore,
@@ -72,7 +73,7 @@ describe('the memory of waiting Kafka requests', () => {
       onMalformed: fail,
       onFatal: fail,
     });
-    return { connection, received, receive, responded };
+    return { connection, received, receive, responded, close };
   }
 
   function errorCodeOf([response]: readonly OutgoingMessage[]): number | undefined {
@@ -143,6 +144,22 @@ describe('the memory of waiting Kafka requests', () => {
     expect(bufferBytes).to.be.above(850_000);
     expect(errorCodeOf(await responded)).to.equal(0);
     await until(() => received.bufferBytes < 10_000);
+  });
+
+  it('is awaited for the last requests of a producer that has disconnected', async () => {
+    const { connection, received, receive, close } = connect();
+    const rpc = context.metrics.rpc('ProduceStream');
+    const before = rpc.requestBytes;
+    const other = blockAppends();
+    receive(Buffer.concat([produceOf('a', 0), produceOf('b', 0)]));
+    await until(() => received.node.waiterCount === 1);
+    close();
+    for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
+    const { waiterCount } = received.node;
+    other.close();
+    expect(waiterCount).to.equal(1);
+    await until(() => connection.memory.isClosed && received.node.owners.size === 0);
+    expect(rpc.requestBytes - before).to.equal(2 * batchOf(['a']).length);
   });
 
   it('is the whole buffer of the message while its batches are written', async () => {

@@ -215,6 +215,10 @@ export class Connection {
   destroy(): void {
     this.#frames.clear();
     this.#received.set(0, 0);
+    if (this.#parked !== undefined) {
+      this.#producer!.close();
+      this.#producer!.memory.cancelWaits();
+    }
     this.#stream.destroy();
   }
 
@@ -609,6 +613,10 @@ export class Connection {
    * requests, such as LeaveGroup or Produce with acks=0.
    */
   #takeRest(): void {
+    if (this.#parked !== undefined) {
+      void this.#parked.settled.then(() => this.#takeRest());
+      return;
+    }
     try {
       if (this.#frames.nextBytes(this.#options.sasl?.receiveLimit) !== undefined) {
         this.#options.context.scheduler.enqueue(flowOf(this.caller), 'new', () => this.#takeOneOfRest());
