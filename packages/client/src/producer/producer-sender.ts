@@ -453,11 +453,13 @@ export class ProducerSender {
       broker.maxRequestBytes = Math.min(broker.maxRequestBytes, Math.floor(bytesOf(rejected) / 2));
     }
     const unknown = new TidemarkError('NETWORK_EXCEPTION', error.detail, { cause: error });
+    // This error promises that nothing was stored, which only the response to a request can do.
+    const isRefusal = error.error === 'THROTTLING_QUOTA_EXCEEDED';
     for (const sent of requests) {
       // The largest request was certainly rejected. If it contains a single batch, that batch is too large.
       // The other requests may have been stored.
       const isIt = sent === rejected && sent.length === 1 && sent[0]!.batches.length === 1;
-      this.#outcomes.lost(sent, rejected === undefined || isIt ? error : unknown);
+      this.#outcomes.lost(sent, isIt || (rejected === undefined && !isRefusal) ? error : unknown);
     }
     this.wake();
   }

@@ -480,7 +480,7 @@ export class FakeBroker {
     for (const entry of request?.partitions ?? []) {
       const result = this.#store(entry, request!.transactionalId);
       if (result === 'cut') {
-        cut(call);
+        cut(call, this.cluster.cutStatus);
         this.produceStreams.delete(call);
         return;
       }
@@ -600,11 +600,11 @@ function batchesIn(bytes: Uint8Array): readonly Uint8Array[] {
 }
 
 /** Fails the call like a broken transport, with an error and without a response. */
-function cut(call: Pick<Writable, 'emit' | 'write'>): void {
+function cut(call: Pick<Writable, 'emit' | 'write'>, code = 14): void {
   // The status follows the messages that are still buffered. A write in the meantime, such as the response to
   // a late request, would destroy the stream without a status, and the client would wait forever.
   call.write = () => false;
-  call.emit('error', Object.assign(new Error('cut'), { code: 14, details: 'cut' }));
+  call.emit('error', Object.assign(new Error('cut'), { code, details: 'cut' }));
 }
 
 export class FakeCluster {
@@ -614,6 +614,8 @@ export class FakeCluster {
   coordinator: FakeCoordinator | undefined;
   readonly transactions = new FakeTransactions();
   readonly attempts: ProduceAttempt[] = [];
+  /** The gRPC status with which a fault closes a produce stream. Default: UNAVAILABLE. */
+  cutStatus: number | undefined;
   /** All positions requested on fetch streams, in order. */
   readonly fetchPositions: FetchPartitionOutput[] = [];
   fetchStreamsOpened = 0;

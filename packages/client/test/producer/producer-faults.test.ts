@@ -467,6 +467,14 @@ describe('producer fault handling', () => {
     });
   }
 
+  it('reports an unknown outcome if the stream ends with RESOURCE_EXHAUSTED', async () => {
+    inTurn('store-and-cut');
+    fixture.cluster.cutStatus = 8;
+    const producer = fixture.producer({ config: { retries: 0, 'enable.idempotence': false } });
+    const { error } = await rejection(producer.send({ topic: 'orders', value: 'a' }));
+    expect([error, log().values()]).to.deep.equal(['NETWORK_EXCEPTION', ['a']]);
+  });
+
   it('fails an expired batch in flight, and sends the next one with a new epoch', async () => {
     inTurn('store', 'lose-request');
     const config = { 'delivery.timeout.ms': 10_000, 'request.timeout.ms': 9000 };

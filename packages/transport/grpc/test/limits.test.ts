@@ -248,6 +248,20 @@ describe('listener limits', () => {
     session.destroy();
   });
 
+  it('do not tell an open stream whose handler has received a message that nothing was done', async () => {
+    await start({}, new TestMemory(1_000_000));
+    const session = openSession();
+    const path = '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo';
+    const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' });
+    // The first message asks for the list of services. The second one exceeds the memory.
+    stream.on('error', () => undefined).write(Buffer.from([0, 0, 0, 0, 2, 0x3a, 0]));
+    await once(stream, 'data');
+    stream.write(Buffer.concat([Buffer.from([0, 0, 0x20, 0, 0]), Buffer.alloc(1_040_000)]));
+    const [trailers] = (await once(stream, 'trailers')) as [Record<string, string>];
+    session.destroy();
+    expect(Number(trailers['grpc-status'])).to.equal(status.UNAVAILABLE);
+  });
+
   it('let a request wait, still encoded, until there is memory for its objects', async () => {
     const memory = new TestMemory(1_000_000, undefined, 1_000_000);
     await start({}, memory);

@@ -128,7 +128,7 @@ class RequestReader implements RequestSource {
   #hasTurn = false;
   /** No message of the stream has been passed on yet. */
   #isFirst = true;
-  /** The handler has received the whole request, so it may have stored something. */
+  /** The handler has received the request or a message of its stream, so it may have stored something. */
   #mayHaveBegun = false;
   #isDone = false;
 
@@ -336,7 +336,7 @@ class RequestReader implements RequestSource {
     if (isSingle) {
       this.#keptBytes += occupiedBytes;
       this.#single = bytes;
-    }
+    } else this.#mayHaveBegun = true;
     this.#wanted -= 1;
     this.#isFirst = false;
     let message: unknown;
