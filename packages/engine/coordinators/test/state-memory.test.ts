@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { type GroupId, GroupShard, type MemberId, NO_MEMBER_ID } from '@tidemark/group';
+import type { PartitionIndex, ProducerEpoch, ProducerId } from '@tidemark/core';
+import { type GroupId, GroupShard, type MemberId, NO_GENERATION, NO_MEMBER_ID } from '@tidemark/group';
 import { LatestOffsets } from '../src/coordinator/latest-offsets.ts';
 import { GroupNode } from './group-node.ts';
 
@@ -58,6 +59,31 @@ describe('the stored state of a coordinator', () => {
     expect(node.offsets.log.logEndOffset).to.equal(count);
     for (let index = 0; index < count; index++) await outcomeOf(remove(index));
     expect(node.memory.usage.kinds['groups']).to.equal(0);
+  });
+
+  it('takes the offsets of a committed transaction even if it is full', async () => {
+    node = await GroupNode.start();
+    await restartWith(200 * KIB);
+    const producer = { producerId: 7 as ProducerId, producerEpoch: 1 as ProducerEpoch };
+    const partition = 0 as PartitionIndex;
+    const commit = (producerId: number) =>
+      node.groups.send<'commitOffsets'>({
+        type: 'commitOffsets',
+        groupId: 'g' as GroupId,
+        producer: { ...producer, producerId },
+        memberId: NO_MEMBER_ID,
+        instanceId: undefined,
+        generation: NO_GENERATION,
+        offsets: [{ topic: 't', topicId: undefined, partition, offset: 5, leaderEpoch: -1, metadata: '' }],
+      });
+    expect(await outcomeOf(commit(7))).to.equal('ok');
+    // The group keeps its entry for pending offsets, so its first committed offset adds state.
+    expect(await outcomeOf(commit(8))).to.equal('ok');
+    await node.createTopic('large', { partitions: 8 });
+    expect(node.memory.usage.usedBytes).to.be.above(200 * KIB);
+    const marker = { ...producer, coordinatorEpoch: 0, transactionVersion: 0, committed: true } as const;
+    expect(await node.clock.settle(node.groups.endTransaction(partition, marker))).to.equal(undefined);
+    expect(node.committed('g')).to.deep.equal({ 't-0': 5 });
   });
 
   it('includes joins that are abandoned, until their member IDs expire', async () => {

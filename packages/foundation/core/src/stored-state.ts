@@ -11,10 +11,16 @@ import { failure, type Failure } from './errors.ts';
  * - `new`: a client creates something, such as a topic, a group or a transactional ID.
  * - `existing`: a client extends something, for example by joining a group.
  * - `required`: the cluster continues work that it has accepted, such as a rebalance.
+ * - `decided`: a transaction ends. This is never refused, because its pending entries bound the growth.
  */
-export type StateGrowth = 'new' | 'existing' | 'required';
+export type StateGrowth = 'new' | 'existing' | 'required' | 'decided';
 
-const FILLED_PART: Readonly<Record<StateGrowth, number>> = { new: 0.85, existing: 0.95, required: 1 };
+const FILLED_PART: Readonly<Record<StateGrowth, number>> = {
+  new: 0.85,
+  existing: 0.95,
+  required: 1,
+  decided: Infinity,
+};
 
 /** Returns how many bytes of a broker's capacity may be in use after a growth of this kind. */
 export const stateLimitBytes = (capacityBytes: number, growth: StateGrowth): number =>

@@ -248,6 +248,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
   }
 
   protected override growthOf(request: WithoutRequestId<GroupRequest>): StateGrowth {
+    if (request.type === 'endTransaction') return 'decided';
     if (mayCreateGroup(request)) return this.#shard.has(request.groupId) ? 'existing' : 'new';
     const subscribes =
       request.type === 'consumerHeartbeat' && (request.topics ?? request.pattern) !== undefined;

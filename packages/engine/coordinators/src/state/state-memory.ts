@@ -142,6 +142,7 @@ export class StateMemory {
 
   /** Returns the error if `addedBytes` more do not fit into the state of the partition. */
   check(partition: TopicIdPartition, addedBytes: number, growth: StateGrowth): Failure | undefined {
+    if (growth === 'decided') return undefined;
     const accounts = this.#accountsOf(partition);
     // A broker that was restarted with less memory cannot load everything anyway. It stops new entries, but
     // not the applications that run on the other brokers.
