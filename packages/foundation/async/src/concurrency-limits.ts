@@ -11,9 +11,27 @@ import type { Flow } from './work-scheduler.ts';
 const TARGET_PART = 1 / 3;
 /** The limit is adjusted at this interval. */
 const WINDOW_MS = 200;
-/** The limit grows slowly, because its effect shows only after the time that a call takes. */
-const GROWTH = 1.05;
-export const MIN_CONCURRENCY = 32;
+/** The least and the most by which the limit grows after a window of fast calls. */
+const GROWTH = { min: 1.05, max: 2 };
+export const MIN_CONCURRENCY = 64;
+
+/** The successful calls of a window that were fast, or those that were slow. */
+class Calls {
+  count = 0;
+  #concurrency = 0;
+  #parts = 0;
+
+  add(concurrency: number, part: number): void {
+    this.count += 1;
+    this.#concurrency += concurrency;
+    this.#parts += part;
+  }
+
+  /** By Little's law, the time of a call is at most proportional to the number of calls ahead of it. */
+  get affordable(): number {
+    return this.#parts === 0 ? Infinity : (this.#concurrency * TARGET_PART) / this.#parts;
+  }
+}
 
 /** The running calls of one owner and one kind. */
 class Pipeline {
@@ -21,28 +39,24 @@ class Pipeline {
   count = 0;
   limit = Infinity;
   #windowEndMs = -Infinity;
-  #fastCount = 0;
-  #slowCount = 0;
-  #sumOfLimits = 0;
+  #fast = new Calls();
+  #slow = new Calls();
 
   /** `concurrency` is the number of calls that ran when this one started. `part` is that of its timeout. */
   addSuccess(nowMs: number, concurrency: number, part: number): void {
     if (nowMs >= this.#windowEndMs) this.#adjust(nowMs);
-    if (part <= TARGET_PART) this.#fastCount += 1;
-    else {
-      this.#slowCount += 1;
-      // By Little's law, the time of a call is proportional to the number of calls ahead of it.
-      this.#sumOfLimits += (concurrency * TARGET_PART) / part;
-    }
+    (part <= TARGET_PART ? this.#fast : this.#slow).add(concurrency, part);
   }
 
   #adjust(nowMs: number): void {
-    const isSlow = this.#slowCount > this.#fastCount;
-    this.limit = isSlow
-      ? Math.max(MIN_CONCURRENCY, this.#sumOfLimits / this.#slowCount)
-      : this.limit * GROWTH;
+    const { limit } = this;
+    this.limit =
+      this.#slow.count > this.#fast.count
+        ? Math.max(MIN_CONCURRENCY, this.#slow.affordable)
+        : Math.max(limit * GROWTH.min, Math.min(limit * GROWTH.max, this.#fast.affordable));
     this.#windowEndMs = nowMs + WINDOW_MS;
-    this.#fastCount = this.#slowCount = this.#sumOfLimits = 0;
+    this.#fast = new Calls();
+    this.#slow = new Calls();
   }
 }
 
@@ -63,8 +77,8 @@ export class ConcurrencyLimits {
   }
 
   /**
-   * Counts a call that has `timeoutMs` left, which may be Infinity. The returned function must be called
-   * exactly once, when the call has ended.
+   * Counts a call whose caller has set `timeoutMs`, which may be Infinity. The returned function must be
+   * called exactly once, when the call has ended.
    */
   start({ owner, lane }: Flow, timeoutMs: number): (hasSucceeded: boolean) => void {
     const pipeline = this.#pipelines.get(owner) ?? new Pipeline();

@@ -42,6 +42,12 @@ describe('the concurrency limits', () => {
     expect(run(1_000, 500, 500)).to.deep.equal({ succeeded: 500, refused: 0 });
   });
 
+  it('returns to the full rate within two seconds after a slow period', () => {
+    run(6_000, 10, 1);
+    run(2_000, 100, 90);
+    expect(run(1_000, 100, 90).succeeded).to.equal(90);
+  });
+
   it('admits other owners, and the other connections of the same owner', () => {
     run(6_000, 5, 1);
     while (!limits.isFull(HEAVY)) limits.start(HEAVY, TIMEOUT_MS);
