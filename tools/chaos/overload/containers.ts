@@ -94,7 +94,7 @@ async function writeOverride(project: Project, path: string, options: Deployment
   const services = SERVICES.map((service) => {
     const { environment } = original.services[service]!;
     const secure = {
-      ...secureSettings(KEY_STORE),
+      ...secureSettings(KEY_STORE, 'CONSOLE:PLAINTEXT'),
       listeners: `${environment['TIDEMARK_LISTENERS']},${SECURE_LISTENER}://0.0.0.0:${SECURE_PORT}`,
       'advertised.listeners': `${environment['TIDEMARK_ADVERTISED_LISTENERS']},${SECURE_LISTENER}://${service}:${SECURE_PORT}`,
     };

@@ -33,7 +33,11 @@ export interface Deployment {
 
 export const SECURE_LISTENER = 'CLIENT_SECURE';
 
-export const secureSettings = (keyStore: string): Readonly<Record<string, string>> => ({
-  'listener.security.protocol.map': `${SECURE_LISTENER}:SASL_SSL,CONSOLE:PLAINTEXT`,
+/** `protocols` has the entries of `listener.security.protocol.map` that the nodes' other listeners need. */
+export const secureSettings = (
+  keyStore: string,
+  ...protocols: string[]
+): Readonly<Record<string, string>> => ({
+  'listener.security.protocol.map': [`${SECURE_LISTENER}:SASL_SSL`, ...protocols].join(','),
   'ssl.keystore.location': keyStore,
 });
