@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { SimClock } from '@tidemark/simulation';
 import {
+  BACKLOG_MS,
   BURST_REFUSALS,
   HeldConnections,
   HOLD_MS,
@@ -66,9 +67,10 @@ describe('connections whose calls are refused', () => {
     const all = sessions(20);
     await turns(20, all, () => REFUSALS_PER_TURN);
     expect(open(all)).to.have.length(1);
-    await clock.advance(350);
-    expect(open(all).length).to.be.within(2, 15);
-    await clock.advance(400);
+    while (open(all).length < 3) await clock.advance(10);
+    expect(open(all).filter((each) => held.sendsBacklog(each))).to.have.length(2);
+    await clock.advance(400 + BACKLOG_MS);
+    expect(all.some((each) => held.sendsBacklog(each))).to.equal(false);
     expect(open(all)).to.have.length(20);
   });
 

@@ -173,11 +173,12 @@ export class CallGate {
       if (stream.closed || stream.destroyed) return;
       if (waitedMs > 0 && timeoutMs <= MAX_TIMEOUT_DIGITS)
         headers[TIMEOUT] = `${Math.max(0, Math.floor(timeoutMs - waitedMs))}m`;
-      const onEnd = limits?.start(flow, timeoutMs - waitedMs);
+      const onEnd = limits?.start(flow, timeoutMs);
       if (onEnd !== undefined) stream.on('close', () => onEnd(stream.sentTrailers?.['grpc-status'] === 0));
       build(turns);
     };
-    if (limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
+    const isStale = timeoutMs < Infinity && priority !== 'urgent' && this.#held.sendsBacklog(stream.session!);
+    if (isStale || limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
     else if (!this.isForwarded) this.scheduler.admit(flow, priority, { timeoutMs, start, refuse });
     else if (turns.mayStart(priority)) start(0);
     else this.scheduler.enqueue(flow, priority, start);

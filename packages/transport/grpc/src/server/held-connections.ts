@@ -21,7 +21,11 @@ export const HOLD_MS = 10_000;
 const CALM_REFUSALS = REFUSALS_PER_TURN / 20;
 /** Connections are released a few at a time, so that their waiting calls do not arrive in one turn. */
 const RELEASE_PART = 1 / 100;
-const RELEASE_MS = { overloaded: 100, calm: 20 };
+const RELEASE_MS = { overloaded: 250, calm: 20 };
+/** A node is calm after this time with hardly any refusals. */
+const CALM_MS = 200;
+/** A released connection sends its waiting calls within about this time. */
+export const BACKLOG_MS = 100;
 
 export interface HeldSession {
   readonly destroyed: boolean;
@@ -49,6 +53,15 @@ export class HeldConnections {
   onRefused(session: HeldSession): void {
     if (this.#refusals.size === 0) this.#clock.setTimer(0, () => this.#endTurn());
     this.#refusals.set(session, (this.#refusals.get(session) ?? 0) + 1);
+  }
+
+  /**
+   * Returns true if the calls that arrive now have waited in the client. Some libraries compute the timeout
+   * before that wait, so such a call may be about to expire, whatever its header says.
+   */
+  sendsBacklog(session: HeldSession): boolean {
+    const releasedMs = this.#releasedMs.get(session);
+    return releasedMs !== undefined && this.#clock.monotonicMs() - releasedMs < BACKLOG_MS;
   }
 
   close(): void {
@@ -83,7 +96,7 @@ export class HeldConnections {
   }
 
   get #isCalm(): boolean {
-    return this.#clock.monotonicMs() - this.#overloadedMs > 2 * RELEASE_MS.overloaded;
+    return this.#clock.monotonicMs() - this.#overloadedMs > CALM_MS;
   }
 
   #release(): void {
