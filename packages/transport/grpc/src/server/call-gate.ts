@@ -212,7 +212,7 @@ function takeTimeoutMs(headers: IncomingHttpHeaders): number {
   const timeout = headers[TIMEOUT];
   if (typeof timeout !== 'string') return Infinity;
   const timeoutMs = Number.parseInt(timeout, 10) * (UNIT_MS[timeout.slice(-1)] ?? NaN);
-  if (timeoutMs > MAX_TIMEOUT_MS) delete headers[TIMEOUT];
+  if (timeoutMs > MAX_TIMEOUT_MS) delete headers['grpc-timeout'];
   // grpc-js rejects a call with a malformed timeout.
   return timeoutMs >= 0 && timeoutMs <= MAX_TIMEOUT_MS ? timeoutMs : Infinity;
 }
