@@ -260,10 +260,10 @@ describe('the guarantees of job queues', () => {
     // The second deletion shows that the round of the first one has ended.
     for (const offset of [0, 1]) {
       await broker.produce({ ...witness, batches: batchOf(['expires']) });
-      await until(
-        async () =>
-          (await broker.fetch({ ...witness, fetchOffset: offset })).error?.name === 'OFFSET_OUT_OF_RANGE',
-      );
+      await until(async () => {
+        const [start] = await admin.topics.listOffsets([{ ...witness, spec: 'start' }]);
+        return start!.offset > offset;
+      });
     }
   }
 
