@@ -89,7 +89,7 @@ describe('users of namespaces, without ACLs @extended', () => {
     await broker.operator.topics.create({ name: 'slow.a' });
     const [first, second] = [await broker.secured.as('slow'), await broker.secured.as('slower')];
     const request = {
-      acks: 'ACKS_LEADER' as const,
+      acks: 'ACKS_ALL' as const,
       partitions: [{ topic: 'slow.a', batches: batchOf(['x'.repeat(920)]) }],
     };
     expect((await first.call(streamed.Produce, request)).throttleMs).to.equal(0);
