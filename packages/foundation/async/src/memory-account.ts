@@ -274,7 +274,7 @@ export class MemoryAccount implements MemoryBytes {
   /**
    * Returns the THROTTLING_QUOTA_EXCEEDED for a charge that has failed, and counts it for metrics and health.
    */
-  refusal(heapBytes: number, bufferBytes = 0): TidemarkError {
+  shortageError(heapBytes: number, bufferBytes = 0): TidemarkError {
     const limit =
       this.shortage(heapBytes, bufferBytes) ?? this.node.total[heapBytes > 0 ? 'heap' : 'buffers'];
     return this.node.refuse(limit, limit.of({ heapBytes, bufferBytes }));

@@ -44,7 +44,7 @@ describe('MemoryAccount', () => {
     expect(await account.wait(10 * MB + 1)).to.equal(false);
     expect(account.tryCharge(10 * MB, 10 * MB)).to.equal(true);
     expect(account.tryCharge(0, 1)).to.equal(false);
-    expect(account.refusal(0, 1).message).to.contain(
+    expect(account.shortageError(0, 1).message).to.contain(
       '10000000 of the 10000000 bytes that client.buffer.max.bytes',
     );
     expect(node.refusedCounts).to.deep.equal({ heap: 0, buffers: 1 });

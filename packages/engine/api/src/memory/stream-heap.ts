@@ -21,7 +21,7 @@ export class StreamHeap {
     this.#parent = memory;
     this.#account = memory.open({ shares: shares.forStream(caller, use) });
     if (!this.#account.tryCharge(bytes)) {
-      const error = this.#account.refusal(bytes);
+      const error = this.#account.shortageError(bytes);
       this.#account.close();
       throw error;
     }
@@ -39,7 +39,7 @@ export class StreamHeap {
     const growth = bytes - (this.#parts[part] ?? 0);
     if (growth === 0 || this.#isClosed) return undefined;
     if (growth < 0) this.#account.release(-growth);
-    else if (!this.#account.tryCharge(growth)) return this.#account.refusal(growth);
+    else if (!this.#account.tryCharge(growth)) return this.#account.shortageError(growth);
     this.#parts[part] = bytes;
     return undefined;
   }

@@ -19,7 +19,7 @@ export function serveStream<Context extends ProcessContext, Received, Sent>(
 ): () => void {
   const { memory } = stream;
   if (!memory.demand(definition.cost, 0)) {
-    stream.fail(memory.refusal(definition.cost));
+    stream.fail(memory.shortageError(definition.cost));
     return () => memory.close();
   }
   // The transport may close the account first, but the charges of the handler last until it is closed, too.

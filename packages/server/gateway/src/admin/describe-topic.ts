@@ -35,7 +35,7 @@ export const describeTopic = defineAdminCall(
     const description = await admin.topics.describe(topic);
     // The client keeps what it has learned about the partitions until the call ends.
     const keptBytes = description.partitions.length * PARTITION_BYTES;
-    if (!call.memory.demand(keptBytes, 0)) throw call.memory.refusal(keptBytes);
+    if (!call.memory.demand(keptBytes, 0)) throw call.memory.shortageError(keptBytes);
     return { topicId: description.topicId, partitions: await describePartitions(admin, description) };
   },
 );

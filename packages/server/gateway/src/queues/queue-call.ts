@@ -49,7 +49,7 @@ export async function addWithin<Response>(
     call.deadlineMs === undefined ? DEFAULT_SEND_TIMEOUT_MS : timeLeftMs(clock, call, MAX_SEND_TIMEOUT_MS);
   const { heapBytes, bufferBytes } = bytes;
   const memory = memoryShares.openData(call, 'write', heapBytes, bufferBytes);
-  if (!memory.tryCharge(heapBytes, bufferBytes)) throw memory.refusal(heapBytes, bufferBytes);
+  if (!memory.tryCharge(heapBytes, bufferBytes)) throw memory.shortageError(heapBytes, bufferBytes);
   const stop = new AbortController();
   let isPending = true;
   call.onEnd(() => isPending && stop.abort(callEndedError()));
@@ -79,7 +79,7 @@ export function defineQueueCall<Request extends { readonly queue: string }, Resp
       if (readBytes > 0) {
         const memory = context.memoryShares.openData(call, 'read', readBytes, readBytes);
         if (!(await memory.wait(readBytes, readBytes)) && !call.isClosed)
-          throw memory.refusal(readBytes, readBytes);
+          throw memory.shortageError(readBytes, readBytes);
       }
       if (call.isClosed) throw callEndedError();
       return context.queueGateway.call(call.caller, { queue: request.queue }, (queue) =>

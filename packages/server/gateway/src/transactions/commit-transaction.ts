@@ -112,7 +112,7 @@ function reserveMemory(
   const { granted } = memory;
   if (granted === undefined) return Promise.resolve();
   return new Promise((resolve, reject) => {
-    const giveUp = (): void => reject(memory.refusal());
+    const giveUp = (): void => reject(memory.shortageError());
     signal.addEventListener('abort', giveUp);
     void granted.then((isGranted) => {
       signal.removeEventListener('abort', giveUp);

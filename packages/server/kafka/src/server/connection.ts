@@ -227,7 +227,7 @@ export class Connection {
     const heapBytes = CONNECTION_BYTES + 2 * SMALL_MESSAGE.heapBytes;
     const bufferBytes = 2 * SMALL_MESSAGE.bufferBytes;
     if (!this.memory.demand(heapBytes, bufferBytes, RESERVED_PARTS.connection))
-      this.fail(this.memory.refusal(heapBytes, bufferBytes));
+      this.fail(this.memory.shortageError(heapBytes, bufferBytes));
   }
 
   pause(): void {
@@ -321,7 +321,7 @@ export class Connection {
     const bytes = this.#frames.heldBytes + this.#waitingBytes + (this.#parked?.bytes ?? 0);
     const heapBytes = this.#frames.chunkCount * CHUNK_HEAP_BYTES;
     if (!this.#received.set(heapBytes, bytes, reservedForRequests(bytes)) && !this.memory.isClosed)
-      this.fail(this.memory.refusal(heapBytes, bytes));
+      this.fail(this.memory.shortageError(heapBytes, bytes));
   }
 
   #takeNext(): void {
@@ -402,7 +402,7 @@ export class Connection {
    * the message is decoded again when they have been charged.
    */
   #awaitMemory(message: Buffer, decoded: MemoryAccount, heapBytes: number): void {
-    if (this.#isClosed) throw decoded.refusal(heapBytes);
+    if (this.#isClosed) throw decoded.shortageError(heapBytes);
     this.#waitingBytes = occupiedBytesOf(message);
     unpoolBytes(message);
     const decodeAgain = (): void => {
@@ -496,7 +496,7 @@ export class Connection {
     decoded?.close();
     try {
       if (keptBytes > SMALL_MESSAGE.bufferBytes && !call.memory.demand(0, keptBytes))
-        throw call.memory.refusal(0, keptBytes);
+        throw call.memory.shortageError(0, keptBytes);
       let response: unknown;
       try {
         response = await handler.handle(this.#kafkaCall(header, call), request);
@@ -561,7 +561,7 @@ export class Connection {
     const bytes = bufferBytes + writer.length;
     const { taken } = slot;
     if (!this.#chargeUnsent(1, bytes)) {
-      if (!this.memory.isClosed) this.fail(this.memory.refusal(CHUNK_HEAP_BYTES, bytes));
+      if (!this.memory.isClosed) this.fail(this.memory.shortageError(CHUNK_HEAP_BYTES, bytes));
       return;
     }
     slot.taken = () => {

@@ -49,7 +49,7 @@ export class ConnectionMemory {
     session.once('close', () => this.#account.close());
     if (this.#account.demand(CONNECTION_BYTES, 0, isShared ? 0 : RESERVED_PARTS.connection) || isShared)
       return;
-    this.#account.refusal(CONNECTION_BYTES);
+    this.#account.shortageError(CONNECTION_BYTES);
     this.#abort();
   }
 
@@ -70,7 +70,7 @@ export class ConnectionMemory {
     stream.close(constants.NGHTTP2_REFUSED_STREAM);
     if (++this.#unpaidCount <= MAX_UNPAID_STREAMS || this.#isShared || this.#account.isClosed)
       return undefined;
-    this.#account.refusal(bytes);
+    this.#account.shortageError(bytes);
     this.#abort();
     return undefined;
   }
@@ -102,7 +102,7 @@ export class CallMemory {
     if (this.account.isClosed) return false;
     const heapBytes = CALL_BYTES + SMALL_MESSAGE.heapBytes;
     if (this.account.demand(heapBytes, SMALL_MESSAGE.bufferBytes, RESERVED_PARTS.call)) return true;
-    this.#refuse(this.account.refusal(heapBytes, SMALL_MESSAGE.bufferBytes));
+    this.#refuse(this.account.shortageError(heapBytes, SMALL_MESSAGE.bufferBytes));
     return false;
   }
 

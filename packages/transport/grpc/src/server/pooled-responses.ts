@@ -35,7 +35,7 @@ export function poolResponses(
     if (charge(bytes)) return frame;
     releaseBytes(frames.pop()!);
     unsentBytes -= bytes;
-    const error = memory.account.refusal(CHUNK_HEAP_BYTES, bytes);
+    const error = memory.account.shortageError(CHUNK_HEAP_BYTES, bytes);
     memory.end(error);
     // grpc-js sends nothing after an error, and the call already has its status.
     throw error;

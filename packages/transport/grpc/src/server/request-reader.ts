@@ -301,7 +301,7 @@ class RequestReader implements RequestSource {
     void decoded.wait(heapBytes).then((isGranted) => {
       this.#payment = 'paid';
       if (isGranted) this.#deliver();
-      else if (!this.#isDone) callMemory.end(decoded.refusal(heapBytes));
+      else if (!this.#isDone) callMemory.end(decoded.shortageError(heapBytes));
     });
     return false;
   }
@@ -397,7 +397,7 @@ class RequestReader implements RequestSource {
       this.#unread.bufferBytes + this.#assembler.occupiedBytes + this.#queuedBytes + this.#keptBytes;
     if (this.#meter.set(heapBytes, bytes, reservedForRequests(heapBytes + bytes))) return;
     const { callMemory } = this.#options;
-    callMemory.end(callMemory.account.refusal(heapBytes, bytes));
+    callMemory.end(callMemory.account.shortageError(heapBytes, bytes));
   }
 
   #setStreamPaused(isPaused: boolean): void {

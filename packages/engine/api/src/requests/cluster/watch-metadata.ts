@@ -79,7 +79,7 @@ export const watchMetadata = defineStream({
       watched ??= new NamedTopics();
       if (watched instanceof NamedTopics) {
         watched.add(message.topics);
-        if (!meter.set(watched.heapBytes, 0)) throw stream.memory.refusal(watched.heapBytes);
+        if (!meter.set(watched.heapBytes, 0)) throw stream.memory.shortageError(watched.heapBytes);
       }
       if (replicas?.isCutOff === true) endCutOff();
       else changed();

@@ -72,7 +72,7 @@ export const deleteGroups = defineRequest({
       return { results: groupIds.map((groupId) => ({ groupId, error: failureDetail(error) })) };
     }
     const keptBytes = groupIds.length * DELETION_BYTES;
-    if (!call.memory.demand(keptBytes, 0)) throw call.memory.refusal(keptBytes);
+    if (!call.memory.demand(keptBytes, 0)) throw call.memory.shortageError(keptBytes);
     const deleteGroup = async (groupId: string): Promise<DeleteGroupResult> => {
       const { image } = context.metadata;
       const retaining = retainingTopics(image, groupId);

@@ -80,7 +80,7 @@ class JobEventStream implements StreamHandler {
 
   #charge(queryCount: number): Failure | undefined {
     if (this.#queries.set(queryCount * QUERY_BYTES, 0)) return undefined;
-    const { error, message } = this.#stream.memory.refusal(queryCount * QUERY_BYTES);
+    const { error, message } = this.#stream.memory.shortageError(queryCount * QUERY_BYTES);
     return failure(error, message);
   }
 

@@ -53,7 +53,7 @@ export const fetchStream = defineStream({
       instruct(context, session, message, permission, filterOf(message), location);
       // Errors that the session has pushed stay in memory until the reader has taken them.
       keptBytes = stream.isBehind ? Math.max(keptBytes, 2 * session.heapBytes) : session.heapBytes;
-      if (!meter.set(keptBytes, 0)) throw stream.memory.refusal(keptBytes);
+      if (!meter.set(keptBytes, 0)) throw stream.memory.shortageError(keptBytes);
       // Answer a liveness probe with an empty message, unless data is already on its way to the reader and
       // serves as the answer.
       if (message.probe && !stream.isBehind) stream.send({ results: [] });

@@ -146,7 +146,7 @@ class ProduceStream implements StreamHandler {
         lease.release();
         this.#inFlight -= 1;
         this.#inFlightBytes -= bytes;
-        if (!this.#closed) this.#fail(memory.refusal(heapBytes, bufferBytes));
+        if (!this.#closed) this.#fail(memory.shortageError(heapBytes, bufferBytes));
       }
       this.#flow();
     });

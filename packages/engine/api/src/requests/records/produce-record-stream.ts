@@ -108,7 +108,7 @@ class ProduceRecordStream implements StreamHandler {
     const memory = new WriteMemory(this.#context, this.#stream, write.records, 'stream');
     this.#held = { write, memory };
     void memory.granted?.then((isGranted) => {
-      if (!isGranted && !this.#stream.isClosed) this.#stopAccepting(memory.refusal());
+      if (!isGranted && !this.#stream.isClosed) this.#stopAccepting(memory.shortageError());
       this.#advance();
     });
     if (!isKnown) this.#prepare(resolveWritableTopic(this.#context, this.#call, write));

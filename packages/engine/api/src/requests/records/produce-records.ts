@@ -90,7 +90,7 @@ function store(
       hasGivenUp = true;
       timer.cancel();
       if (writers.length === 0) {
-        reject(memory.refusal());
+        reject(memory.shortageError());
         memory.release();
         return;
       }

@@ -73,8 +73,8 @@ export class WriteMemory {
   }
 
   /** Returns the THROTTLING_QUOTA_EXCEEDED for a caller that cannot wait any longer. */
-  refusal(): TidemarkError {
-    return this.#account.refusal(this.#heapBytes, this.#bufferBytes);
+  shortageError(): TidemarkError {
+    return this.#account.shortageError(this.#heapBytes, this.#bufferBytes);
   }
 
   /**

@@ -97,7 +97,7 @@ class ShareStream implements StreamHandler {
     const running = calls.map((request) => {
       const call = new StreamedCall(this.#stream, request.correlationId);
       this.#calls.add(call);
-      if (!call.memory.demand(STREAMED_CALL_BYTES, 0)) throw call.memory.refusal(STREAMED_CALL_BYTES);
+      if (!call.memory.demand(STREAMED_CALL_BYTES, 0)) throw call.memory.shortageError(STREAMED_CALL_BYTES);
       return this.#run(request, call).catch((thrown: unknown) => this.#stream.fail(thrown));
     });
     if (endsWaits) for (const call of this.#calls) call.endWait();
