@@ -48,7 +48,7 @@ function divide(count: number, listCount: number, goesDeeper: boolean): readonly
 const hasLists = (shape: MessageShape | undefined): boolean =>
   shape?.fields.some(({ kind, message }) => kind === 'list' || hasLists(message)) === true;
 
-/** Of each oneof, only the first field is set. */
+/** Only the first field of each oneof is set. */
 export function grpcRequest(
   shape: MessageShape,
   filling: Filling,

@@ -21,7 +21,7 @@ const NODE_GENERATOR = fileURLToPath(new URL('node-generator.ts', import.meta.ur
 const [HEAVY_TOPIC, LIGHT_TOPIC] = ['heavy', 'light'];
 const PARTITIONS = 6;
 const LOGIN = { user: 'heavy', password: 'only-for-this-test' };
-/** Their records and jobs also keep the held streams at work. */
+/** The records and jobs of the light clients also keep the held streams at work. */
 const LIGHT_CALLS = ['produce', 'jobs', 'kafka-produce'];
 const LIGHT_RATE = 10;
 const HELD_STREAMS = 24;

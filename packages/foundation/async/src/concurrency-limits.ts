@@ -15,7 +15,7 @@ const WINDOW_MS = 200;
 const GROWTH = { min: 1.05, max: 2 };
 export const MIN_CONCURRENCY = 64;
 
-/** The successful calls of a window that were fast, or those that were slow. */
+/** Either the fast or the slow successful calls of a window. */
 class Calls {
   count = 0;
   #concurrency = 0;

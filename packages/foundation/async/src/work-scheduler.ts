@@ -91,7 +91,7 @@ export class WorkScheduler {
   readonly #clock: Clock;
   readonly #defer: (callback: () => void) => void;
   readonly #history = new LoadHistory();
-  /** Its levels are the group, the owner, the priority and the lane. */
+  /** The tree's levels are the group, the owner, the priority and the lane. */
   readonly #waiting = new FairQueue<Work>();
   readonly #waitingCounts: Record<Priority, number> = { urgent: 0, begun: 0, new: 0, opening: 0 };
   /** When the first work of this turn started. It is undefined if there was none. */
@@ -114,8 +114,8 @@ export class WorkScheduler {
   #waitedMs = 0;
 
   /**
-   * `defer` must run its callbacks in order, with all microtasks in between, and those that it gets from
-   * within a callback only after pending I/O. In Node, this is `setImmediate`. The default is for
+   * `defer` must run its callbacks in order, with all microtasks in between, and pending I/O before any
+   * callback that another callback has added. In Node, this is `setImmediate`. The default is for
    * simulations.
    */
   constructor(clock: Clock, defer = (callback: () => void): unknown => clock.setTimer(0, callback)) {
@@ -175,7 +175,7 @@ export class WorkScheduler {
   }
 
   /**
-   * Starts a call now or later, or refuses it. Only the flow's own queue decides that, so a light caller is
+   * Starts a call now or later, or refuses it. The owner's own queue decides that, so a light caller is
    * not refused because of a heavy one.
    */
   admit(flow: Flow, priority: Priority, call: RefusableCall): void {

@@ -191,7 +191,7 @@ export class CallGate {
   /**
    * The owner is that of the connection's latest call, because this call is not authenticated yet. A proxy
    * sends the calls of many clients over one connection, so the headers that tell them apart select a lane.
-   * Forged headers gain a client nothing at the expense of other owners.
+   * The scheduler limits each owner's waiting calls, however many lanes its headers make up.
    */
   #flowOf(connection: PeerConnection, headers: IncomingHttpHeaders): Flow {
     let id = this.#connectionIds.get(connection);

@@ -2,7 +2,7 @@
 // so enough refusals would fill every turn of the event loop, and leave no time for the accepted calls.
 //
 // Contract: beyond `REFUSALS_PER_TURN`, some of the refused connections may open no streams for a while.
-// Their calls wait in the client, where they cost the node nothing, and their open streams continue. Lowering
+// The calls of a held connection wait in the client at no cost, and its open streams continue. Lowering
 // the limit of all connections a little would not do: every call would then use up its deadline in the
 // client's queue. For the same reason, one connection is always left open.
 
