@@ -4,7 +4,7 @@
 // `batch.size` only while five small batches are not enough.
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import type { PartitionQueue } from './partition-queue.ts';
-import type { CancellableCallback, ProducerBatch } from './producer-batch.ts';
+import type { ProducerBatch } from './producer-batch.ts';
 
 /**
  * A batch stops growing at this number of records, because the leader scans a batch each time that a worker
@@ -12,16 +12,10 @@ import type { CancellableCallback, ProducerBatch } from './producer-batch.ts';
  */
 const MAX_GROWN_RECORDS = 512;
 /**
- * How much earlier than its own deadline a record may time out, in ms. Some slack is needed because all
- * records of a batch share one deadline.
+ * A record with its own deadline joins only a batch that is at most this old, in ms. A batch whose response
+ * is lost fails as a whole, so among records with equal timeouts, this is how much too early one can fail.
  */
-const DEADLINE_SLACK_MS = 20;
-/**
- * Replaces `DEADLINE_SLACK_MS` while the partition has the maximum number of batches in flight. The value is
- * a fraction of the timeout: 300 ms of two minutes. If a new batch had to begin every 20 ms, five batches in
- * flight could not keep up once a round trip takes more than 100 ms.
- */
-const BLOCKED_SLACK_SHARE = 1 / 400;
+export const MAX_SHARED_AGE_MS = 300;
 
 /** The size at which the open batch is full. */
 export function batchLimitBytes(queue: PartitionQueue, settings: ProducerSettings): number {
@@ -50,24 +44,4 @@ export function isOvergrown(
   // exactly equal halves and the larger half may fit too.
   const limitBytes = Math.min(1.5 * queue.maxBatchBytes, windowBytes);
   return batch.recordCount > 1 && batch.builder.sizeBytes > Math.max(settings.batchSizeBytes, limitBytes);
-}
-
-/**
- * Whether a record with this deadline may join the open batch. The batch must expire no later than the
- * record, and only slightly earlier.
- */
-export function expiresWithOpenBatch(
-  queue: PartitionQueue,
-  settings: ProducerSettings,
-  deadlineMs: number,
-  callback: CancellableCallback | undefined,
-): boolean {
-  if (deadlineMs === Infinity) return true;
-  const batch = queue.open!;
-  const earlierMs = deadlineMs - batch.deadlineMs;
-  if (earlierMs <= DEADLINE_SLACK_MS) return earlierMs >= 0;
-  // A record with an abort signal does not get the larger slack, because a cancelled record is dropped only
-  // if all other records in its batch are cancelled too.
-  if (queue.windowUsed < settings.maxBatchesInFlight || callback?.signal !== undefined) return false;
-  return earlierMs <= (batch.deadlineMs - batch.createdAtMs) * BLOCKED_SLACK_SHARE;
 }

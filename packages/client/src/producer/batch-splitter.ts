@@ -1,13 +1,13 @@
-// Splits a batch in two, because it is too large or a broker has rejected some of its records. Records keep
-// their order, timestamps and callbacks.
+// Splits a batch in two, because it is too large, or because some of its records are rejected or overdue.
+// Records keep their order, timestamps, deadlines and callbacks.
 import { invariant } from '@tidemark/core';
 import { RecordCursor } from '@tidemark/record';
 import type { Codecs } from '@tidemark/record';
-import type { DeliveryCallback } from './receipt.ts';
+import { sequenceAfter } from './partition-queue.ts';
 import type { BatchPosition, ProducerBatch } from './producer-batch.ts';
 
 /**
- * Splits a batch, which must be built and contain at least two records. `newBatch` creates an empty batch.
+ * Splits a batch, which must contain at least two records. `newBatch` creates an empty batch.
  * `second` holds the indexes of the records for the second part, by default the second half.
  */
 export function splitBatch(
@@ -17,12 +17,11 @@ export function splitBatch(
   second?: ReadonlySet<number>,
 ): readonly ProducerBatch[] {
   const half = Math.ceil(batch.recordCount / 2);
-  const callbacks = new Map<number, DeliveryCallback>();
   const cursor = new RecordCursor({ codecs, checkCrcs: false, maxInflatedBytes: batch.builder.sizeBytes });
-  cursor.load(batch.bytes);
-  for (const { index, callback } of batch.handOver()) callbacks.set(index, callback);
+  cursor.load(batch.build({}));
+  const callbacks = new Map(batch.handOver().map((each) => [each.index, each]));
   const share = second === undefined ? 0.5 : second.size / batch.recordCount;
-  const { topic, partition, ordinal, span, createdAtMs, deadlineMs } = batch;
+  const { topic, partition, ordinal, span, createdAtMs, defaultDeadlineMs } = batch;
   // Divide the batch's range of ordinals in proportion to the record counts. Always halving the range would
   // exhaust floating-point precision when single records are split off repeatedly.
   const parts = [1 - share, share].map((fraction, at) =>
@@ -33,7 +32,7 @@ export function splitBatch(
         ordinal: ordinal + at * (1 - share) * span,
         span: fraction * span,
         createdAtMs,
-        deadlineMs,
+        defaultDeadlineMs,
       },
       Math.ceil(batch.builder.sizeBytes * fraction) + 1024,
     ),
@@ -41,9 +40,21 @@ export function splitBatch(
   let index = 0;
   while (cursor.next()) {
     const part = parts[(second?.has(index) ?? index >= half) ? 1 : 0]!;
-    part.append(cursor.timestampMs, cursor.key(), cursor.value(), cursor.headers(), callbacks.get(index));
+    const { callback, deadlineMs } = callbacks.get(index) ?? {};
+    part.append(cursor.timestampMs, cursor.key(), cursor.value(), cursor.headers(), callback, deadlineMs);
     index += 1;
   }
   invariant(cursor.failure === undefined && index === batch.recordCount, 'what was encoded can be decoded');
+  for (const part of parts) part.findCancelled();
   return parts;
+}
+
+/** The parts take the sequence numbers of the batch, in order. */
+export function shareSequence({ identity }: ProducerBatch, parts: readonly ProducerBatch[]): void {
+  if (identity === undefined) return;
+  let { baseSequence } = identity;
+  for (const part of parts) {
+    part.identify({ ...identity, baseSequence });
+    baseSequence = sequenceAfter(baseSequence, part.recordCount);
+  }
 }

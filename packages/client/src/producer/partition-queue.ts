@@ -171,10 +171,12 @@ export class PartitionQueue {
     };
   }
 
-  /** Replaces the next batch, which was never sent, with its parts. Without parts, drops it. */
-  replaceNext(parts: readonly ProducerBatch[]): void {
-    invariant(this.#closed.length > 0, 'a batch is closed before it is replaced');
-    this.#closed.splice(0, 1, ...parts);
+  /** Replaces a closed batch that is not in flight with its parts. Without parts, drops it. */
+  replaceWaiting(batch: ProducerBatch, parts: readonly ProducerBatch[]): void {
+    const batches = this.#returned.includes(batch) ? this.#returned : this.#closed;
+    const at = batches.indexOf(batch);
+    invariant(at >= 0, 'a batch is closed before it is replaced');
+    batches.splice(at, 1, ...parts);
   }
 
   /** The leader has stored the batch. */
@@ -263,13 +265,15 @@ export class PartitionQueue {
     this.#resetFrom = undefined;
   }
 
+  /** Returns the batches that are not in flight, including the open one. */
+  unsent(): ProducerBatch[] {
+    return [...this.#returned, ...this.#closed, ...(this.open === undefined ? [] : [this.open])];
+  }
+
   /** Removes and returns expired batches that are not in flight. */
   expire(isOld: (batch: ProducerBatch) => boolean): ProducerBatch[] {
-    const expired = [...this.#returned, ...this.#closed].filter(isOld);
-    if (this.open !== undefined && isOld(this.open)) {
-      expired.push(this.open);
-      this.#noneOpen();
-    }
+    const expired = this.unsent().filter(isOld);
+    if (this.open !== undefined && isOld(this.open)) this.#noneOpen();
     this.#returned = this.#returned.filter((batch) => !isOld(batch));
     this.#closed = this.#closed.filter((batch) => !isOld(batch));
     const sent = expired.filter((batch) => batch.identity !== undefined);
@@ -281,8 +285,7 @@ export class PartitionQueue {
 
   /** Removes and returns all batches, including those in flight. The queue must not be used afterwards. */
   takeAll(): ProducerBatch[] {
-    const all = [...this.#inFlight, ...this.#returned, ...this.#closed];
-    if (this.open !== undefined) all.push(this.open);
+    const all = [...this.#inFlight, ...this.unsent()];
     this.#noneOpen();
     this.#inFlight = [];
     this.#returned = [];

@@ -13,7 +13,8 @@ import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { isMissingTopicError } from './outdated-batches.ts';
-import { sequenceAfter, type PartitionQueue } from './partition-queue.ts';
+import { shareSequence } from './batch-splitter.ts';
+import type { PartitionQueue } from './partition-queue.ts';
 import type { ProduceResponse } from './produce-connection.ts';
 import { classifyProduceError, isTransientRejection, type ProduceErrorAction } from './produce-errors.ts';
 import type { ProducerBatch } from './producer-batch.ts';
@@ -95,9 +96,9 @@ export class ProduceResponseHandler {
       const parts = split(batch);
       shareSequence(batch, parts);
       for (const part of parts) part.chosenFor = batch.chosenFor;
-      queue.replaceNext(parts);
+      queue.replaceWaiting(batch, parts);
     } else {
-      queue.replaceNext([]);
+      queue.replaceWaiting(batch, []);
       const { maxRequestBytes, compression } = settings;
       const text = `a record for topic "${batch.topic}" has ${sizeBytes} bytes with compression.type=${compression}, above max.request.size (${maxRequestBytes})`;
       onSettled(batch, undefined, new TidemarkError('MESSAGE_TOO_LARGE', text));
@@ -310,10 +311,9 @@ export class ProduceResponseHandler {
     });
     if (verdict === 'stored' || verdict === 'fail') return verdict;
     const nowMs = clock.monotonicMs();
-    const lacksReplicas = error === 'NOT_ENOUGH_REPLICAS' && batch.rejections === batch.attempts;
+    const lacksReplicas = error === 'NOT_ENOUGH_REPLICAS' && !batch.mayBeStored;
     const spent =
-      nowMs >= batch.deadlineMs ||
-      batch.isCancelled ||
+      (batch.isOverdue(nowMs) && (batch.mayBeStored || batch.overduePart(nowMs) === undefined)) ||
       (lacksReplicas && nowMs - batch.createdAtMs >= settings.notEnoughReplicasTimeoutMs) ||
       (error === 'THROTTLING_QUOTA_EXCEEDED' && batch.rejections >= maxThrottledAttempts);
     const isPointless = batch.settled || spent || identity?.hasFailed === true;
@@ -326,7 +326,7 @@ export class ProduceResponseHandler {
  * nothing was stored, so it becomes REQUEST_TIMED_OUT unless the leader has rejected every attempt.
  */
 export function finalError(batch: ProducerBatch, error: TidemarkError): TidemarkError {
-  if (!isTransientRejection(error.error) || batch.rejections === batch.attempts) return error;
+  if (!isTransientRejection(error.error) || !batch.mayBeStored) return error;
   const text = `${partitionName(batch.topic, batch.partition)}: an attempt may have been stored; the last error was: ${error.message}`;
   return new TidemarkError('REQUEST_TIMED_OUT', text, { cause: error });
 }
@@ -338,16 +338,6 @@ export function finalError(batch: ProducerBatch, error: TidemarkError): Tidemark
 function leaveSequence({ queue, batch }: SentBatch, verdict: ProduceErrorAction): boolean {
   if (verdict === 'retry-new-id') return queue.forgetProducerId();
   return verdict === 'fail' ? queue.abandonSequence(batch) : queue.resetSequence(batch);
-}
-
-/** The parts take the sequence numbers of the batch, in order. */
-function shareSequence({ identity }: ProducerBatch, parts: readonly ProducerBatch[]): void {
-  if (identity === undefined) return;
-  let { baseSequence } = identity;
-  for (const part of parts) {
-    part.identify({ ...identity, baseSequence });
-    baseSequence = sequenceAfter(baseSequence, part.recordCount);
-  }
 }
 
 /**

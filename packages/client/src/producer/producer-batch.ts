@@ -13,7 +13,9 @@ import { traceParentIn } from '../trace-context.ts';
 export interface RecordCallback {
   readonly index: number;
   readonly timestampMs: number;
-  readonly callback: DeliveryCallback;
+  /** The record's own deadline in monotonic time, or Infinity. */
+  readonly deadlineMs: number;
+  callback: DeliveryCallback;
 }
 
 /** Producer fields in the batch header; -1 without idempotence. */
@@ -35,8 +37,8 @@ export interface BatchPosition {
   readonly span: number;
   /** Monotonic time. */
   readonly createdAtMs: number;
-  /** When the batch fails unless it is stored, in monotonic time. */
-  readonly deadlineMs: number;
+  /** The deadline of the records that have none of their own, in monotonic time. */
+  readonly defaultDeadlineMs: number;
 }
 
 export type CancellableCallback = DeliveryCallback & { readonly signal?: AbortSignal };
@@ -44,6 +46,15 @@ export type CancellableCallback = DeliveryCallback & { readonly signal?: AbortSi
 /** Whether the caller of `Producer.sendUntil` no longer wants the record with this callback to be stored. */
 export const isCancelled = (callback: CancellableCallback | undefined): boolean =>
   callback?.signal?.aborted === true;
+
+/**
+ * The records of a batch whose deadlines lie within this many ms expire together, so that the batch is not
+ * rebuilt for each of them.
+ */
+export const EXPIRY_STEP_MS = 20;
+
+/** Replaces the callback of a record that has failed before the rest of its batch. */
+const ALREADY_FAILED: DeliveryCallback = () => undefined;
 
 export class ProducerBatch implements BatchPosition {
   readonly topic: string;
@@ -54,7 +65,7 @@ export class ProducerBatch implements BatchPosition {
   /** Share of `buffer.memory` that the batch occupies. */
   reservedBytes: number;
   readonly createdAtMs: number;
-  readonly deadlineMs: number;
+  readonly defaultDeadlineMs: number;
   /** Number of requests that still reference the batch's memory. */
   uncopied = 0;
   /** Number of times the batch was passed to a connection. */
@@ -75,6 +86,9 @@ export class ProducerBatch implements BatchPosition {
   #thunks: RecordCallback[] | undefined;
   #traceParent = '';
   #settled = false;
+  /** The earliest deadline of the records. */
+  #deadlineMs = Infinity;
+  #hasCancelled = false;
 
   constructor(init: BatchPosition & { readonly builder: BatchBuilder; readonly reservedBytes: number }) {
     this.topic = init.topic;
@@ -84,21 +98,16 @@ export class ProducerBatch implements BatchPosition {
     this.builder = init.builder;
     this.reservedBytes = init.reservedBytes;
     this.createdAtMs = init.createdAtMs;
-    this.deadlineMs = init.deadlineMs;
+    this.defaultDeadlineMs = init.defaultDeadlineMs;
   }
 
   get settled(): boolean {
     return this.#settled;
   }
 
-  /** Whether all records of the batch are cancelled and no attempt can have stored them. */
-  get isCancelled(): boolean {
-    const thunks = this.#thunks;
-    return (
-      this.rejections === this.attempts &&
-      thunks?.length === this.recordCount &&
-      thunks.every(({ callback }) => isCancelled(callback))
-    );
+  /** False if the batch was never sent, or if the leader has rejected every attempt. */
+  get mayBeStored(): boolean {
+    return this.rejections !== this.attempts;
   }
 
   get recordCount(): number {
@@ -128,18 +137,67 @@ export class ProducerBatch implements BatchPosition {
     value: Uint8Array | null,
     headers: readonly RecordHeader[],
     callback: DeliveryCallback | undefined,
+    deadlineMs = Infinity,
   ): void {
     this.builder.append(timestampMs, key, value, headers);
+    this.#deadlineMs = Math.min(
+      this.#deadlineMs,
+      deadlineMs === Infinity ? this.defaultDeadlineMs : deadlineMs,
+    );
     if (this.#traceParent === '' && headers.length > 0) this.#traceParent = traceParentIn(headers);
     if (callback === undefined) return;
     this.#thunks ??= [];
-    this.#thunks.push({ index: this.builder.recordCount - 1, timestampMs, callback });
+    this.#thunks.push({ index: this.builder.recordCount - 1, timestampMs, deadlineMs, callback });
   }
 
-  /** Returns the compressed size in bytes. Closes the batch, so that no more records can be added. */
-  sizeAfterCompression(options: BuildOptions): number {
-    this.#bytes ??= this.builder.build(options);
-    return this.#bytes.length;
+  /** Looks at the signals of the records. Until then, `isOverdue` ignores a cancellation. */
+  findCancelled(): void {
+    this.#hasCancelled ||= this.#thunks?.some(({ callback }) => isCancelled(callback)) === true;
+  }
+
+  /**
+   * Whether the batch must not be sent as it is, because a record has expired, or was cancelled and cannot
+   * have been stored.
+   */
+  isOverdue(nowMs: number): boolean {
+    return this.#deadlineMs <= nowMs || (this.#hasCancelled && !this.mayBeStored);
+  }
+
+  /** Returns when to look for overdue records again. */
+  nextExpiryMs(nowMs: number): number {
+    if (this.#deadlineMs <= nowMs) return nowMs + EXPIRY_STEP_MS;
+    return Math.min(this.#deadlineMs, this.#hasCancelled ? nowMs + EXPIRY_STEP_MS : Infinity);
+  }
+
+  /**
+   * Returns the indexes of the records that make the batch overdue, or undefined if no other record would
+   * remain. Only records with their own deadlines can outlive others.
+   */
+  overduePart(nowMs: number): ReadonlySet<number> | undefined {
+    const thunks = this.#thunks;
+    if (thunks?.length !== this.recordCount) return undefined;
+    const overdue = thunks.filter(
+      ({ deadlineMs, callback }) =>
+        deadlineMs === Infinity ||
+        deadlineMs <= nowMs + EXPIRY_STEP_MS ||
+        (isCancelled(callback) && !this.mayBeStored),
+    );
+    return overdue.length === thunks.length ? undefined : new Set(overdue.map(({ index }) => index));
+  }
+
+  /** Reports an error to some records of a batch that stays in flight for the others. */
+  failPart(indexes: ReadonlySet<number>, error: TidemarkError): void {
+    for (const thunk of this.#thunks ?? []) {
+      if (!indexes.has(thunk.index)) continue;
+      const { callback } = thunk;
+      thunk.callback = ALREADY_FAILED;
+      callback(error, undefined);
+    }
+  }
+
+  /** Returns the encoded batch. Only the first call uses `options`, and no records can be added after it. */
+  build(options: BuildOptions): Uint8Array {
+    return (this.#bytes ??= this.builder.build(options));
   }
 
   /**

@@ -29,6 +29,8 @@ export interface SenderOptions extends Omit<ProduceResponseHandlerOptions, 'onGi
    * batches from the queue.
    */
   readonly beforeSend: ((queue: PartitionQueue, topic: TopicInfo) => void) | undefined;
+  /** A batch was not sent because it is overdue. This must remove its overdue records, and call `wake`. */
+  readonly onOverdue: () => void;
 }
 
 type Stream = ProduceConnection<readonly SentBatches[]>;
@@ -194,6 +196,7 @@ export class ProducerSender {
     // Streams whose send window had no room for a batch. They take nothing more in this pass, so that small
     // batches cannot starve a large batch.
     const full = new Set<Stream>();
+    let hasOverdue = false;
     let progress = true;
     while (progress) {
       progress = false;
@@ -207,6 +210,10 @@ export class ProducerSender {
         const batch = queue.next;
         if (batch === undefined) {
           if (queue.waiting === 0) this.#ready.delete(queue);
+          continue;
+        }
+        if (batch.isOverdue(now)) {
+          hasOverdue = true;
           continue;
         }
         const broker = this.#route(queue, now);
@@ -239,7 +246,7 @@ export class ProducerSender {
           continue;
         }
         const freeBytes = Math.min(broker.maxRequestBytes, stream.freeBytes) - request.bytes;
-        const batches = this.#take(queue, id, freeBytes);
+        const batches = this.#take(queue, id, freeBytes, now);
         for (const taken of batches) request.bytes += taken.bytes.length;
         request.bytes += ENTRY_OVERHEAD_BYTES + queue.topic.length;
         request.entries.push(this.#entry(queue, batches, broker));
@@ -254,6 +261,7 @@ export class ProducerSender {
         progress = true;
       }
     }
+    if (hasOverdue) this.#options.onOverdue();
   }
 
   /**
@@ -267,7 +275,7 @@ export class ProducerSender {
     const mustSplit = isOvergrown(queue, batch, stream.windowBytes, settings);
     if (!mustSplit && batch.builder.sizeBytes <= settings.maxRequestBytes) return true;
     if (batch === queue.open) queue.closeOpen();
-    const sizeBytes = batch.sizeAfterCompression(this.#build);
+    const sizeBytes = batch.build(this.#build).length;
     if (!mustSplit && sizeBytes <= settings.maxRequestBytes) return true;
     this.#outcomes.tooLarge(queue, batch, sizeBytes);
     return false;
@@ -346,6 +354,7 @@ export class ProducerSender {
     queue: PartitionQueue,
     id: { readonly producerId: number; readonly producerEpoch: number } | undefined,
     freeBytes: number,
+    nowMs: number,
   ): readonly ProducerBatch[] {
     const { settings, metrics } = this.#options;
     const taken: ProducerBatch[] = [];
@@ -361,7 +370,7 @@ export class ProducerSender {
       if (next === undefined || batch.attempts > 1 || next.attempts > 0 || settings.retries === 0) break;
       if (queue.windowUsed >= settings.maxBatchesInFlight || bytes + next.builder.sizeBytes > freeBytes)
         break;
-      if (isOvergrown(queue, next, freeBytes, settings)) break;
+      if (next.isOverdue(nowMs) || isOvergrown(queue, next, freeBytes, settings)) break;
     }
     return taken;
   }

@@ -168,7 +168,7 @@ export class Producer<K = Bytes, V = Bytes> {
       isUnavailable: (brokerId) => this.#sender.isUnavailable(brokerId),
       isolatesTopics,
       onNewTopic: () => this.prepare(),
-      onBatch: (batch) => this.#undelivered.watch(batch),
+      onDeadline: (deadlineMs) => this.#undelivered.watch(deadlineMs),
       onReady: (queue) => this.#sender.markReady(queue),
       onNothingWaits: () => this.#checkSpace(),
       onRefused: (callback, error) => this.#onRejected(callback, error),
@@ -215,6 +215,7 @@ export class Producer<K = Bytes, V = Bytes> {
       beforeSend: checksPartitions
         ? (queue, topic) => this.#undelivered.failOutdated(queue, topic)
         : undefined,
+      onOverdue: () => this.#undelivered.expire(),
       onSettled: (batch, receipt, error) => this.#settled(batch, receipt, error),
       onReleased: (batch) => this.#released(batch),
       split: (batch, second) => this.#split(batch, second),
@@ -222,6 +223,7 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#undelivered = new UndeliveredBatches({
       clock,
       deliveryTimeoutMs: settings.deliveryTimeoutMs,
+      split: (batch, second) => this.#split(batch, second),
       identity: this.#identity,
       accumulator: this.#accumulator,
       sender: this.#sender,
@@ -304,7 +306,7 @@ export class Producer<K = Bytes, V = Bytes> {
     if (topic !== undefined) void metadata.prefetch(address, topic);
   }
 
-  /** Fails the waiting batches that have only records of `sendUntil` whose signals are aborted. @internal */
+  /** Fails the waiting records of `sendUntil` whose signals are aborted. @internal */
   dropCancelled(): void {
     this.#undelivered.dropCancelled();
   }

@@ -12,7 +12,7 @@ import { errorMessageOf } from '../handler-outcome.ts';
 import { type TopicInfo, checkPartitionNumber } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
-import { batchLimitBytes, expiresWithOpenBatch } from './batch-growth.ts';
+import { batchLimitBytes, MAX_SHARED_AGE_MS } from './batch-growth.ts';
 import { FlushGenerations } from './flush-generations.ts';
 import { isRecreatedWithOtherPartitions } from './outdated-batches.ts';
 import { PartitionQueue, type RetiredEpochs } from './partition-queue.ts';
@@ -44,8 +44,8 @@ export interface AccumulatorOptions {
   readonly isUnavailable: (brokerId: number) => boolean;
   /** Called when a record is added for a topic that the accumulator does not track yet. */
   readonly onNewTopic: () => void;
-  /** A batch was opened or split off. */
-  readonly onBatch: (batch: ProducerBatch) => void;
+  /** A record in a batch may expire at this monotonic time. */
+  readonly onDeadline: (deadlineMs: number) => void;
   /** The queue has a batch to send. */
   readonly onReady: (queue: PartitionQueue) => void;
   /** No more records wait for memory or metadata. */
@@ -190,9 +190,9 @@ export class RecordAccumulator {
     if (topic.info !== undefined && this.#line.length === 0 && !isMissing(topic.info, partition)) {
       try {
         queue = this.#queueFor(topic, topic.info, partition, key, value, bytes);
-        if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs, callback)) {
-          queue.open!.append(timestampMs, key, value, headers, callback);
-          this.#appended(queue);
+        if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs)) {
+          queue.open!.append(timestampMs, key, value, headers, callback, deadlineMs);
+          this.#appended(queue, deadlineMs);
           return true;
         }
       } catch (error) {
@@ -244,7 +244,7 @@ export class RecordAccumulator {
     topicPartition: BatchPosition & { readonly capacityBytes: number },
     recycled?: BatchBuilder,
   ): ProducerBatch {
-    const { topic, partition, ordinal, span, createdAtMs, deadlineMs, capacityBytes } = topicPartition;
+    const { topic, partition, ordinal, span, createdAtMs, defaultDeadlineMs, capacityBytes } = topicPartition;
     this.#hold(topicPartition, capacityBytes);
     const builder = recycled ?? new BatchBuilder({ capacityBytes });
     const batch = new ProducerBatch({
@@ -253,12 +253,12 @@ export class RecordAccumulator {
       ordinal,
       span,
       createdAtMs,
-      deadlineMs,
+      defaultDeadlineMs,
       builder,
       reservedBytes: capacityBytes,
     });
     this.#batches.add(batch);
-    this.#options.onBatch(batch);
+    this.#options.onDeadline(defaultDeadlineMs);
     return batch;
   }
 
@@ -302,6 +302,14 @@ export class RecordAccumulator {
       this.#abandon(record, error);
     }
     return dropped;
+  }
+
+  /** Closes the open batch, and marks it as ready to send. */
+  closeOpen(queue: PartitionQueue): void {
+    this.#open.delete(queue);
+    this.#due.delete(queue);
+    queue.closeOpen();
+    this.#options.onReady(queue);
   }
 
   /** A batch has left the queue without being sent. */
@@ -394,25 +402,19 @@ export class RecordAccumulator {
    * Opens a new batch unless the open one takes the record. Returns false without any change if there is not
    * enough memory.
    */
-  #makeRoom(
-    topic: TopicState,
-    queue: PartitionQueue,
-    bytes: number,
-    deadlineMs: number,
-    callback: DeliveryCallback | undefined,
-  ): boolean {
-    return (
-      (queue.open !== undefined &&
-        expiresWithOpenBatch(queue, this.#options.settings, deadlineMs, callback) &&
-        this.#extendOpen(topic, queue, bytes)) ||
-      this.#openBatch(topic, queue, bytes, deadlineMs)
-    );
+  #makeRoom(topic: TopicState, queue: PartitionQueue, bytes: number, deadlineMs: number): boolean {
+    const mayJoin =
+      queue.open !== undefined &&
+      (deadlineMs === Infinity ||
+        this.#options.clock.monotonicMs() - queue.open.createdAtMs <= MAX_SHARED_AGE_MS);
+    return (mayJoin && this.#extendOpen(topic, queue, bytes)) || this.#openBatch(topic, queue, bytes);
   }
 
-  #appended(queue: PartitionQueue): void {
+  #appended(queue: PartitionQueue, deadlineMs: number): void {
+    this.#options.onDeadline(deadlineMs);
     const { sizeBytes } = queue.open!.builder;
     if (sizeBytes >= this.#batchSize && sizeBytes >= batchLimitBytes(queue, this.#options.settings))
-      this.#close(queue);
+      this.closeOpen(queue);
     else if (!queue.isDue && (this.#eager > 0 || sizeBytes >= this.#batchSize)) this.#hasLingered(queue);
   }
 
@@ -466,19 +468,19 @@ export class RecordAccumulator {
   /**
    * Closes the open batch and opens another. Returns false without any change if there is not enough memory.
    */
-  #openBatch(state: TopicState, queue: PartitionQueue, bytes: number, ownDeadlineMs: number): boolean {
+  #openBatch(state: TopicState, queue: PartitionQueue, bytes: number): boolean {
     const { settings } = this.#options;
     const capacityBytes = Math.max(this.#batchSize, BATCH_HEADER_BYTES + bytes);
     if (!this.#hasMemory(state, queue, capacityBytes)) return false;
-    if (queue.open !== undefined) this.#close(queue);
+    if (queue.open !== undefined) this.closeOpen(queue);
     const recycled = capacityBytes === this.#batchSize ? this.#free.pop() : undefined;
     const { topic, partition } = queue;
     this.#options.metadata.use(topic);
     const createdAtMs = this.#options.clock.monotonicMs();
     const ordinal = this.#nextOrdinal++;
-    const deadlineMs = ownDeadlineMs === Infinity ? createdAtMs + settings.deliveryTimeoutMs : ownDeadlineMs;
+    const defaultDeadlineMs = createdAtMs + settings.deliveryTimeoutMs;
     queue.open = this.newBatch(
-      { topic, partition, ordinal, span: 1, createdAtMs, deadlineMs, capacityBytes },
+      { topic, partition, ordinal, span: 1, createdAtMs, defaultDeadlineMs, capacityBytes },
       recycled,
     );
     queue.open.chosenFor = state.info;
@@ -488,20 +490,13 @@ export class RecordAccumulator {
     return true;
   }
 
-  #close(queue: PartitionQueue): void {
-    this.#open.delete(queue);
-    this.#due.delete(queue);
-    queue.closeOpen();
-    this.#options.onReady(queue);
-  }
-
   /**
    * Marks the open batch as ready to send. If it must wait behind other batches, or would take the last
    * in-flight slot, it stays open and accepts records until it is actually sent.
    */
   #hasLingered(queue: PartitionQueue): void {
     if (queue.waiting === 0 && queue.batchesAhead + 1 < this.#options.settings.maxBatchesInFlight) {
-      this.#close(queue);
+      this.closeOpen(queue);
       return;
     }
     queue.isDue = true;
@@ -511,7 +506,7 @@ export class RecordAccumulator {
   }
 
   #closeAll(): void {
-    for (const queue of [...this.#open, ...this.#due]) this.#close(queue);
+    for (const queue of [...this.#open, ...this.#due]) this.closeOpen(queue);
   }
 
   /**
@@ -633,9 +628,9 @@ export class RecordAccumulator {
       this.#abandon(record, notSentError(queue, TIME_RAN_OUT));
       return true;
     }
-    if (!this.#makeRoom(this.#topics.get(queue.topic)!, queue, bytes, deadlineMs, callback)) return false;
-    queue.open!.append(timestampMs, key, value, headers, callback);
-    this.#appended(queue);
+    if (!this.#makeRoom(this.#topics.get(queue.topic)!, queue, bytes, deadlineMs)) return false;
+    queue.open!.append(timestampMs, key, value, headers, callback, deadlineMs);
+    this.#appended(queue, deadlineMs);
     this.#left(record);
     return true;
   }

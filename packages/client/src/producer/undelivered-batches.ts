@@ -1,9 +1,13 @@
 // Fails batches that cannot be delivered: after delivery.timeout.ms, without a producer ID, or because their
 // transaction is aborted. Batches in flight keep their memory and position until they get a response, because
 // they may still be on the wire.
+//
+// Records with different deadlines share a batch, and each fails at its own. The exception is a batch that
+// may be stored and must be sent again: it cannot change, so it fails as a whole at its earliest deadline.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
 import type { TopicInfo } from '../metadata/cluster-info.ts';
+import { shareSequence } from './batch-splitter.ts';
 import { isOutdated, PartitionsChanged } from './outdated-batches.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import type { ProducerBatch } from './producer-batch.ts';
@@ -18,6 +22,8 @@ export interface UndeliveredBatchesOptions {
   readonly sender: ProducerSender;
   readonly identity: ProducerIdSource | undefined;
   readonly onFailed: (batch: ProducerBatch, error: TidemarkError) => void;
+  /** See `splitBatch`. */
+  readonly split: (batch: ProducerBatch, second: ReadonlySet<number>) => readonly ProducerBatch[];
   /** The batch has left its queue. */
   readonly onReleased: (batch: ProducerBatch) => void;
 }
@@ -28,11 +34,11 @@ export class UndeliveredBatches {
 
   constructor(options: UndeliveredBatchesOptions) {
     this.#options = options;
-    this.#timer = new DeadlineTimer(options.clock, () => this.#expire());
+    this.#timer = new DeadlineTimer(options.clock, () => this.expire());
   }
 
-  /** Call this for each new batch. One timer waits for the earliest deadline. */
-  watch({ deadlineMs }: ProducerBatch): void {
+  /** Call this for each new deadline. One timer waits for the earliest. */
+  watch(deadlineMs: number): void {
     this.#timer.setAt(deadlineMs);
   }
 
@@ -84,16 +90,47 @@ export class UndeliveredBatches {
     this.#timer.cancel();
   }
 
-  #expire(): void {
+  /** Fails all overdue records. */
+  expire(): void {
     const { clock, accumulator, sender, onFailed } = this.#options;
     const now = clock.monotonicMs();
-    const isOld = (batch: ProducerBatch): boolean => batch.deadlineMs <= now || batch.isCancelled;
+    const isOld = (batch: ProducerBatch): boolean => batch.isOverdue(now);
+    for (const batch of accumulator.batches) batch.findCancelled();
     for (const queue of accumulator.queues()) {
-      for (const batch of queue.overdue(isOld)) onFailed(batch, this.#tooLate(queue, batch));
-      this.#abandon(queue, isOld, (batch) => this.#tooLate(queue, batch));
+      for (const batch of queue.overdue(isOld)) {
+        const part = batch.overduePart(now);
+        if (part === undefined) onFailed(batch, this.#tooLate(queue, batch));
+        else batch.failPart(part, this.#tooLate(queue, batch));
+      }
+      const overdue = new Set(
+        queue
+          .unsent()
+          .filter(isOld)
+          .map((batch) => this.#splitOffOverdue(queue, batch, now)),
+      );
+      this.#abandon(
+        queue,
+        (batch) => overdue.has(batch),
+        (batch) => this.#tooLate(queue, batch),
+      );
     }
-    for (const batch of accumulator.batches) if (!batch.settled) this.watch(batch);
+    for (const batch of accumulator.batches) if (!batch.settled) this.watch(batch.nextExpiryMs(now));
     sender.wake();
+  }
+
+  /** Returns the batch that must fail. If it is only a part, the other records wait ahead of it. */
+  #splitOffOverdue(queue: PartitionQueue, batch: ProducerBatch, nowMs: number): ProducerBatch {
+    const { accumulator, split, onReleased } = this.#options;
+    const overdue = batch.mayBeStored || batch.settled ? undefined : batch.overduePart(nowMs);
+    if (overdue === undefined) return batch;
+    if (batch === queue.open) accumulator.closeOpen(queue);
+    const parts = split(batch, overdue);
+    shareSequence(batch, parts);
+    const { attempts, rejections, chosenFor, lastError } = batch;
+    for (const part of parts) Object.assign(part, { attempts, rejections, chosenFor, lastError });
+    queue.replaceWaiting(batch, parts);
+    onReleased(batch);
+    return parts[1]!;
   }
 
   #abandon(
@@ -116,7 +153,7 @@ export class UndeliveredBatches {
     const text = `${partitionName(batch.topic, batch.partition)}: not delivered within ${deliveryTimeoutMs} ms (delivery.timeout.ms) after ${batch.attempts} attempts${why}`;
     // Report the leader's rejection only if every attempt was rejected. Otherwise report a timeout, which
     // tells the application that the records may be stored.
-    const isRejected = rejectedBy !== undefined && batch.rejections === batch.attempts;
+    const isRejected = rejectedBy !== undefined && !batch.mayBeStored;
     return new TidemarkError(isRejected ? rejectedBy.error : 'REQUEST_TIMED_OUT', text, { cause });
   }
 }

@@ -12,7 +12,7 @@ const identity = { producerId: 7, producerEpoch: 0 };
 function batchOf(ordinal: number, values: readonly string[]): ProducerBatch {
   const builder = new BatchBuilder({ capacityBytes: 256 });
   const batch = new ProducerBatch({
-    deadlineMs: Infinity,
+    defaultDeadlineMs: Infinity,
     topic: 't',
     partition: 0,
     ordinal,
