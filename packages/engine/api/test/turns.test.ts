@@ -4,20 +4,20 @@ import { expect } from 'chai';
 import { ImageFollowers, PublicCalls, type BrokerContext } from '@tidemark/api';
 import { TURN_MS, WorkScheduler, ListeningClock } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
+import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { BatchBuilder } from '@tidemark/record';
 import { LeaderRouter, RECORDS_PER_TURN } from '../src/requests/records/leader-router.ts';
 
 /** An event loop whose clock advances only with `work`. */
-class Loop {
+class Loop extends ManualLoop {
   readonly clock = {
     monotonicMs: () => this.#nowMs,
     setTimer: (delayMs: number, callback: () => void) => {
-      if (delayMs === 0) this.#nextTurn.push(callback);
+      if (delayMs === 0) this.nextTurn(callback);
       return { cancel: () => undefined };
     },
   } as Clock;
-  readonly scheduler = new WorkScheduler(this.clock);
-  readonly #nextTurn: (() => void)[] = [];
+  readonly scheduler = new WorkScheduler(this.clock, this);
   #nowMs = 0;
 
   work(ms: number): void {
@@ -27,12 +27,9 @@ class Loop {
   /** Calls `start`, runs until the loop is idle, and returns the duration of the longest turn. */
   async longestTurnMs(start: () => void): Promise<number> {
     let longestMs = 0;
-    for (this.#nextTurn.push(start); this.#nextTurn.length > 0;) {
+    for (this.nextTurn(start); !this.isIdle;) {
       const startMs = this.#nowMs;
-      for (const callback of this.#nextTurn.splice(0)) {
-        callback();
-        await new Promise(setImmediate);
-      }
+      await this.turn();
       longestMs = Math.max(longestMs, this.#nowMs - startMs);
     }
     return longestMs;
@@ -58,7 +55,7 @@ describe('the turns of the event loop', () => {
         followers.imageChanged();
       }),
     );
-    expect(await loop.longestTurnMs(() => followers.imageChanged())).to.be.below(2 * TURN_MS);
+    expect(await loop.longestTurnMs(() => followers.imageChanged())).to.be.below(TURN_MS + 10);
     expect(seen).to.deep.equal(new Array(STREAM_COUNT - 1).fill(2));
   });
 
@@ -75,7 +72,7 @@ describe('the turns of the event loop', () => {
       };
       calls.add(stream);
     }
-    expect(await loop.longestTurnMs(() => void calls.close(1_000))).to.be.below(2 * TURN_MS);
+    expect(await loop.longestTurnMs(() => void calls.close(1_000))).to.be.below(TURN_MS + 10);
     expect(calls.streamCount).to.equal(0);
   });
 

@@ -11,10 +11,17 @@ import { LoadHistory, type RecentLoad } from './load-history.ts';
 
 /**
  * For how long a turn of the event loop starts work. The whole turn is a few times longer, because it also
- * reads the sockets and finishes earlier work. A replicated write needs several turns, and a transaction
- * dozens, so longer turns would make them miss their deadlines.
+ * reads the sockets and finishes earlier work. A burst of calls should start in one turn, because their
+ * records then share batches and syncs.
  */
-export const TURN_MS = 10;
+export const TURN_MS = 25;
+/**
+ * Replaces `TURN_MS` while every turn runs out of time. A replicated write needs several turns, and a
+ * transaction dozens, so long turns would then make them miss their deadlines.
+ */
+export const BUSY_TURN_MS = 10;
+/** A node is busy after this many turns in a row have run out of time. */
+const BUSY_TURNS = 3;
 
 /**
  * The kinds of work:
@@ -45,8 +52,6 @@ const LANE_QUANTUM_MS = 0.25;
 const RUN_MS = 2;
 /** Work counts with at least this time, so that flows take turns even on a clock that stands still. */
 const MIN_WORK_MS = 0.01;
-/** A turn starts at most this many pieces of waiting work. */
-const MAX_STEPS = 256;
 
 /** A call is refused on arrival if the queue of its flow is older than this part of the call's timeout. */
 const QUEUE_PART = 1 / 20;
@@ -80,6 +85,19 @@ export interface RefusableCall {
   refuse(): void;
 }
 
+export interface EventLoop {
+  /** Runs `callback` once the pending I/O is handled, like `setImmediate`. */
+  nextTurn(callback: () => void): void;
+  /** Runs `callback` after all pending microtasks and those that they add, but before any other event. */
+  afterMicrotasks(callback: () => void): void;
+}
+
+/** A simulated clock runs all microtasks between two timers. */
+function timersOf(clock: Clock): EventLoop {
+  const defer = (callback: () => void): void => void clock.setTimer(0, callback);
+  return { nextTurn: defer, afterMicrotasks: defer };
+}
+
 interface Work {
   readonly owner: string;
   readonly priority: Priority;
@@ -89,20 +107,19 @@ interface Work {
 
 export class WorkScheduler {
   readonly #clock: Clock;
-  readonly #defer: (callback: () => void) => void;
+  readonly #loop: EventLoop;
   readonly #history = new LoadHistory();
   /** The tree's levels are the group, the owner, the priority and the lane. */
   readonly #waiting = new FairQueue<Work>();
   readonly #waitingCounts: Record<Priority, number> = { urgent: 0, begun: 0, new: 0, opening: 0 };
   /** When the first work of this turn started. It is undefined if there was none. */
   #turnStartMs: number | undefined;
+  /** It stays true while waiting work is started, because `#step` then requests the next turn itself. */
   #isTurnRequested = false;
-  /**
-   * Each piece of waiting work starts in a deferred callback of its own, a step. The next step then finds out
-   * how long it took, including its microtasks. These are the steps of the next turn, and those left in this
-   * one.
-   */
-  #requestedSteps = 0;
+  #isOutOfTime = false;
+  /** How many turns in a row have run out of time before this one. */
+  #fullTurns = 0;
+  /** How many more pieces of waiting work this turn may start. Work that they add waits for the next turn. */
   #stepsLeft = 0;
   /** The lane whose work is running, which includes its microtasks. */
   #running: FairQueue<Work> | undefined;
@@ -113,14 +130,10 @@ export class WorkScheduler {
   #startedCount = 0;
   #waitedMs = 0;
 
-  /**
-   * `defer` must run its callbacks in order, with all microtasks in between, and pending I/O before any
-   * callback that another callback has added. In Node, this is `setImmediate`. The default is for
-   * simulations.
-   */
-  constructor(clock: Clock, defer = (callback: () => void): unknown => clock.setTimer(0, callback)) {
+  /** The default of `loop` is for simulations. */
+  constructor(clock: Clock, loop = timersOf(clock)) {
     this.#clock = clock;
-    this.#defer = defer;
+    this.#loop = loop;
   }
 
   get waitingCount(): number {
@@ -166,7 +179,7 @@ export class WorkScheduler {
       .branch(priority, QUANTUM_MS[priority])
       .branch(lane, LANE_QUANTUM_MS)
       .push({ owner, priority, sinceMs: this.#clock.monotonicMs(), start });
-    this.#requestSteps(this.#requestedSteps + 1);
+    this.#requestTurn();
   }
 
   /** Resolves when `flow` may continue work that it has begun. Other events can run before that. */
@@ -222,42 +235,38 @@ export class WorkScheduler {
   }
 
   #hasTime(nowMs: number): boolean {
-    if (this.#turnStartMs !== undefined) return nowMs - this.#turnStartMs < TURN_MS;
-    this.#turnStartMs = nowMs;
-    this.#requestSteps(0);
-    return true;
+    this.#turnStartMs ??= nowMs;
+    this.#requestTurn();
+    this.#isOutOfTime = nowMs - this.#turnStartMs >= (this.#fullTurns < BUSY_TURNS ? TURN_MS : BUSY_TURN_MS);
+    return !this.#isOutOfTime;
   }
 
-  #requestSteps(count: number): void {
-    if (!this.#isTurnRequested) this.#defer(this.#beginTurn);
+  #requestTurn(): void {
+    if (this.#isTurnRequested) return;
     this.#isTurnRequested = true;
-    for (; this.#requestedSteps < Math.min(MAX_STEPS, count); this.#requestedSteps++) this.#defer(this.#step);
+    this.#loop.nextTurn(this.#beginTurn);
   }
 
   readonly #beginTurn = (): void => {
-    this.#isTurnRequested = false;
+    this.#fullTurns = this.#isOutOfTime ? this.#fullTurns + 1 : 0;
+    this.#isOutOfTime = false;
     this.#turnStartMs = undefined;
-    this.#stepsLeft = this.#requestedSteps;
-    this.#requestedSteps = 0;
-    this.#startNext();
+    this.#stepsLeft = this.#waiting.length;
+    this.#isTurnRequested = this.#stepsLeft > 0;
+    if (this.#stepsLeft > 0) this.#step();
     // Debts matter only while others wait. Clearing them also lets go of the lanes of closed connections.
-    if (this.#waiting.length === 0 && this.#running === undefined) this.#waiting.clear();
+    else this.#waiting.clear();
   };
 
+  /** Charges the work that has run, with its microtasks, and starts the next. */
   readonly #step = (): void => {
-    this.#stepsLeft -= 1;
-    this.#startNext();
-  };
-
-  #startNext(): void {
-    if (this.#waiting.length === 0 && this.#running === undefined) return;
     const nowMs = this.#clock.monotonicMs();
     this.#finishRunning(nowMs);
-    if (this.#waiting.length === 0) return;
-    if (this.#stepsLeft <= 0 || !this.#hasTime(nowMs)) {
-      this.#requestSteps(this.#waiting.length);
+    if (!this.#hasTime(nowMs) || this.#stepsLeft === 0) {
+      this.#loop.nextTurn(this.#beginTurn);
       return;
     }
+    this.#stepsLeft -= 1;
     const lane = this.#waiting.next();
     const { owner, priority, sinceMs, start } = lane.shift();
     this.#waitingCounts[priority] -= 1;
@@ -266,7 +275,8 @@ export class WorkScheduler {
     this.#runningSinceMs = nowMs;
     this.#runningWaitedMs = nowMs - sinceMs;
     start(this.#runningWaitedMs);
-  }
+    this.#loop.afterMicrotasks(this.#step);
+  };
 
   #finishRunning(nowMs: number): void {
     const lane = this.#running;

@@ -1,16 +1,17 @@
 import { expect } from 'chai';
 import { ITEMS_PER_STEP, LongWork, TURN_MS, WorkScheduler } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
+import { ManualLoop } from './manual-loop.ts';
 
 describe('long work', () => {
   let nowMs: number;
-  let nextTurn: (() => void)[];
+  let loop: ManualLoop;
   let work: LongWork;
 
   beforeEach(() => {
-    [nowMs, nextTurn] = [0, []];
+    [nowMs, loop] = [0, new ManualLoop()];
     const clock = { monotonicMs: () => nowMs } as Clock;
-    work = new LongWork(new WorkScheduler(clock, (callback) => nextTurn.push(callback)), {
+    work = new LongWork(new WorkScheduler(clock, loop), {
       owner: 'a',
       lane: 1,
     });
@@ -19,12 +20,9 @@ describe('long work', () => {
   /** Runs the event loop until it is idle, and returns how long each turn took. */
   async function turns(): Promise<number[]> {
     const durationsMs = [nowMs];
-    while (nextTurn.length > 0) {
+    while (!loop.isIdle) {
       const startMs = nowMs;
-      for (const callback of nextTurn.splice(0)) {
-        callback();
-        await new Promise(setImmediate);
-      }
+      await loop.turn();
       durationsMs.push(nowMs - startMs);
     }
     return durationsMs;
@@ -32,7 +30,7 @@ describe('long work', () => {
 
   it('does a few items at once, however long they take', () => {
     void work.forEach(new Array(ITEMS_PER_STEP), () => (nowMs += 1));
-    expect([nowMs, nextTurn.length]).to.deep.equal([ITEMS_PER_STEP, 0]);
+    expect([nowMs, loop.isIdle]).to.deep.equal([ITEMS_PER_STEP, true]);
   });
 
   it('spreads many items over short turns, and keeps their order', async () => {
@@ -41,7 +39,7 @@ describe('long work', () => {
       nowMs += 0.125;
       return item + index;
     });
-    expect(Math.max(...(await turns()))).to.be.below(2 * TURN_MS);
+    expect(Math.max(...(await turns()))).to.be.below(TURN_MS + 10);
     expect(await results).to.deep.equal(items.map((item) => 2 * item));
   });
 
@@ -53,7 +51,7 @@ describe('long work', () => {
       return new Promise<readonly number[]>((resolve) => finish.unshift(() => resolve(slice)));
     });
     await new Promise(setImmediate);
-    expect(Math.max(...(await turns()))).to.be.below(2 * TURN_MS);
+    expect(Math.max(...(await turns()))).to.be.below(TURN_MS + 10);
     for (const each of finish) each();
     expect(await results).to.deep.equal(items);
   });

@@ -1,8 +1,16 @@
 // The scheduler on an event loop that the test turns by hand, with work that takes a known time.
 
 import { expect } from 'chai';
-import { MAX_QUEUE_MS, TURN_MS, WorkScheduler, type Flow, type Priority } from '@tidemark/async';
+import {
+  BUSY_TURN_MS,
+  MAX_QUEUE_MS,
+  TURN_MS,
+  WorkScheduler,
+  type Flow,
+  type Priority,
+} from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
+import { ManualLoop } from './manual-loop.ts';
 
 const flow = (owner: string, lane: unknown = owner): Flow => ({ owner, lane });
 const [HEAVY, LIGHT] = [flow('heavy'), flow('light')];
@@ -10,22 +18,20 @@ const [HEAVY, LIGHT] = [flow('heavy'), flow('light')];
 describe('the work scheduler', () => {
   let nowMs: number;
   let scheduler: WorkScheduler;
-  let nextTurn: (() => void)[];
+  let loop: ManualLoop;
   let ticks: (() => void)[];
   let started: string[];
   let refused: string[];
 
   beforeEach(() => {
-    [nowMs, nextTurn, ticks, started, refused] = [0, [], [], [], []];
-    scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, (callback) =>
-      nextTurn.push(callback),
-    );
+    [nowMs, loop, ticks, started, refused] = [0, new ManualLoop(), [], [], []];
+    scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, loop);
   });
 
   /** Runs one turn, and returns how long it took. */
   function turn(): number {
     const startMs = nowMs;
-    for (const callback of nextTurn.splice(0)) {
+    for (const callback of loop.callbacks()) {
       callback();
       while (ticks.length > 0) ticks.shift()!();
     }
@@ -33,7 +39,7 @@ describe('the work scheduler', () => {
   }
 
   function drain(): void {
-    while (nextTurn.length > 0) turn();
+    while (!loop.isIdle) turn();
   }
 
   const work = (name: string, costMs: number) => (): void => {
@@ -67,8 +73,33 @@ describe('the work scheduler', () => {
 
   it('keeps every turn short, however many small calls wait', () => {
     for (let at = 0; at < 4_000; at++) call(flow(`owner ${at}`), 0.2);
-    while (nextTurn.length > 0) expect(turn()).to.be.at.most(TURN_MS + 0.21);
+    while (!loop.isIdle) expect(turn()).to.be.at.most(TURN_MS + 0.21);
     expect(started).to.have.length(4_000);
+  });
+
+  it('shortens its turns while it stays behind, and takes a whole burst again afterwards', () => {
+    for (let at = 0; at < 200; at++) scheduler.enqueue(HEAVY, 'new', work('a', 1));
+    expect(Array.from({ length: 5 }, turn)).to.deep.equal([
+      TURN_MS,
+      TURN_MS,
+      TURN_MS,
+      BUSY_TURN_MS,
+      BUSY_TURN_MS,
+    ]);
+    drain();
+    for (let at = 0; at < TURN_MS; at++) call(HEAVY, 1);
+    expect(scheduler.waitingCount).to.equal(0);
+  });
+
+  it('charges no owner for the events between two turns', () => {
+    loop.nextTurn(() => scheduler.enqueue(LIGHT, 'new', work('light', 1)));
+    call(HEAVY, 0);
+    turn();
+    nowMs += 100;
+    for (let at = 0; at < 50; at++) scheduler.enqueue(HEAVY, 'new', work('heavy', 1));
+    scheduler.enqueue(LIGHT, 'new', work('next', 1));
+    drain();
+    expect(started.indexOf('next')).to.be.below(5);
   });
 
   it('counts the time of the microtasks of a piece of work', () => {
@@ -137,7 +168,7 @@ describe('the work scheduler', () => {
 
   it('does not start a call that has waited for half of its timeout', () => {
     call(HEAVY, 1_001, Infinity, 'slow');
-    nowMs = 20;
+    nowMs = TURN_MS;
     call(LIGHT, 0, 2_000, 'hurried');
     call(LIGHT, 0, Infinity, 'patient');
     nowMs += 1_001;

@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { TURN_MS, WorkScheduler } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
+import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { until } from '../../../../test/eventually.ts';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as apis from '../src/generated/apis.ts';
@@ -21,8 +22,8 @@ describe('a Kafka client of an overloaded node', () => {
 
   it('waits with one request at a time, and gets a throttle time unless the request is urgent', async () => {
     let nowMs = 0;
-    const turn: (() => void)[] = [];
-    const scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, (step) => turn.push(step));
+    const loop = new ManualLoop();
+    const scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, loop);
     const reader = await KafkaClient.connect({ ...context, scheduler });
     const member = await KafkaClient.connect({ ...context, scheduler });
     try {
@@ -34,7 +35,7 @@ describe('a Kafka client of an overloaded node', () => {
       let responses: { readonly throttleTimeMs?: number | undefined }[] | undefined;
       void Promise.all([...read, beat]).then((all) => (responses = all));
       await until(() => {
-        for (const step of turn.splice(0)) step();
+        for (const step of loop.callbacks()) step();
         return responses !== undefined;
       });
       expect(responses!.map(({ throttleTimeMs }) => throttleTimeMs)).to.deep.equal([1_500, 0, 0]);

@@ -8,6 +8,7 @@ import { TURN_MS, WorkScheduler } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
 import { defaultGrpcLimits, GrpcListener, takeRequest, type CallScheduling } from '@tidemark/grpc';
 import { until } from '../../../../test/eventually.ts';
+import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 
 const same = (bytes: Buffer): Buffer => bytes;
 const method = (name: string, isStream: boolean) => ({
@@ -28,7 +29,7 @@ function frame(text: string): Buffer {
 
 describe('a listener whose node is busy', () => {
   let nowMs: number;
-  let turns: (() => void)[];
+  let loop: ManualLoop;
   let scheduler: WorkScheduler;
   let listener: GrpcListener;
   let session: ClientHttp2Session;
@@ -42,8 +43,8 @@ describe('a listener whose node is busy', () => {
   };
 
   async function start(more: Partial<CallScheduling> = {}): Promise<void> {
-    [nowMs, turns, seen, timeoutsMs] = [0, [], [], []];
-    scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, (callback) => turns.push(callback));
+    [nowMs, loop, seen, timeoutsMs] = [0, new ManualLoop(), [], []];
+    scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, loop);
     const scheduling = { scheduler, isUrgent: (name: string) => name === 'Commit', ...more };
     listener = new GrpcListener({ ...defaultGrpcLimits, scheduling });
     const port = await listener.listen('127.0.0.1', 0);
@@ -94,7 +95,7 @@ describe('a listener whose node is busy', () => {
 
   async function turn(): Promise<void> {
     await arrived();
-    for (const callback of turns.splice(0)) setImmediate(callback);
+    await loop.turn();
     await arrived();
   }
 
@@ -116,7 +117,7 @@ describe('a listener whose node is busy', () => {
     nowMs += 3_000_000;
     await turn();
     expect(seen).to.deep.equal(['a', 'b']);
-    while (turns.length > 0) await turn();
+    while (!loop.isIdle) await turn();
     expect([(await sent)['grpc-status'], seen]).to.deep.equal(['0', ['a', 'b', 'c']]);
   });
 
@@ -135,7 +136,7 @@ describe('a listener whose node is busy', () => {
     expect(refusal).to.have.property('grpc-status-details-bin');
     sent.push(send('Commit', ['commit']), send('Single', ['other'], { 'x-forwarded-for': '10.0.0.7' }));
     await until(() => scheduler.waitingCount === 18);
-    while (turns.length > 0) await turn();
+    while (!loop.isIdle) await turn();
     await Promise.all(sent);
     expect(seen.slice(0, 5)).to.deep.equal(['first', 'waiting', 'commit', 'other', 'waiting']);
   });
@@ -182,7 +183,7 @@ describe('a listener whose node is busy', () => {
     nowMs += 60_000;
     sent.push(send('Single', ['b']));
     await until(() => scheduler.waitingCount === 17);
-    while (turns.length > 0) await turn();
+    while (!loop.isIdle) await turn();
     expect((await Promise.all(sent)).map((each) => each['grpc-status'])).to.deep.equal(sent.map(() => '0'));
   });
 

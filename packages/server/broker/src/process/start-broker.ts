@@ -10,7 +10,7 @@ import { WorkScheduler } from '@tidemark/async';
 import { nodeCodecs } from '@tidemark/compression';
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId, Clock, Disk, KeyValueStore, ObjectStore, Prng } from '@tidemark/core';
-import { HealthRegistry } from '@tidemark/grpc';
+import { HealthRegistry, nodeEventLoop } from '@tidemark/grpc';
 import type { TcpNetwork } from '@tidemark/net';
 import {
   METADATA_STORE_NAME,
@@ -137,7 +137,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   const readiness = startingReadiness(health);
   let page: MetricsPage | undefined;
   const requests = new RequestMetrics();
-  const shared = { config, clock, log, scheduler: new WorkScheduler(clock, setImmediate) };
+  const shared = { config, clock, log, scheduler: new WorkScheduler(clock, nodeEventLoop) };
   warnIfMemoryLow(config, log);
   const verifyToken = await openTokenVerifier(config, clock, log);
   const objectStore = await brokerObjectStore(config, options.environment);

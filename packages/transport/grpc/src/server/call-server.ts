@@ -23,6 +23,7 @@ import type { PricedMethod } from './decode-limits.ts';
 import { HeldConnections } from './held-connections.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import type { ListenerMemory } from './listener-memory.ts';
+import { nodeEventLoop } from './node-event-loop.ts';
 import { poolResponses } from './pooled-responses.ts';
 import { requestReaders } from './request-reader.ts';
 import { openSessionWindow } from './session-window.ts';
@@ -174,6 +175,6 @@ export class CallServer {
 }
 
 const ownScheduling = (): CallScheduling => ({
-  scheduler: new WorkScheduler(nodeClock, setImmediate),
+  scheduler: new WorkScheduler(nodeClock, nodeEventLoop),
   isUrgent: () => false,
 });

@@ -31,3 +31,4 @@ export {
   ReceivedRecordsWriter,
   type EncodedResponse,
 } from './received-records-codec.ts';
+export { nodeEventLoop } from './node-event-loop.ts';

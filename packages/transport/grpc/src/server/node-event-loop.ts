@@ -1,0 +1,11 @@
+// Node's event loop, as the `WorkScheduler` needs it.
+
+import type { EventLoop } from '@tidemark/async';
+
+const RESOLVED = Promise.resolve();
+
+export const nodeEventLoop: EventLoop = {
+  nextTurn: (callback) => void setImmediate(callback),
+  // Node runs a tick that a microtask has added only when no microtask is left.
+  afterMicrotasks: (callback) => void RESOLVED.then(() => process.nextTick(callback)),
+};
