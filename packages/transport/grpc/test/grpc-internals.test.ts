@@ -23,7 +23,6 @@ import { allowPreframedMessages, type FramingMessage } from '../src/grpc-interna
 import {
   baseCallOfHandler,
   baseCallOf,
-  peerName,
   resetCall,
   type BaseCall,
 } from '../src/grpc-internals/server-call.ts';
@@ -177,18 +176,6 @@ describe('grpc-js internals', () => {
       'b',
       'c',
     ]);
-  });
-
-  it('server-call.ts: the peer has an address and a port', async () => {
-    let peer = '';
-    const stream = await exchange((call) => {
-      peer = call.getPeer();
-      call.end();
-    });
-    stream.resume();
-    await once(stream, 'end');
-    expect(peer).to.match(/^127\.0\.0\.1:\d+$/);
-    expect(peer).to.equal(peerName('127.0.0.1', Number(peer.split(':')[1])));
   });
 
   it('copied-message.ts: a message is copied once, into the frame', async () => {

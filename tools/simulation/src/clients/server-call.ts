@@ -44,8 +44,8 @@ export class ServerCall extends EventEmitter {
   /** The request of a unary call. */
   request: unknown;
   cancelled = false;
-  /** Used by `directCallOf` and `resetCall`. */
-  readonly call: DirectCall & { readonly stream: object } = {
+  /** Used by `directCallOf`, `connectionOf` and `resetCall`. */
+  readonly call: DirectCall & { readonly stream: object; connection?: object } = {
     requests: {
       onMessage: (listener, borrows) => {
         if (borrows) this.#buffers = simulatedBufferPool();
@@ -76,6 +76,7 @@ export class ServerCall extends EventEmitter {
     super();
     this.setMaxListeners(0);
     this.#options = options;
+    this.call.connection = { remoteAddress: options.peer.split(':')[0], certificate: undefined };
     this.on('error', (cause: Partial<CallStatus>) => {
       this.#finish({
         code: cause.code ?? status.UNKNOWN,
@@ -83,10 +84,6 @@ export class ServerCall extends EventEmitter {
         metadata: cause.metadata,
       });
     });
-  }
-
-  getPeer(): string {
-    return this.#options.peer;
   }
 
   /** A simulated client cancels its call at the deadline, but does not announce it. */

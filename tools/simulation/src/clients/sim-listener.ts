@@ -94,10 +94,7 @@ export class SimListener implements ClientFacingServer {
     });
     const listeners: ServiceListeners = {
       serve: (_kind, servicesOf) => {
-        this.#register(
-          'anonymous',
-          servicesOf(LISTENER, (peer) => ({ remoteAddress: peer.split(':')[0]!, certificate: undefined })),
-        );
+        this.#register('anonymous', servicesOf(LISTENER));
       },
     };
     const health = new HealthRegistry();

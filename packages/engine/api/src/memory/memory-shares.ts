@@ -45,8 +45,8 @@ export class MemoryShares {
   readonly readers: MemoryShare;
   readonly #total: MemoryShare;
   readonly #findNamespace: (caller: Caller) => string | undefined;
-  /** The parts of shares, by share and by namespace or owner. */
-  readonly #parts = new Map<string, MemoryShare>();
+  /** The parts of shares, by namespace or owner, and then by share. */
+  readonly #parts = new Map<string, Map<MemoryShare, MemoryShare>>();
   #sweepAtCount = MIN_SWEPT_PARTS;
 
   constructor({ total }: NodeMemory, findNamespace: (caller: Caller) => string | undefined) {
@@ -104,12 +104,16 @@ export class MemoryShares {
   }
 
   #part(whole: MemoryShare, holder: string): MemoryShare {
-    const name = `${whole.name} (${holder} may use as much as it leaves free)`;
-    let part = this.#parts.get(name);
-    if (part !== undefined) return part;
-    if (this.#parts.size >= this.#sweepAtCount) this.#sweep();
-    part = new MemoryShare(name, whole.limits, { whole, patienceMs: whole.patienceMs });
-    this.#parts.set(name, part);
+    let parts = this.#parts.get(holder);
+    if (parts === undefined) {
+      if (this.#parts.size >= this.#sweepAtCount) this.#sweep();
+      this.#parts.set(holder, (parts = new Map<MemoryShare, MemoryShare>()));
+    }
+    let part = parts.get(whole);
+    if (part === undefined) {
+      const name = `${whole.name} (${holder} may use as much as it leaves free)`;
+      parts.set(whole, (part = new MemoryShare(name, whole.limits, { whole, patienceMs: whole.patienceMs })));
+    }
     return part;
   }
 
@@ -117,8 +121,9 @@ export class MemoryShares {
    * An idle stream may still refer to a removed part. Its holder then has two, which `whole` still limits.
    */
   #sweep(): void {
-    for (const [name, { heap, buffers }] of this.#parts)
-      if (heap.usedBytes + buffers.usedBytes === 0) this.#parts.delete(name);
+    const isUnused = ({ heap, buffers }: MemoryShare): boolean => heap.usedBytes + buffers.usedBytes === 0;
+    for (const [holder, parts] of this.#parts)
+      if ([...parts.values()].every(isUnused)) this.#parts.delete(holder);
     this.#sweepAtCount = Math.max(MIN_SWEPT_PARTS, 2 * this.#parts.size);
   }
 }

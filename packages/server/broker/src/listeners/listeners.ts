@@ -81,9 +81,6 @@ export interface ListenerMemoryPools {
   readonly PEER: ReceiveMemory;
 }
 
-/** Returns the connection on which a call arrived; see `GrpcListener.connectionOf`. */
-export type ConnectionLookup = (peer: string) => PeerConnection | undefined;
-
 /**
  * Returns the connection limits for a listener. Clients cannot use all file descriptors, so that some remain
  * for files and for connections between nodes.
@@ -217,13 +214,10 @@ export class Listeners {
   }
 
   /** Starts to serve calls on every gRPC listener. */
-  serve(
-    kind: 'CLIENT',
-    servicesOf: (listener: Listener, connectionOf: ConnectionLookup) => readonly ServiceRegistration[],
-  ): void {
+  serve(kind: 'CLIENT', servicesOf: (listener: Listener) => readonly ServiceRegistration[]): void {
     for (const { listener, grpc } of this.#bound) {
       if (listener.kind !== kind || grpc === undefined) continue;
-      grpc.serve(servicesOf(listener, (peer) => grpc.connectionOf(peer)));
+      grpc.serve(servicesOf(listener));
     }
   }
 

@@ -6,7 +6,7 @@ import type { TidemarkError } from '@tidemark/core';
 import { directCallOf, errorStatus, type ServiceRegistration } from '@tidemark/grpc';
 
 /** The common properties of all four gRPC call types. */
-export type AnyServerCall = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'metadata'> & object;
+export type AnyServerCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata'> & object;
 
 /** Returns undefined if the call may proceed. `path` is `/package.Service/Method`. */
 export type AuthInterceptor = (

@@ -4,7 +4,7 @@
 import { ownerOf, type Caller, type ClientConnections } from '@tidemark/api';
 import { ANONYMOUS, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
-import { CLIENT_ID_HEADER } from '@tidemark/grpc';
+import { CLIENT_ID_HEADER, connectionOf } from '@tidemark/grpc';
 import { subjectOf, type PeerConnection } from '@tidemark/net';
 import { GrpcConnections } from '../grpc/grpc-connections.ts';
 import type { AnyServerCall } from './auth-interceptor.ts';
@@ -25,7 +25,6 @@ export interface IdentifiedCaller {
 export interface CallerIdentifierOptions extends HeaderAuthenticatorOptions {
   readonly config: BrokerConfig;
   readonly listenerName: string;
-  readonly connectionOf: (peer: string) => PeerConnection | undefined;
   readonly connections: ClientConnections;
 }
 
@@ -35,7 +34,7 @@ export function createCallerIdentifier(
   call: AnyServerCall,
   isOpen: boolean,
 ) => IdentifiedCaller | TidemarkError | Promise<IdentifiedCaller | TidemarkError> {
-  const { config, listenerName, connectionOf, connections } = options;
+  const { config, listenerName, connections } = options;
   const origins = new CallOrigins(config, listenerName);
   const clients = new GrpcConnections(connections, listenerName);
   const protocol = listenerProtocol(config, listenerName);
@@ -54,7 +53,7 @@ export function createCallerIdentifier(
     return known.get(connection);
   };
   return (call, isOpen) => {
-    const connection = connectionOf(call.getPeer());
+    const connection = connectionOf(call);
     // The connection has just closed, so the client will not receive this error.
     if (connection === undefined) return new TidemarkError('NETWORK_EXCEPTION', 'the connection is closed');
     const client = clients.of(connection, call.metadata);

@@ -4,14 +4,19 @@ import { isIP } from 'node:net';
 import type { Caller } from '@tidemark/api';
 import type { AnyServerCall } from './auth-interceptor.ts';
 
-const callers = new WeakMap<object, Caller>();
+/** A property costs less than an entry in a WeakMap, which the garbage collector has to visit. */
+const CALLER = Symbol('caller');
+
+interface IdentifiedCall {
+  [CALLER]?: Caller;
+}
 
 export function rememberCaller(call: AnyServerCall, caller: Caller): void {
-  callers.set(call, caller);
+  (call as IdentifiedCall)[CALLER] = caller;
 }
 
 /** Returns undefined for calls that did not pass a gate. */
-export const callerOf = (call: object): Caller | undefined => callers.get(call);
+export const callerOf = (call: object): Caller | undefined => (call as IdentifiedCall)[CALLER];
 
 /**
  * Returns an IP address in the canonical notation that `Caller.host` uses, or undefined if the text is not an

@@ -17,7 +17,6 @@ import type { ServiceRegistration } from '@tidemark/grpc';
 import type { KafkaService, SaslMechanisms } from '@tidemark/kafka';
 import { subjectOf, type ConnectionThrottle } from '@tidemark/net';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import type { ConnectionLookup } from '../listeners/listeners.ts';
 import { withAuthInterceptor } from './auth-interceptor.ts';
 import { authServiceRegistration } from './auth-service.ts';
 import { AuthenticationThrottle } from './authentication-throttle.ts';
@@ -37,10 +36,7 @@ import type { TokenVerifier } from './token-verifier.ts';
 
 /** Accepts calls on all listeners of a kind and passes them to the services. */
 export interface ServiceListeners {
-  serve(
-    kind: 'CLIENT',
-    servicesOf: (listener: Listener, connectionOf: ConnectionLookup) => readonly ServiceRegistration[],
-  ): void;
+  serve(kind: 'CLIENT', servicesOf: (listener: Listener) => readonly ServiceRegistration[]): void;
   /**
    * Serves the Kafka protocol on all KAFKA listeners. The simulator omits this method, because it has no TCP.
    */
@@ -113,9 +109,9 @@ export class NodeSecurity {
     context: Context,
     servicesOf: (own: Context, onDenied: OnDenied) => readonly ServiceRegistration[],
   ): void {
-    listeners.serve('CLIENT', (listener, connectionOf) => {
+    listeners.serve('CLIENT', (listener) => {
       const own = { ...context, listenerName: listener.name, listenerKind: listener.kind };
-      return this.#intercepted(listener, connectionOf, own, servicesOf(own, this.deniedLog()));
+      return this.#intercepted(listener, own, servicesOf(own, this.deniedLog()));
     });
   }
 
@@ -170,7 +166,6 @@ export class NodeSecurity {
   /** Wraps the services of a client listener in its gate. */
   #intercepted(
     { name }: Listener,
-    connectionOf: ConnectionLookup,
     context: ProcessContext,
     services: readonly ServiceRegistration[],
   ): readonly ServiceRegistration[] {
@@ -178,7 +173,6 @@ export class NodeSecurity {
     const interceptor = clientAuthInterceptor({
       config,
       listenerName: name,
-      connectionOf,
       connections: context.connections,
       sessions: this.#logins.sessions,
       passwords: this.#passwords,

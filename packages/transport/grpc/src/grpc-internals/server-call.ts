@@ -4,6 +4,7 @@ import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { ServerInterceptingCall, ServerInterceptor } from '@grpc/grpc-js';
 import type { MemoryAccount } from '@tidemark/async';
 import { invariant } from '@tidemark/core';
+import type { PeerConnection } from '@tidemark/net';
 
 export type CallStatus = Parameters<ServerInterceptingCall['sendStatus']>[0];
 
@@ -57,6 +58,8 @@ export interface DirectCall {
  * `BaseServerInterceptingCall`. The first interceptor of a server receives it. Its functions can be replaced.
  */
 export interface BaseCall extends DirectCall {
+  /** Set by `CallServer`. */
+  connection: PeerConnection;
   /** The listeners of the events `data` and `end` of `stream`, which is paused at first. */
   handleDataFrame(data: Buffer): void;
   handleEndEvent(): void;
@@ -114,9 +117,11 @@ export function resetCall(call: object): void {
 /** `call` is the grpc-js call object of a handler of a `CallServer`. */
 export const directCallOf = (call: object): DirectCall => baseCallOfHandler(call);
 
-/** The name of a connection's peer, as `call.getPeer()` returns it. */
-export const peerName = (remoteAddress: string, remotePort: number | undefined): string =>
-  `${remoteAddress}:${remotePort}`;
+/** Returns the connection of a handler's call, or undefined if the call's stream no longer exists. */
+export function connectionOf(call: object): PeerConnection | undefined {
+  const { connection, stream } = baseCallOfHandler(call);
+  return stream.destroyed ? undefined : connection;
+}
 
 /** Checks that grpc-js still has an internal member. */
 export function requireInternal(isPresent: boolean, member: string): asserts isPresent {

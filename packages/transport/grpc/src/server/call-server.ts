@@ -2,6 +2,7 @@
 // default, it has none for session memory and concurrent streams, keeps idle connections forever, and does
 // not detect lost peers.
 
+import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import {
   Server,
@@ -15,7 +16,7 @@ import {
 import { WorkScheduler } from '@tidemark/async';
 import type { PeerConnection, ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
-import { baseCallOf, peerName } from '../grpc-internals/server-call.ts';
+import { baseCallOf } from '../grpc-internals/server-call.ts';
 import { onServerSession, takeOverStreams } from '../grpc-internals/server-sessions.ts';
 import { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
 import { ConnectionMemory, type CallMemory } from './connection-memory.ts';
@@ -60,11 +61,12 @@ export class CallServer {
   readonly #server: Server;
   readonly #held: HeldConnections;
   readonly #injector: ConnectionInjector;
-  /** By the peer's `address:port`, which is how grpc-js identifies the peer of a call. */
-  readonly #connections = new Map<string, PeerConnection>();
-
+  /** Belongs to the session that Node is creating. */
+  #accepting: PeerConnection | undefined;
   /** Belongs to the call that grpc-js is building. */
-  #building: { readonly turns: CallTurns; readonly memory: CallMemory } | undefined;
+  #building:
+    | { readonly turns: CallTurns; readonly memory: CallMemory; readonly connection: PeerConnection }
+    | undefined;
 
   /** Servers can share their `memory`. */
   constructor(limits: CallLimits, memory: ListenerMemory, services: readonly ServiceRegistration[]) {
@@ -80,7 +82,8 @@ export class CallServer {
     );
     const interceptor: ServerInterceptor = (method, intercepted) => {
       const call = baseCallOf(intercepted);
-      const { turns, memory: callMemory } = this.#building!;
+      const { turns, memory: callMemory, connection } = this.#building!;
+      call.connection = connection;
       call.memory = callMemory.account;
       call.requests = readRequests(methods.get(method.path)!, call, turns, callMemory);
       poolResponses(call, method.responseSerialize, memory.buffers, callMemory);
@@ -110,19 +113,10 @@ export class CallServer {
 
   /** Serves the calls of a connection. TLS must already be established. */
   accept(socket: Socket, connection: PeerConnection): void {
-    const peer = peerName(connection.remoteAddress, socket.remotePort);
-    this.#connections.set(peer, connection);
-    socket.once('close', () => {
-      // Another connection may already use the same port.
-      if (this.#connections.get(peer) === connection) this.#connections.delete(peer);
-    });
     this.#expectPreface(socket);
+    this.#accepting = connection;
     this.#injector.injectConnection(socket);
-  }
-
-  /** Returns the connection of a call. `peer` is the result of `call.getPeer()` in grpc-js. */
-  connectionOf(peer: string): PeerConnection | undefined {
-    return this.#connections.get(peer);
+    this.#accepting = undefined;
   }
 
   /**
@@ -145,22 +139,21 @@ export class CallServer {
     const gate = new CallGate(scheduling, services, this.#held);
     const buildCall = takeOverStreams(this.#server);
     onServerSession(this.#server, (session) => {
-      const { remoteAddress = '', remotePort } = session.socket;
-      const connection = this.connectionOf(peerName(remoteAddress, remotePort)) ?? {
-        remoteAddress,
-        certificate: undefined,
-      };
+      const connection = this.#accepting!;
       const accounts = new ConnectionMemory(node, session, connection, gate.isForwarded);
-      session.on('stream', (stream, headers) => {
-        const memory = accounts.openStream(stream, headers);
-        if (memory === undefined) return;
-        gate.accept(stream, headers, connection, (turns) => {
-          if (!memory.payForCall()) return;
-          this.#building = { turns, memory };
-          buildCall(stream, headers);
-          this.#building = undefined;
-        });
-      });
+      session.on(
+        'stream',
+        (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _: number, rawHeaders: string[]) => {
+          const memory = accounts.openStream(stream, rawHeaders);
+          if (memory === undefined) return;
+          gate.accept(stream, headers, connection, (turns) => {
+            if (!memory.payForCall()) return;
+            this.#building = { turns, memory, connection };
+            buildCall(stream, headers);
+            this.#building = undefined;
+          });
+        },
+      );
     });
   }
 

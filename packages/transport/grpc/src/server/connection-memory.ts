@@ -1,12 +1,7 @@
 // Charges the fixed prices of an HTTP/2 connection and of its calls. A stream takes memory from the moment
 // at which Node announces it until it is closed, even if its call has sent nothing or has already failed.
 
-import {
-  constants,
-  type IncomingHttpHeaders,
-  type ServerHttp2Session,
-  type ServerHttp2Stream,
-} from 'node:http2';
+import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import { RESERVED_PARTS, SMALL_MESSAGE, type MemoryAccount, type NodeMemory } from '@tidemark/async';
 import type { TidemarkError } from '@tidemark/core';
 import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
@@ -54,14 +49,14 @@ export class ConnectionMemory {
   }
 
   /** Returns undefined if the stream is refused. */
-  openStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): CallMemory | undefined {
+  openStream(stream: ServerHttp2Stream, rawHeaders: readonly string[]): CallMemory | undefined {
     const { owner } = this.#connection;
     if (!this.#hasOwner && owner !== undefined && !this.#isShared) {
       this.#hasOwner = true;
       this.#account.assignTo(owner);
     }
     const call = new CallMemory(this.#account, stream);
-    const bytes = STREAM_BYTES + headerBytes(headers);
+    const bytes = STREAM_BYTES + headerBytes(rawHeaders);
     if (call.account.demand(bytes, 0, RESERVED_PARTS.refusal)) return call;
     // Node frees a closed stream two turns of the event loop later.
     stream
@@ -122,12 +117,9 @@ export class CallMemory {
   }
 }
 
-function headerBytes(headers: IncomingHttpHeaders): number {
+/** Names and values alternate in `rawHeaders`. */
+function headerBytes(rawHeaders: readonly string[]): number {
   let bytes = 0;
-  for (const name in headers) {
-    const value = headers[name]!;
-    bytes +=
-      HEADER_BYTES + 2 * (name.length + (typeof value === 'string' ? value.length : String(value).length));
-  }
+  for (const text of rawHeaders) bytes += HEADER_BYTES / 2 + 2 * text.length;
   return bytes;
 }

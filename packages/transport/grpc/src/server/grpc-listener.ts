@@ -10,7 +10,6 @@ import {
   type ConnectionThrottle,
   type ConnectionLimits,
   type ListenerTls,
-  type PeerConnection,
 } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { CallServer, type CallLimits, type ServiceRegistration } from './call-server.ts';
@@ -59,11 +58,6 @@ export class GrpcListener {
   /** Uses these certificates and trusted authorities for new connections. */
   replaceTls(material: TlsMaterial): void {
     this.#acceptor.replaceTls(material);
-  }
-
-  /** Returns the connection of a call. `peer` is the result of `call.getPeer()` in grpc-js. */
-  connectionOf(peer: string): PeerConnection | undefined {
-    return this.#server?.connectionOf(peer);
   }
 
   /** Applies to new connections. */

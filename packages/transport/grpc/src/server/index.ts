@@ -19,6 +19,7 @@ export * from './record-service.ts';
 export * from './reflection.ts';
 export * from './decode-limits.ts';
 export {
+  connectionOf,
   directCallOf,
   resetCall,
   type DirectCall,

@@ -145,7 +145,9 @@ class RequestReader implements RequestSource {
       session && options.windows.get(session),
       () => this.#count(),
     );
-    this.#deadline = options.isSingle ? setTimeout(() => this.#onTimeout(), options.timeoutMs) : undefined;
+    // grpc-js has a timer of its own for the deadline of the call.
+    const needsTimer = options.isSingle && call.getDeadline() - Date.now() > options.timeoutMs;
+    this.#deadline = needsTimer ? setTimeout(() => this.#onTimeout(), options.timeoutMs) : undefined;
     call.handleDataFrame = (data) => this.#onData(data);
     call.handleEndEvent = () => {
       this.#isHalfClosePending = true;
