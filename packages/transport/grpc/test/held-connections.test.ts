@@ -81,6 +81,16 @@ describe('connections whose calls are refused', () => {
     expect(open(all)).to.have.length(20);
   });
 
+  it('stay open for their urgent calls, unless those are refused too', async () => {
+    const all = sessions(20);
+    const [member, flooding] = all as [Session, Session];
+    held.onUrgent(member);
+    held.onUrgent(flooding);
+    held.onRefused(flooding, true);
+    await turns(20, all, () => REFUSALS_PER_TURN);
+    expect([member.openTurns, flooding.maxStreams]).to.deep.equal([20, 0]);
+  });
+
   it('are never held if there is only one', async () => {
     const all = sessions(1);
     await turns(20, all, () => BURST_REFUSALS);

@@ -166,7 +166,7 @@ export class CallGate {
     stream.on('error', ignore);
     const refuse = (): void => {
       if (stream.closed || stream.destroyed || stream.headersSent) return;
-      this.#held.onRefused(stream.session!);
+      this.#held.onRefused(stream.session!, priority === 'urgent');
       stream.respond(this.nextRefusal().headers, END_STREAM);
     };
     const start = (waitedMs: number): void => {
@@ -177,6 +177,7 @@ export class CallGate {
       if (onEnd !== undefined) stream.on('close', () => onEnd(stream.sentTrailers?.['grpc-status'] === 0));
       build(turns);
     };
+    if (priority === 'urgent') this.#held.onUrgent(stream.session!);
     const isStale = timeoutMs < Infinity && priority !== 'urgent' && this.#held.sendsBacklog(stream.session!);
     if (isStale || limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
     else if (!this.isForwarded) this.scheduler.admit(flow, priority, { timeoutMs, start, refuse });

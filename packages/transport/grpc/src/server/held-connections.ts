@@ -4,7 +4,8 @@
 // Contract: beyond `REFUSALS_PER_TURN`, some of the refused connections may open no streams for a while.
 // The calls of a held connection wait in the client at no cost, and its open streams continue. Lowering
 // the limit of all connections a little would not do: every call would then use up its deadline in the
-// client's queue. For the same reason, one connection is always left open.
+// client's queue. For the same reason, one connection is always left open. A hold would also stop commits and
+// heartbeats, so a connection that carries such calls is held only if they are refused, too.
 
 import type { Clock, Timer } from '@tidemark/core';
 
@@ -40,6 +41,7 @@ export class HeldConnections {
   /** When each connection was held, oldest first. */
   readonly #held = new Map<HeldSession, number>();
   readonly #releasedMs = new WeakMap<HeldSession, number>();
+  readonly #urgentMs = new WeakMap<HeldSession, number>();
   #excess = 0;
   #overloadedMs = -Infinity;
   #timer: Timer | undefined;
@@ -50,7 +52,13 @@ export class HeldConnections {
     this.#maxStreams = maxStreams;
   }
 
-  onRefused(session: HeldSession): void {
+  /** Call this when an urgent call arrives. */
+  onUrgent(session: HeldSession): void {
+    this.#urgentMs.set(session, this.#clock.monotonicMs());
+  }
+
+  onRefused(session: HeldSession, isUrgent = false): void {
+    if (isUrgent) this.#urgentMs.delete(session);
     if (this.#refusals.size === 0) this.#clock.setTimer(0, () => this.#endTurn());
     this.#refusals.set(session, (this.#refusals.get(session) ?? 0) + 1);
   }
@@ -83,6 +91,7 @@ export class HeldConnections {
     const releasedMs = (session: HeldSession): number => this.#releasedMs.get(session) ?? 0;
     const heavy = refusals
       .filter(([, each]) => 2 * each >= count / refusals.length)
+      .filter(([session]) => nowMs - (this.#urgentMs.get(session) ?? -Infinity) > HOLD_MS)
       .sort(([one], [other]) => releasedMs(one) - releasedMs(other));
     // Fewer refusals also make the turns shorter, so halving their number has more than twice the effect.
     let left = count;
