@@ -187,6 +187,18 @@ describe('a listener whose node is busy', () => {
     expect((await Promise.all(sent)).map((each) => each['grpc-status'])).to.deep.equal(sent.map(() => '0'));
   });
 
+  it('keeps the connection of a client that cancels many calls', async () => {
+    await start();
+    // Node 20 has a fixed limit of 1,000.
+    const count = Number.parseInt(process.versions.node, 10) >= 22 ? 1_500 : 500;
+    for (let cancelled = 0; cancelled < count; cancelled += 100) {
+      const streams = Array.from({ length: 100 }, () => open('Stream').on('error', () => undefined));
+      await arrived();
+      for (const stream of streams) stream.destroy(new Error('cancelled'));
+    }
+    expect(await send('Single', ['a'])).to.include({ 'grpc-status': '0' });
+  });
+
   it('serves a call without a deadline if its timeout is beyond 24 days', async () => {
     await start();
     for (const days of [24, 25, 36_500]) {

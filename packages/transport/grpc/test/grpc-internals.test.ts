@@ -26,7 +26,7 @@ import {
   resetCall,
   type BaseCall,
 } from '../src/grpc-internals/server-call.ts';
-import { onServerSession, takeOverStreams } from '../src/grpc-internals/server-sessions.ts';
+import { onServerSession, setHttp2Options, takeOverStreams } from '../src/grpc-internals/server-sessions.ts';
 import { selfSigned } from './self-signed.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
@@ -100,6 +100,11 @@ describe('grpc-js internals', () => {
     expect(typeof base?.stream.session?.destroy).to.equal('function');
     expect(typeof base?.sendStatus).to.equal('function');
     await once(stream.end(), 'end');
+  });
+
+  it('server-sessions.ts: a server has the options for HTTP/2', async () => {
+    await exchange((call) => call.end());
+    expect(() => setHttp2Options(server, {})).not.to.throw();
   });
 
   it('server-sessions.ts: a call is built at once when its stream is passed on, from the headers as they are then', async () => {

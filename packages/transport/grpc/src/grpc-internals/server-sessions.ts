@@ -13,6 +13,13 @@ function http2ServerOf(server: Server): Http2Server {
   return http2Servers.keys().next().value!;
 }
 
+/** Sets options of Node's HTTP/2 server for which grpc-js has none. Call it before the injector is created. */
+export function setHttp2Options(server: Server, options: object): void {
+  const { commonServerOptions } = server as unknown as { readonly commonServerOptions?: object };
+  requireInternal(commonServerOptions !== undefined, 'Server.commonServerOptions');
+  Object.assign(commonServerOptions, options);
+}
+
 /** Calls the listener for each new session. */
 export function onServerSession(server: Server, listener: (session: ServerHttp2Session) => void): void {
   http2ServerOf(server).on('session', listener);

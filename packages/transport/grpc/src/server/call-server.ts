@@ -17,7 +17,7 @@ import { WorkScheduler } from '@tidemark/async';
 import type { PeerConnection, ReceiveWindow } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { baseCallOf } from '../grpc-internals/server-call.ts';
-import { onServerSession, takeOverStreams } from '../grpc-internals/server-sessions.ts';
+import { onServerSession, setHttp2Options, takeOverStreams } from '../grpc-internals/server-sessions.ts';
 import { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
 import { ConnectionMemory, type CallMemory } from './connection-memory.ts';
 import type { PricedMethod } from './decode-limits.ts';
@@ -53,6 +53,13 @@ export interface CallLimits extends KeepaliveLimits {
 
 /** Length of the HTTP/2 client preface: `PRI * HTTP/2.0`, empty lines and `SM`. */
 const PREFACE_BYTES = 24;
+
+/**
+ * Node closes a connection, with all of its streams, if the client resets more streams than this at once or
+ * per second. A proxy or another broker exceeds the defaults of 1,000 and 33 when the calls of its clients
+ * expire. Node 20 ignores these options.
+ */
+const RESET_LIMITS = { streamResetBurst: 5_000, streamResetRate: 1_000 };
 
 export type ServiceRegistration = readonly [ServiceDefinition, UntypedServiceImplementation];
 
@@ -100,6 +107,7 @@ export class CallServer {
       interceptors: [interceptor],
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
+    setHttp2Options(this.#server, RESET_LIMITS);
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
     this.#gateCalls(
       memory,
