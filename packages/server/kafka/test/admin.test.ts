@@ -459,6 +459,8 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(await alter(entity, 'producer_byte_rate')).to.equal(null);
     expect(await alter(entity, 'producer_byte_rate', 1.5)).to.include('use a whole number');
     expect(await alter(entity, 'no_rate')).to.include('is not one of');
+    const principal = { entityType: 'user', entityName: 'User:ann' };
+    expect(await alter([principal], 'producer_byte_rate')).to.include('omit "User:"');
     const ip = { entityType: 'ip', entityName: '::1' };
     const CONNECTIONS = 'connection_creation_rate';
     expect(await alter([ip], CONNECTIONS)).to.equal(null);

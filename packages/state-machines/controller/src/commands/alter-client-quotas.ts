@@ -83,12 +83,14 @@ function alterationProblem({ user, clientId, ip, changes }: QuotaAlteration): st
       return `${JSON.stringify(name)} is not a valid name of a user, client or IP address`;
     }
   }
+  if (user?.startsWith('User:') === true && changes.some(({ value }) => value !== null))
+    return `${JSON.stringify(user)} is a principal, but a quota takes the name of its user: omit "User:"`;
   if (new Set(changes.map(({ name }) => name)).size < changes.length)
     return 'the request changes a quota more than once';
   const foreign = changes.find(({ name }) => (name === IP_QUOTA) !== isIp);
   if (foreign !== undefined) {
     return isIp
-      ? `${foreign.name} does not apply to IP addresses: use ${IP_QUOTA}`
+      ? `${foreign.name} does not apply to IP addresses: use ${IP_QUOTA}, or give the client its own user or client ID`
       : `${IP_QUOTA} applies to IP addresses, not to users or clients`;
   }
   const bad = changes.find(({ name, value }) => value !== null && !isQuota(name, value));
