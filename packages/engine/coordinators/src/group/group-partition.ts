@@ -249,7 +249,11 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
 
   protected override growthOf(request: WithoutRequestId<GroupRequest>): StateGrowth {
     if (request.type === 'endTransaction') return 'decided';
-    if (mayCreateGroup(request)) return this.#shard.has(request.groupId) ? 'existing' : 'new';
+    if (mayCreateGroup(request)) {
+      // A queue accepts jobs before its first worker creates its group.
+      const exists = this.#shard.has(request.groupId) || this.#image().queue(request.groupId) !== undefined;
+      return exists ? 'existing' : 'new';
+    }
     const subscribes =
       request.type === 'consumerHeartbeat' && (request.topics ?? request.pattern) !== undefined;
     return subscribes || request.type === 'sync' ? 'existing' : 'required';
