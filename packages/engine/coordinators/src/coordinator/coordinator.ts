@@ -111,6 +111,22 @@ export class Coordinator<
     return [...this.#led.values()].map(({ served }) => served);
   }
 
+  /**
+   * Returns an error if a partition with a replica on this broker has no leader, or if this broker leads it
+   * but has not opened it. No broker then lists its entries, so a list without the error would make them look deleted.
+   */
+  offlineFailure(): Failure | undefined {
+    const { topic, image, self } = this.#config;
+    const index = (image().topicByName(topic)?.partitions ?? []).findIndex(({ leader, replicas }, at) =>
+      leader === self ? !this.#led.has(at) : leader === -1 && replicas.includes(self),
+    );
+    if (index < 0) return undefined;
+    return failure(
+      'COORDINATOR_NOT_AVAILABLE',
+      `${topic}-${index} has no working leader: try again, or check the health of the cluster`,
+    );
+  }
+
   /** Sends a request to the coordinator of `key`, if it is this broker. */
   send(key: string, request: WithoutRequestId<T['request']>): PendingResponse<T['reply']['response']> {
     const found = this.find(key);

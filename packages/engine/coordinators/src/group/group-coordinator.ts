@@ -303,6 +303,11 @@ export class GroupCoordinator {
     return { groups, failure: listed.find(isFailure) };
   }
 
+  /** See `Coordinator.offlineFailure`. */
+  offlineFailure(): Failure | undefined {
+    return this.#coordinator.offlineFailure();
+  }
+
   /** Returns the IDs of the groups that this broker has loaded so far. This is cheaper than `list`. */
   groupIds(): readonly GroupId[] {
     return this.#coordinator.partitions.flatMap((served) => served.groupIds());

@@ -106,6 +106,11 @@ export class TransactionCoordinator {
     return { transactions, failure: listed.find(isFailure) };
   }
 
+  /** See `Coordinator.offlineFailure`. */
+  offlineFailure(): Failure | undefined {
+    return this.#coordinator.offlineFailure();
+  }
+
   /** Removes the selected transactional IDs, except those with an unfinished transaction. */
   async remove(isDeleted: TransactionFilter): Promise<void> {
     for (const served of this.#coordinator.partitions) await served.expire(isDeleted);

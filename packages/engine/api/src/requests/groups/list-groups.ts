@@ -28,8 +28,9 @@ export const listGroups = defineRequest({
       return { error: failureDetail(failure('INVALID_REQUEST', message)) };
     }
     const listed = groups.list();
+    const failed = listed.failure ?? groups.offlineFailure();
     return {
-      error: listed.failure === undefined ? null : failureDetail(listed.failure),
+      error: failed === undefined ? null : failureDetail(failed),
       groups: listed.groups.filter(({ state }) => states.length === 0 || states.includes(state)),
     };
   },

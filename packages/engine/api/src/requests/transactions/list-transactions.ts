@@ -37,8 +37,9 @@ export const listTransactions = defineRequest({
       (producerIds.length === 0 || producerIds.includes(transaction.producerId)) &&
       isOpenLongEnough(transaction);
     const listed = transactions.list();
+    const failed = listed.failure ?? transactions.offlineFailure();
     return {
-      error: listed.failure === undefined ? null : failureDetail(listed.failure),
+      error: failed === undefined ? null : failureDetail(failed),
       transactions: listed.transactions
         .filter(({ transaction }) => matches(transaction))
         .map(({ transactionalId, transaction }) => ({
