@@ -41,7 +41,7 @@ export function stateFullFailure(
 ): Failure {
   return failure(
     growth === 'required' ? 'COORDINATOR_NOT_AVAILABLE' : 'POLICY_VIOLATION',
-    `the stored state of node ${nodeId} would grow by ${addedBytes} bytes, beyond its limit of ${stateLimitBytes(capacityBytes, growth)}: ${STATE_REMEDY}`,
+    `the stored state of node ${nodeId} would grow by ${addedBytes} bytes, beyond the ${stateLimitBytes(capacityBytes, growth)} that it allows for ${growth === 'new' ? 'new' : 'existing'} entries: ${STATE_REMEDY}`,
   );
 }
 

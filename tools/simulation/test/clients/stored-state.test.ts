@@ -55,6 +55,7 @@ describe('a cluster whose memory for stored state is full @extended', () => {
   scenario('serves its groups, and accepts new ones after a deletion', async (fixture) => {
     const count = await fillWithGroups(fixture);
     expect(await problems(fixture)).to.deep.equal(['stored-state']);
+    expect((await fixture.admin.cluster.health()).reasons[0]!.detail).to.include('(mostly groups)');
     await commit(fixture, nameOf(0), 7);
     await commit(fixture, nameOf(0), 7, 1);
     const consumer = new Consumer({ ...fixture.main.options, groupId: nameOf(1) });
@@ -160,6 +161,34 @@ describe('a cluster whose memory for stored state is full @extended', () => {
       if (index > 0) await admin.configs.alter({ resource: { type: 'group', name: nameOf(index) }, changes });
     });
     await admin.queues.delete('q0');
+  });
+
+  it('runs the jobs of a queue whose first worker starts only now', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        const { brokers, clock, random, transport } = fixture.main.options;
+        const tidemark = connect(brokers, { clock, random, transport });
+        await fixture.admin.queues.create('mails', { partitions: 1 });
+        await fillWithGroups(fixture);
+        await fill(async (index) => index === 0 || commit(fixture, `small-${index}`));
+        const mails = tidemark.queue('mails');
+        await mails.add(1);
+        let hasRun = false;
+        mails.process(() => void (hasRun = true));
+        await fixture.pause(10_000);
+        expect(hasRun).to.equal(true);
+        await tidemark.close();
+      },
+      { ...SMALL, brokerSettings: memory(3 * MIB) },
+    ));
+
+  scenario('says that a list lacks the groups of replicas that it cannot open', async (fixture) => {
+    await fillWithGroups(fixture);
+    fixture.useBrokerSettings([...memory(MIB / 16), `producer.ids.max.bytes=${MIB / 32}`]);
+    await fixture.restartBrokers();
+    await fixture.pause(10_000);
+    const { incomplete } = await fixture.admin.groups.list();
+    expect(incomplete[0]?.error.message).to.match(/__consumer_offsets-\d+ has no working leader/);
   });
 
   scenario('rejects delayed jobs, and lets jobs with IDs wait', async (fixture) => {

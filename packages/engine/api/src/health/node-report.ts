@@ -80,7 +80,9 @@ export const nodeReportCodec = struct({
   oversizedLogs: listOf(struct({ name: text, holder: text, heldBytes: wholeNumber })),
   freeDiskBytes: optional(wholeNumber),
   /** See `StateUsage`. Only brokers have it. */
-  state: optional(struct({ usedBytes: wholeNumber, limitBytes: wholeNumber, unloaded: listOf(text) })),
+  state: optional(
+    struct({ usedBytes: wholeNumber, limitBytes: wholeNumber, largestKind: text, unloaded: listOf(text) }),
+  ),
 });
 export type NodeReport = CodecValue<typeof nodeReportCodec>;
 

@@ -67,6 +67,8 @@ export interface StateUsage {
   /** The partitions that this broker leads, but whose state does not fit into its memory. */
   readonly unloaded: readonly string[];
   readonly rejectedCount: number;
+  /** The key of the largest entry in `kinds`. */
+  readonly largestKind: string;
 }
 
 interface Account {
@@ -257,6 +259,7 @@ export class StateMemory {
     kinds.set('metadata', this.#imageSize.metadataBytes(image)).set('replicas', replicaBytes(image, self));
     return {
       kinds: Object.fromEntries(kinds),
+      largestKind: [...kinds].reduce((largest, each) => (each[1] > largest[1] ? each : largest))[0],
       usedBytes: this.#accounts.get(self)?.usedBytes ?? 0,
       limitBytes: stateLimitBytes(capacityBytes, 'new'),
       unloaded: [...this.#holds]

@@ -16,7 +16,7 @@ export function addStateGauges(add: AddGauge, context: NodeContext): void {
   );
   add(
     'tidemark_state_rejections',
-    'Requests that this broker has rejected since its start because of the limit for stored state.',
+    'Requests that this broker has rejected since its start because of the limit for stored state, except for changes of the metadata.',
     [],
     () => singleSample(stateMemory.usage.rejectedCount),
   );
