@@ -12,6 +12,7 @@ await runProgram({
     'soak-growth': () => import('./soak/judge-scenario.ts'),
     'full-load': () => import('./full-load-scenario.ts'),
     overload: () => import('./overload/scenario.ts'),
+    turns: () => import('./turns/scenario.ts'),
     transactions: () => import('./copy/scenario.ts'),
     queue: () => import('./queue/workers-scenario.ts'),
     waiting: () => import('./queue/waiting-scenario.ts'),
