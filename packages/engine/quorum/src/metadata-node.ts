@@ -3,7 +3,7 @@
 // from the local image.
 
 import { ListeningClock } from '@tidemark/async';
-import { dueTasks, type ControllerCommand, type MetadataImage, type ResponseTo } from '@tidemark/controller';
+import type { ControllerCommand, MetadataImage, ResponseTo } from '@tidemark/controller';
 import {
   type BrokerId,
   failure,
@@ -26,17 +26,16 @@ import {
 } from '@tidemark/raft';
 import { AppliedOffsetWaiters } from './applied-offset-waiters.ts';
 import { ActiveController } from './controller/active-controller.ts';
+import { BrokerWatch } from './controller/broker-watch.ts';
 import {
   ControllerRequests,
   type ForwardedResponse,
   type ReadBarrier,
 } from './controller/controller-requests.ts';
-import { PeriodicTasks } from './controller/periodic-tasks.ts';
 import { QuorumChanges } from './controller/quorum-changes.ts';
 import { decodeMetadataBatches } from './metadata-batch.ts';
 import { MetadataCompaction } from './metadata-compaction.ts';
 import type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
-import { BrokerProbe } from './peer/broker-probe.ts';
 import { brokerRequests } from './peer/broker-requests.ts';
 import { LeaderCaller, type CallOrigin } from './peer/leader-caller.ts';
 import {
@@ -49,7 +48,7 @@ import {
 import type { PeerDirectory } from './peer/peer-directory.ts';
 import { defaultPeerRequestLimits, PeerRequests } from './peer/peer-requests.ts';
 import { peerChannels, type PeerChannel, type PeerRouter } from './peer/peer-router.ts';
-import { Reachability } from './peer/reachability.ts';
+import type { Reachability } from './peer/reachability.ts';
 import { serveSupportedMetadataVersion } from './peer/supported-metadata-version.ts';
 import type { DiskSpaceGuard } from './raft/disk-space-guard.ts';
 import { MetadataState, type ImageListener } from './raft/metadata-state.ts';
@@ -76,8 +75,7 @@ export class MetadataNode {
   readonly #state: MetadataState;
   readonly #snapshots: SnapshotSender;
   readonly #active: ActiveController;
-  readonly #periodicTasks: PeriodicTasks;
-  readonly #brokerProbe: BrokerProbe;
+  readonly #watch: BrokerWatch;
   /** Tracks whether this node and other nodes can reach each other. */
   readonly reachability: Reachability;
   readonly #compaction: MetadataCompaction;
@@ -152,14 +150,14 @@ export class MetadataNode {
       self: options.broker,
       onActive: (isActive) => this.#activated(isActive),
     });
-    this.#periodicTasks = this.#dueTasksOf(onFatal);
-    this.#brokerProbe = brokerProbeOf(
-      { ...options, clock: listening },
-      router.channel(peerChannels.brokerProbe),
-      this.#active.sessions,
-    );
-    this.reachability = this.#reachabilityBy(router.channel(peerChannels.roundTrip));
-    router.onArriving((from) => this.reachability.messageArriving(from));
+    this.#watch = new BrokerWatch(options, {
+      active: this.#active,
+      quorum: this.#quorum,
+      state: this.#state,
+      router,
+      listening,
+    });
+    this.reachability = this.#watch.reachability;
     this.#state.onImage((image) => checkImage(options, image));
     this.#requests = this.#requestsOn(peerChannels.request, peerChannels.response);
     this.#nodeCommands = this.#requestsOn(peerChannels.nodeCommand, peerChannels.nodeCommandResponse);
@@ -220,7 +218,10 @@ export class MetadataNode {
     opening.node = node;
     node.listening.start(options.timing.heartbeatIntervalMs);
     parts.quorumBootstrap.formed(() => node.#quorum.voters);
-    options.network.onRefused?.((peer) => node.#onConnectionRefused(peer));
+    options.network.onRefused?.((peer) => {
+      node.#quorum.peerRefused(peer);
+      node.#watch.connectionRefused(peer);
+    });
     parts.fence.start(node.#quorum);
     node.#quorum.start(parts.isFirstStart);
     return node;
@@ -361,9 +362,7 @@ export class MetadataNode {
    * `forMs`.
    */
   brokerWithdrew(broker: BrokerId, forMs: number): void {
-    const nowMs = this.listening.monotonicMs();
-    this.reachability.exclude(broker, nowMs + forMs);
-    if (this.isActive && this.sessions.end(broker, nowMs)) this.#periodicTasks.runSoon();
+    this.#watch.withdrew(broker, forMs);
   }
 
   /**
@@ -420,8 +419,7 @@ export class MetadataNode {
     this.#parts.quorumBootstrap.close();
     this.#parts.claims.close();
     this.#updater?.close();
-    this.#periodicTasks.deactivate();
-    this.#brokerProbe.end();
+    this.#watch.deactivate();
     this.reachability.end();
     this.listening.close();
     this.#isClosing = true;
@@ -533,41 +531,6 @@ export class MetadataNode {
     this.#options.onFatal(cause);
   }
 
-  #dueTasksOf(onFatal: (cause: unknown) => void): PeriodicTasks {
-    const { config, prng, onTaskFailed } = this.#options;
-    return new PeriodicTasks({
-      periodicTasks: dueTasks,
-      config,
-      sessions: this.#active.sessions,
-      image: () => this.#active.pendingImage,
-      onImage: (listener) => this.#state.onImage(listener),
-      submit: (command) => this.#active.submit(command),
-      clock: this.listening,
-      prng,
-      onFailure: (command, cause) => onTaskFailed?.(command, cause),
-      onFatal,
-    });
-  }
-
-  #reachabilityBy(channel: PeerChannel): Reachability {
-    const { config, clock, sessionTimeoutMs, broker } = this.#options;
-    const reachability = new Reachability({
-      clock,
-      listening: this.listening,
-      channel,
-      timeoutMs: config.get('broker.unreachable.timeout.ms'),
-      sessionTimeoutMs,
-      broker,
-      image: () => this.image,
-      leader: () => this.#quorum.leader?.nodeId,
-      voters: () => this.#quorum.voters,
-      isActive: () => this.#active.isActive,
-      onUnreachable: (id) => this.#unreachable(id),
-    });
-    this.#state.onImage(() => reachability.changed());
-    return reachability;
-  }
-
   #raftOptions({ hardState, voters, base, log }: OpenedReplica) {
     const { self, endpoint, prng, timing, limits, configuredVoters, preferredLeader, observer } =
       this.#options;
@@ -588,12 +551,9 @@ export class MetadataNode {
 
   #activated(isActive: boolean): void {
     const { clusterId, onActive, onTaskFailed } = this.#options;
-    if (!isActive) {
-      this.#periodicTasks.deactivate();
-      this.#brokerProbe.end();
-    } else {
-      this.#periodicTasks.activate(this.listening.monotonicMs());
-      this.#brokerProbe.begin();
+    if (!isActive) this.#watch.deactivate();
+    else {
+      this.#watch.activate();
       if (this.image.clusterId === '') {
         // A new cluster first commits its cluster id.
         const command = { type: 'registerCluster', clusterId } as const;
@@ -603,36 +563,6 @@ export class MetadataNode {
       }
     }
     onActive?.(isActive);
-  }
-
-  /**
-   * A peer refused a connection. The active controller applies this to the broker's session. Another voter
-   * only records it, because it may become the next active controller after the current one is lost.
-   */
-  #onConnectionRefused(peer: NodeId): void {
-    const { onRefused } = this.#options;
-    const nowMs = this.listening.monotonicMs();
-    this.#quorum.peerRefused(peer);
-    const broker = peer as number as BrokerId;
-    if (!this.#active.isActive) {
-      this.#active.refusals.add(broker, nowMs);
-      return;
-    }
-    if (!this.#active.sessions.onConnectionRefused(broker, nowMs)) return;
-    // A broker that shut down cleanly is already fenced.
-    if (this.#active.pendingImage.broker(broker)?.fenced !== false) return;
-    onRefused?.(broker);
-    this.#periodicTasks.runSoon();
-  }
-
-  /**
-   * Ends the session of an unreachable broker, so that the periodic tasks fence it. Called repeatedly until
-   * the image shows the broker as fenced.
-   */
-  #unreachable(broker: BrokerId): void {
-    if (!this.#active.sessions.end(broker, this.listening.monotonicMs())) return;
-    this.#options.onUnreachable?.(broker);
-    this.#periodicTasks.runSoon();
   }
 
   #committed(entries: readonly Entry[]): void {
@@ -655,23 +585,4 @@ export class MetadataNode {
     this.#active.update();
     this.#barriers.pass();
   }
-}
-
-/**
- * Probes twice per `broker.refused.timeout.ms`, at brokers whose heartbeat is late by half an interval.
- * Disabled if the network does not report refused connections.
- */
-function brokerProbeOf(
-  { config, clock, network }: MetadataNodeOptions,
-  channel: PeerChannel,
-  sessions: ActiveController['sessions'],
-): BrokerProbe {
-  const refusedMs = config.get('broker.refused.timeout.ms');
-  const silentMs = config.get('broker.heartbeat.interval.ms') * 1.5;
-  return new BrokerProbe({
-    clock,
-    channel,
-    intervalMs: refusedMs === 0 || network.onRefused === undefined ? Infinity : Math.max(1, refusedMs / 2),
-    silent: (nowMs) => sessions.silent(nowMs, silentMs),
-  });
 }

@@ -1,0 +1,136 @@
+// Finds failed brokers. It collects the evidence of probes, refused connections and withdrawals in the broker
+// sessions, and runs the active controller's periodic tasks, which fence a broker whose session has ended.
+
+import type { ListeningClock } from '@tidemark/async';
+import { dueTasks } from '@tidemark/controller';
+import type { BrokerId, NodeId } from '@tidemark/core';
+import type { MetadataNodeOptions } from '../metadata-node-options.ts';
+import { BrokerProbe } from '../peer/broker-probe.ts';
+import { peerChannels, type PeerChannel, type PeerRouter } from '../peer/peer-router.ts';
+import { Reachability } from '../peer/reachability.ts';
+import type { MetadataState } from '../raft/metadata-state.ts';
+import type { RaftQuorum } from '../raft/raft-quorum.ts';
+import type { ActiveController } from './active-controller.ts';
+import { PeriodicTasks } from './periodic-tasks.ts';
+
+interface NodeParts {
+  readonly active: ActiveController;
+  readonly quorum: Pick<RaftQuorum, 'leader' | 'voters' | 'fail'>;
+  readonly state: Pick<MetadataState, 'image' | 'onImage'>;
+  readonly router: PeerRouter;
+  readonly listening: ListeningClock;
+}
+
+export class BrokerWatch {
+  readonly reachability: Reachability;
+  readonly #options: MetadataNodeOptions;
+  readonly #active: ActiveController;
+  readonly #listening: ListeningClock;
+  readonly #periodicTasks: PeriodicTasks;
+  readonly #probe: BrokerProbe;
+
+  constructor(options: MetadataNodeOptions, { active, quorum, state, router, listening }: NodeParts) {
+    const { config, clock, prng, sessionTimeoutMs, broker, onTaskFailed } = options;
+    this.#options = options;
+    this.#active = active;
+    this.#listening = listening;
+    this.#periodicTasks = new PeriodicTasks({
+      periodicTasks: dueTasks,
+      config,
+      sessions: active.sessions,
+      image: () => active.pendingImage,
+      onImage: (listener) => state.onImage(listener),
+      submit: (command) => active.submit(command),
+      clock: listening,
+      prng,
+      onFailure: (command, cause) => onTaskFailed?.(command, cause),
+      onFatal: (cause) => quorum.fail(cause),
+    });
+    this.#probe = brokerProbeOf(
+      { ...options, clock: listening },
+      router.channel(peerChannels.brokerProbe),
+      active.sessions,
+    );
+    this.reachability = new Reachability({
+      clock,
+      listening,
+      channel: router.channel(peerChannels.roundTrip),
+      timeoutMs: config.get('broker.unreachable.timeout.ms'),
+      sessionTimeoutMs,
+      broker,
+      image: () => state.image,
+      leader: () => quorum.leader?.nodeId,
+      voters: () => quorum.voters,
+      isActive: () => active.isActive,
+      onUnreachable: (id) => this.#unreachable(id),
+    });
+    state.onImage(() => this.reachability.changed());
+    router.onArriving((from) => this.reachability.messageArriving(from));
+  }
+
+  /** Called when this node has become the active controller. */
+  activate(): void {
+    this.#periodicTasks.activate(this.#listening.monotonicMs());
+    this.#probe.begin();
+  }
+
+  deactivate(): void {
+    this.#periodicTasks.deactivate();
+    this.#probe.end();
+  }
+
+  /** See `MetadataNode.brokerWithdrew`. */
+  withdrew(broker: BrokerId, forMs: number): void {
+    const nowMs = this.#listening.monotonicMs();
+    this.reachability.exclude(broker, nowMs + forMs);
+    if (this.#active.isActive && this.#active.sessions.end(broker, nowMs)) this.#periodicTasks.runSoon();
+  }
+
+  /**
+   * A peer refused a connection. The active controller applies this to the broker's session. Another voter
+   * only records it, because it may become the next active controller after the current one is lost.
+   */
+  connectionRefused(peer: NodeId): void {
+    const { onRefused } = this.#options;
+    const nowMs = this.#listening.monotonicMs();
+    const broker = peer as number as BrokerId;
+    if (!this.#active.isActive) {
+      this.#active.refusals.add(broker, nowMs);
+      return;
+    }
+    if (!this.#active.sessions.onConnectionRefused(broker, nowMs)) return;
+    // A broker that shut down cleanly is already fenced.
+    if (this.#active.pendingImage.broker(broker)?.fenced !== false) return;
+    onRefused?.(broker);
+    this.#periodicTasks.runSoon();
+  }
+
+  /**
+   * Ends the session of an unreachable broker, so that the periodic tasks fence it. Called repeatedly until
+   * the image shows the broker as fenced.
+   */
+  #unreachable(broker: BrokerId): void {
+    if (!this.#active.sessions.end(broker, this.#listening.monotonicMs())) return;
+    this.#options.onUnreachable?.(broker);
+    this.#periodicTasks.runSoon();
+  }
+}
+
+/**
+ * Probes twice per `broker.refused.timeout.ms`, at brokers whose heartbeat is late by half an interval.
+ * Disabled if the network does not report refused connections.
+ */
+function brokerProbeOf(
+  { config, clock, network }: MetadataNodeOptions,
+  channel: PeerChannel,
+  sessions: ActiveController['sessions'],
+): BrokerProbe {
+  const refusedMs = config.get('broker.refused.timeout.ms');
+  const silentMs = config.get('broker.heartbeat.interval.ms') * 1.5;
+  return new BrokerProbe({
+    clock,
+    channel,
+    intervalMs: refusedMs === 0 || network.onRefused === undefined ? Infinity : Math.max(1, refusedMs / 2),
+    silent: (nowMs) => sessions.silent(nowMs, silentMs),
+  });
+}
