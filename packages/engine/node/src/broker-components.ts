@@ -1,7 +1,7 @@
 // Creates the parts that only a broker has, and reports their events to the process.
 
 import { stateCapacityBytes } from '@tidemark/config';
-import { ImageSize, REPLICA_BYTES } from '@tidemark/controller';
+import { REPLICA_BYTES } from '@tidemark/controller';
 import { StateMemory } from '@tidemark/coordinators';
 import { TidemarkError, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import type { LogManager } from '@tidemark/log';
@@ -129,7 +129,7 @@ export function createReplicaManager(
     epoch,
   }: Pick<BrokerParts, 'epoch' | 'logManager' | 'lifecycle' | 'metadata' | 'self'>,
 ): ReplicaManager {
-  const imageSize = new ImageSize();
+  const { imageSize } = metadata;
   const capacityBytes = stateCapacityBytes(settings.config);
   return new ReplicaManager({
     ...settings.replicas,
@@ -165,6 +165,7 @@ export function createFeatureContext(
   let rejectionLoggedMs = -Infinity;
   const stateMemory = new StateMemory({
     ...calls,
+    imageSize: metadata.imageSize,
     capacityBytes: stateCapacityBytes(config),
     logBytes: (topic, partition) => replicas.partition(topic, partition)?.log.sizeBytes ?? 0,
     // Many responses of Kafka's protocol have no text, so only this log names the remedy.

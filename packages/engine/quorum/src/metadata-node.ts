@@ -3,7 +3,7 @@
 // from the local image.
 
 import { ListeningClock } from '@tidemark/async';
-import type { ControllerCommand, MetadataImage, ResponseTo } from '@tidemark/controller';
+import type { ControllerCommand, MetadataImage, ResponseTo, ImageSize } from '@tidemark/controller';
 import {
   type BrokerId,
   failure,
@@ -62,6 +62,8 @@ export class MetadataNode {
   readonly self: ReplicaKey;
   /** The clock for all timeouts with which this node blames another node or a client for its silence. */
   readonly listening: ListeningClock;
+  /** Follows every image, so that no reader has to catch up with many changes in one turn. */
+  readonly imageSize: ImageSize;
   readonly #options: MetadataNodeOptions;
   readonly #directory: PeerDirectory;
   readonly #router: PeerRouter;
@@ -159,6 +161,9 @@ export class MetadataNode {
     });
     this.reachability = this.#watch.reachability;
     this.#state.onImage((image) => checkImage(options, image));
+    this.imageSize = options.controller.imageSize;
+    this.imageSize.metadataBytes(this.image);
+    this.#state.onImage((image) => this.imageSize.metadataBytes(image));
     this.#requests = this.#requestsOn(peerChannels.request, peerChannels.response);
     this.#nodeCommands = this.#requestsOn(peerChannels.nodeCommand, peerChannels.nodeCommandResponse);
     this.peerRequests = brokerRequests(this.#requests, options.self.nodeId, this.#state);

@@ -5,6 +5,7 @@ import type { BrokerConfig } from '@tidemark/config';
 import { failure, invariant, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { commandResult, type CommandInput, type CommandResult } from './commands/command.ts';
 import { commandSchemaOf, type ControllerCommand, type ResponseTo } from './controller-command.ts';
+import type { ImageSize } from './image/image-size.ts';
 import { recordSchemaOf } from './metadata-record.ts';
 import { findUnsupportedFormat, metadataVersionTooLowMessage } from './metadata-version.ts';
 import { finishedThrottleRecords } from './partitions/finished-throttles.ts';
@@ -23,6 +24,10 @@ export class Controller {
   constructor(config: BrokerConfig, highestLevel = METADATA_VERSION_LEVEL) {
     this.highestLevel = highestLevel;
     this.#config = config;
+  }
+
+  get imageSize(): ImageSize {
+    return this.#admission.size;
   }
 
   /**

@@ -9,7 +9,7 @@ import { ImageSize, metadataGrowthBytes, replicaBytes } from './image/image-size
 import type { MetadataRecord } from './metadata-record.ts';
 
 export class StateAdmission {
-  readonly #size = new ImageSize();
+  readonly size = new ImageSize();
 
   /** Returns POLICY_VIOLATION if the records do not fit. */
   check(
@@ -19,7 +19,7 @@ export class StateAdmission {
   ): Failure | undefined {
     if (records.length === 0) return undefined;
     const after = applyRecords(image, records, nextOffset);
-    const metadataBytes = this.#size.metadataBytes(image);
+    const metadataBytes = this.size.metadataBytes(image);
     const addedMetadataBytes = metadataGrowthBytes(after, image);
     const nodes = image.brokers().map(({ id, stateCapacityBytes: capacityBytes = Infinity }) => ({
       id: id as number,

@@ -35,6 +35,7 @@ export interface StateMemoryOptions {
   readonly self: BrokerId;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly image: () => MetadataImage;
+  readonly imageSize?: ImageSize;
   /** `state.max.bytes` without `producer.ids.max.bytes`. */
   readonly capacityBytes: number;
   /** The size of the local log of a partition. 0 if there is none. */
@@ -118,7 +119,7 @@ export class StateMemory {
   /** Called when the sizes should be exchanged at once. */
   onExchangeDue: (() => void) | undefined;
   readonly #options: StateMemoryOptions;
-  readonly #imageSize = new ImageSize();
+  readonly #imageSize: ImageSize;
   readonly #known = new Map<string, KnownSize>();
   readonly #holds = new Set<Hold>();
   #accounts = new Map<BrokerId, Account>();
@@ -133,6 +134,7 @@ export class StateMemory {
 
   constructor(options: StateMemoryOptions) {
     this.#options = options;
+    this.#imageSize = options.imageSize ?? new ImageSize();
   }
 
   /** The memory that is really free on this broker, in bytes. A load must stop if it is negative. */

@@ -24,16 +24,20 @@ export function metadataGrowthBytes(image: MetadataImage, previous: MetadataImag
   return bytes;
 }
 
-/** Remembers the size of the last image, so that the size of a similar one is cheap. */
+/**
+ * Remembers the sizes of images. A new image is compared with the last new one, so a similar one is cheap.
+ */
 export class ImageSize {
-  #image = MetadataImage.empty();
-  #metadataBytes = 0;
+  #last = MetadataImage.empty();
+  readonly #sizes = new WeakMap([[this.#last, 0]]);
 
   /** The size of the metadata, which every node keeps. */
   metadataBytes(image: MetadataImage): number {
-    if (image !== this.#image) this.#metadataBytes += metadataGrowthBytes(image, this.#image);
-    this.#image = image;
-    return this.#metadataBytes;
+    if (!this.#sizes.has(image)) {
+      this.#sizes.set(image, this.#sizes.get(this.#last)! + metadataGrowthBytes(image, this.#last));
+      this.#last = image;
+    }
+    return this.#sizes.get(image)!;
   }
 }
 
