@@ -8,6 +8,7 @@ import { METADATA_LOG_NAME } from '@tidemark/quorum';
 import { BatchBuilder, readBatchHeader } from '@tidemark/record';
 import { SimKeyValueStore } from '@tidemark/simulation';
 import { defaultPeerRequestLimits } from '../src/peer/peer-requests.ts';
+import { RECORDS_PER_TURN } from '../src/raft/commit-pacer.ts';
 import { QuorumGroup, TIMEOUT_MS } from './quorum-group.ts';
 
 const errorOf = (response: object): string | undefined => (response as Partial<Failure>).error;
@@ -244,5 +245,35 @@ describe('the metadata quorum', () => {
     expect(data.append(bytes.slice(), batches, options).ok).to.equal(false);
     expect(errorOf(await group.createTopic(1, 'meanwhile'))).to.equal(undefined);
     expect(group.fatal).to.deep.equal([]);
+  });
+
+  it('applies a backlog of records over several turns of the event loop', async () => {
+    const group = await QuorumGroup.withBroker({ voters: 3 });
+    const leader = await group.leader();
+    const follower = group.node((await group.followers())[0]!);
+    const recordsByTime = new Map<number, number>();
+    follower.onImage((image, previous) => {
+      const nowMs = group.clock.monotonicMs();
+      recordsByTime.set(nowMs, (recordsByTime.get(nowMs) ?? 0) + image.offset - previous.offset);
+    });
+    const acl = {
+      resourceType: 'topic',
+      patternType: 'literal',
+      principal: 'User:a',
+      host: '*',
+      operation: 'read',
+      permission: 'allow',
+    } as const;
+    const submitted = Array.from({ length: 8 }, (_, round) => {
+      const bindings = Array.from({ length: 250 }, (_entry, at) => ({
+        resourceName: `${round}-${at}`,
+        ...acl,
+      }));
+      return leader.submitHere({ type: 'createAcls', bindings });
+    });
+    await group.clock.settle(Promise.all(submitted));
+    await group.same();
+    expect(follower.image.access.acls.size).to.equal(2_000);
+    expect(Math.max(...recordsByTime.values())).to.be.at.most(RECORDS_PER_TURN);
   });
 });

@@ -5,6 +5,7 @@
 // contains the difference between two images. After a failed write nothing more is written, and the owner is
 // notified.
 
+import { sleep } from '@tidemark/async';
 import { MalformedRecord } from '@tidemark/codec';
 import {
   applyRecords,
@@ -23,6 +24,7 @@ import {
   type Timer,
 } from '@tidemark/core';
 import type { InstallSnapshot, LogPosition, VoterSet } from '@tidemark/raft';
+import { RECORDS_PER_TURN } from './commit-pacer.ts';
 import { decodeSnapshotChunk, type StoredImageInfo, type MetadataStore } from './metadata-store.ts';
 
 export type ImageListener = (image: MetadataImage, previous: MetadataImage) => void;
@@ -147,9 +149,10 @@ export class MetadataState {
     const loader = new ImageLoader();
     const entries: KeyValueEntry[] = [];
     for (const chunk of chunks) {
-      const some = decodedChunk(chunk);
-      addAll(loader, some);
-      entries.push(...some);
+      for (const entry of decodedChunk(chunk)) {
+        addAll(loader, [entry]);
+        if (entries.push(entry) % RECORDS_PER_TURN === 0) await sleep(this.#options.clock, 0);
+      }
     }
     const image = built(loader);
     const installed: Applied = { image, position: { endOffset: snapshot.endOffset, term: snapshot.term } };
@@ -200,9 +203,16 @@ export class MetadataState {
     else await Promise.allSettled([this.#queueTail]);
   }
 
+  /** The difference to the stored image is computed in one turn, so it must not grow large. */
+  get #isFarAhead(): boolean {
+    return this.position.endOffset - this.savedPosition.endOffset > RECORDS_PER_TURN;
+  }
+
   #saveSoon(): void {
-    if (this.#timer !== undefined || this.#isClosed) return;
-    this.#timer = this.#options.clock.setTimer(this.#options.saveAfterMs, () => {
+    const isDue = this.#isFarAhead;
+    if ((this.#timer !== undefined && !isDue) || this.#isClosed) return;
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.setTimer(isDue ? 0 : this.#options.saveAfterMs, () => {
       this.#timer = undefined;
       this.save(false).catch((cause: unknown) => this.#options.onFatal(cause));
     });
@@ -219,6 +229,8 @@ export class MetadataState {
 
   async #write(sync: boolean): Promise<void> {
     const { store, votersAsOf } = this.#options;
+    // Applying so many records has already taken this turn.
+    if (this.#isFarAhead) await sleep(this.#options.clock, 1);
     const next = this.#applied;
     if (next === this.#saved && !sync) return;
     const writes = imageWrites(next.image, this.#saved.image);

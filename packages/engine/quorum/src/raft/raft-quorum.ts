@@ -38,6 +38,7 @@ import {
   type VoterSet,
   type VoterUpdate,
 } from '@tidemark/raft';
+import { CommitPacer } from './commit-pacer.ts';
 import { decodeEntries, entryBatch, validateEntry } from './entry-batches.ts';
 import type { MetadataLog, RaftQuorumOptions } from './raft-quorum-options.ts';
 
@@ -66,6 +67,7 @@ export class RaftQuorum {
   #waitingWrites = 0;
   /** Number of queued `Ready`s whose committed entries are applied from the queue. */
   #unapplied = 0;
+  readonly #pacer = new CommitPacer();
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined;
   /** Reads in progress for other replicas. */
   readonly #backgroundTasks = new Set<Promise<void>>();
@@ -375,8 +377,8 @@ export class RaftQuorum {
     this.#settleReads(ready);
     const { committed } = ready;
     // Committed entries are already on this disk. Apply them immediately, unless earlier ones are still
-    // queued.
-    const isNext = this.#waitingWrites === 0 && this.#unapplied === 0;
+    // queued or they are too many.
+    const isNext = this.#waitingWrites === 0 && this.#unapplied === 0 && this.#pacer.admit(committed);
     if (committed.length > 0) {
       if (isNext) this.#options.listener.committed(committed);
       else this.#unapplied += 1;
@@ -402,14 +404,19 @@ export class RaftQuorum {
    * Called when the entries of `ready` are on disk. Notifies Raft, sends the acknowledgements, and applies
    * the committed entries unless `isApplied` (steps 4 and 5 in raft/src/ready.ts).
    */
-  #written(ready: Ready, isApplied: boolean): void {
+  async #written(ready: Ready, isApplied: boolean): Promise<void> {
     if (this.#isClosed) return;
     this.#queuedReadies -= 1;
     this.#raft.persisted(ready);
     this.#send(ready.messagesAfterPersist);
     if (ready.committed.length > 0 && !isApplied) {
+      for (const entry of ready.committed) {
+        while (!this.#pacer.admit([entry])) await this.#pacer.nextTurn(this.#options.clock);
+        // oxlint-disable-next-line typescript/no-unnecessary-condition -- the replica can close during the wait
+        if (this.#isClosed) return;
+        this.#options.listener.committed([entry]);
+      }
       this.#unapplied -= 1;
-      this.#options.listener.committed(ready.committed);
     }
     this.#reportRole();
     this.#kick();
