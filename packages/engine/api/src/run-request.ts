@@ -1,7 +1,7 @@
 // Runs a request for a protocol adapter: memory, authorization, quotas, the handler, forwarding to the active
 // controller, and metrics. The order and the rules are the same for every protocol.
 
-import type { MemoryAccount } from '@tidemark/async';
+import type { MemoryAccount, LongWork } from '@tidemark/async';
 import { decodeUtf8, encodeUtf8, errorTable, isFailure, TidemarkError } from '@tidemark/core';
 import { Authorization } from './access/authorization.ts';
 import type { Caller } from './access/caller.ts';
@@ -27,6 +27,12 @@ const MIN_LONG_PRICE_BYTES = 1024 * 1024;
 export type OnDenied = (name: string, caller: Caller) => void;
 
 /**
+ * Encodes a large response in turns, while the price of its handler still covers it. The result replaces the
+ * response.
+ */
+type EncodeInTurns<Response> = (response: Response, work: LongWork, call: ApiCall) => Promise<Response>;
+
+/**
  * Returns the response. Throws what the handler throws, CLUSTER_AUTHORIZATION_FAILED, and NETWORK_EXCEPTION
  * while the node is withdrawn.
  */
@@ -36,6 +42,7 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   request: NoInfer<Request>,
   call: ApiCall,
   onDenied: OnDenied = () => undefined,
+  encode?: EncodeInTurns<NoInfer<Response>>,
 ): Promise<Response> {
   const { clock, log, metrics } = context;
   const { name } = definition;
@@ -51,7 +58,8 @@ export async function runRequest<Context extends NodeContext, Request, Response 
     const run = bytes < MIN_LONG_PRICE_BYTES ? respond : respondInTurns;
     const response = await run(context, definition, request, call, onDenied);
     failed = hasError(response);
-    return response;
+    if (run === respond || encode === undefined || call.isClosed) return response;
+    return await encode(response, longWork(context, call.caller), call);
   } finally {
     price.close();
     call.memory.unhold();

@@ -127,12 +127,28 @@ function strictDecoder(type: protobuf.Type): (bytes: Buffer) => object {
   };
 }
 
+/** Stands for a message whose encoding is the concatenation of `parts`. */
+export class EncodedMessage {
+  readonly parts: readonly Buffer[];
+
+  constructor(parts: readonly Buffer[]) {
+    this.parts = parts;
+  }
+}
+
+/** Whether an encoder also takes an `EncodedMessage`. The handwritten ones do not. */
+export const acceptsEncoded = (serialize: object): boolean => 'acceptsEncoded' in serialize;
+
 function codecOf(type: protobuf.Type): {
   readonly serialize: (value: object) => Buffer;
   readonly deserialize: (bytes: Buffer) => object;
 } {
+  const serialize = (value: object): Buffer =>
+    value instanceof EncodedMessage
+      ? Buffer.concat(value.parts)
+      : (type.encode(type.fromObject(value)).finish() as Buffer);
   return {
-    serialize: (value) => type.encode(type.fromObject(value)).finish() as Buffer,
+    serialize: Object.assign(serialize, { acceptsEncoded: true }),
     deserialize: (bytes) => type.toObject(type.decode(bytes), conversion),
   };
 }

@@ -194,12 +194,17 @@ function registration(
   onDenied: OnDenied,
 ): ServiceRegistration {
   const handlers: Record<string, UntypedHandleCall> = {};
-  for (const [name, { path }] of Object.entries(service)) {
+  for (const [name, { path, responseSerialize }] of Object.entries(service)) {
     const { request, stream } = findHandler(name);
     handlers[name] = (
       request === undefined
         ? streamCallHandler(context, stream!, onDenied)
-        : unaryCallHandler(context, isPublicPath(path) ? whileServing(request) : request, onDenied)
+        : unaryCallHandler(
+            context,
+            isPublicPath(path) ? whileServing(request) : request,
+            onDenied,
+            responseSerialize,
+          )
     ) as UntypedHandleCall;
   }
   return [service, handlers satisfies UntypedServiceImplementation];

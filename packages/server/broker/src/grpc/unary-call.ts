@@ -12,9 +12,17 @@ import {
   type OnDenied,
   type RequestDefinition,
 } from '@tidemark/api';
-import type { MemoryAccount } from '@tidemark/async';
+import type { MemoryAccount, LongWork } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
-import { directCallOf, errorStatus, grpcStatus, resetCall, takeRequest } from '@tidemark/grpc';
+import {
+  directCallOf,
+  errorStatus,
+  grpcStatus,
+  resetCall,
+  takeRequest,
+  encodeInSlices,
+  acceptsEncoded,
+} from '@tidemark/grpc';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
@@ -91,17 +99,31 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
   context: Context,
   definition: RequestDefinition<Context, Request, Response>,
   onDenied?: OnDenied,
+  serialize?: (response: object) => Buffer,
 ): handleUnaryCall<Request, Response> {
   const { clock, quotas } = context;
+  // Encoding large responses takes a substantial part of the time.
+  const chargeTime = ({ caller }: ApiCall, startedMs: number): void => {
+    if (!quotas.isOff) quotas.of(caller).use('request_percentage', clock.monotonicMs() - startedMs);
+  };
+  const encode =
+    serialize === undefined || !acceptsEncoded(serialize)
+      ? undefined
+      : (response: Response, work: LongWork, call: ApiCall) =>
+          encodeInSlices(response, work, (slice) => {
+            const startedMs = clock.monotonicMs();
+            const bytes = serialize(slice);
+            chargeTime(call, startedMs);
+            return bytes;
+          }) as Promise<Response>;
   return (call, callback) => {
     const info = new UnaryCall(call, context);
     const respond = async (): Promise<void> => {
       try {
-        const response = await runRequest(context, definition, takeRequest(call), info, onDenied);
+        const response = await runRequest(context, definition, takeRequest(call), info, onDenied, encode);
         const startedMs = clock.monotonicMs();
         callback(null, response);
-        // Encoding large responses takes a substantial part of the time.
-        if (!quotas.isOff) quotas.of(info.caller).use('request_percentage', clock.monotonicMs() - startedMs);
+        chargeTime(info, startedMs);
       } catch (thrown) {
         callback(errorToGrpcStatus(context, thrown, call.metadata));
       }

@@ -33,3 +33,5 @@ export {
   type EncodedResponse,
 } from './received-records-codec.ts';
 export { nodeEventLoop } from './node-event-loop.ts';
+export { encodeInSlices } from './sliced-response.ts';
+export { acceptsEncoded } from '../service-codecs.ts';
