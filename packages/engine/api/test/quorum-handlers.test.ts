@@ -395,16 +395,21 @@ describe('leader elections and partition reassignments', () => {
         { topic: 'a', partition: 1, ...failure('ELECTION_NOT_NEEDED') },
       ],
     };
+    const partitions = [0, 1].map((partition) => ({ topic: 'a', partition }));
     const elect = (request: Parameters<typeof adminService.ElectLeaders.requestSerialize>[0]) =>
       call(adminService.ElectLeaders, requests.electLeaders, node, request);
-    const { results } = await elect({ type: 'ELECTION_TYPE_PREFERRED' });
+    const { results } = await elect({ type: 'ELECTION_TYPE_PREFERRED', partitions });
     expect(results.map(({ partition, error }) => [partition, error?.name])).to.deep.equal([
       [0, undefined],
       [1, 'ELECTION_NOT_NEEDED'],
     ]);
-    await elect({ type: 'ELECTION_TYPE_UNCLEAN', partitions: [{ topic: 'a', partition: 1 }] });
+    node.image = imageOf({
+      brokers: [{ id: 1 }],
+      topics: { a: [1, -1].map((id) => ({ replicas: [1], isr: [1], leader: id })) },
+    });
+    await elect({ type: 'ELECTION_TYPE_UNCLEAN' });
     expect(node.submitted).to.deep.equal([
-      { type: 'electLeaders', election: 'preferred', partitions: undefined },
+      { type: 'electLeaders', election: 'preferred', partitions },
       { type: 'electLeaders', election: 'unclean', partitions: [{ topic: 'a', partition: 1 }] },
     ]);
     expect((await elect({})).error?.name).to.equal('INVALID_REQUEST');
@@ -413,7 +418,7 @@ describe('leader elections and partition reassignments', () => {
 
   it('reassign partitions to other brokers, or cancel a reassignment', async () => {
     const node = follower();
-    node.response = { partitions: [{ topic: 'a', partition: 0, ok: true }] };
+    node.response = { partitions: [0, 1].map((partition) => ({ topic: 'a', partition, ok: true })) };
     const response = await call(adminService.ReassignPartitions, requests.reassignPartitions, node, {
       partitions: [
         { topic: 'a', partition: 0, brokerIds: [3, 1] },
@@ -432,7 +437,9 @@ describe('leader elections and partition reassignments', () => {
       },
     ]);
     node.response = failure('NOT_CONTROLLER');
-    const rejected = await call(adminService.ReassignPartitions, requests.reassignPartitions, node, {});
+    const rejected = await call(adminService.ReassignPartitions, requests.reassignPartitions, node, {
+      partitions: [{ topic: 'a', partition: 0 }],
+    });
     expect(rejected.error?.controller?.leaderId).to.equal(1);
   });
 

@@ -1,6 +1,7 @@
 // A small simulated cluster for handler tests: a metadata image built from records, and a quorum node that
 // returns what the test defines and records the calls.
 
+import { WorkScheduler } from '@tidemark/async';
 import { brokerConfigs, resolveConfig, listenerKind, type ListenerKind } from '@tidemark/config';
 import {
   ImageBuilder,
@@ -225,13 +226,15 @@ export function configOf(file = ''): QuorumContext['config'] {
 }
 
 export function contextOf(metadata: ScenarioNode, listenerName = 'CLIENT'): QuorumContext {
+  const clock = new SimClock();
   return {
     listenerName,
     listenerKind: listenerKind(listenerName) as ListenerKind,
     clusterId: 'cluster',
     version: '0.0.0',
     config: configOf(),
-    clock: new SimClock(),
+    clock,
+    scheduler: new WorkScheduler(clock),
     metadata,
   };
 }

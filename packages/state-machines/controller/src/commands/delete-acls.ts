@@ -2,7 +2,7 @@
 
 import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import { aclOperations, aclPatternTypes, aclPermissions, aclResourceTypes } from '@tidemark/core';
-import { aclFields, type AclBinding } from '../access.ts';
+import { aclFields, type AclBinding, aclKey } from '../access.ts';
 import { enumOf } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { defineCommand, commandResult } from './command.ts';
@@ -26,9 +26,14 @@ export const deleteAcls = defineCommand({
   /** Deleted ACLs for each filter. An ACL that matches several filters is listed under the first. */
   response: { results: listOf(struct({ deleted: listOf(struct(aclFields)) })) },
   handle: ({ filters }, { image }) => {
-    const firstMatch = firstMatchOf(filters);
+    const { acls } = image.access;
+    const index = new AclFilterIndex();
+    filters.forEach((filter, at) => index.add(filter, at));
+    const candidates = filters.every(isComplete)
+      ? new Set(filters.flatMap((filter) => acls.get(aclKey(filter)) ?? []))
+      : acls.values();
     const results = filters.map(() => ({ deleted: [] as AclBinding[] }));
-    for (const binding of image.access.acls.values()) results[firstMatch(binding)]?.deleted.push(binding);
+    for (const binding of candidates) results[index.firstMatch(binding)]?.deleted.push(binding);
     const records = results.flatMap(({ deleted }) =>
       deleted.map((binding): MetadataRecord => ({ type: 'removeAcl', ...binding })),
     );
@@ -39,27 +44,35 @@ export const deleteAcls = defineCommand({
 type Field = keyof AclFilter;
 const FIELDS = Object.keys(aclFields) as readonly Field[];
 
-/**
- * Returns a function that finds the index of the first filter that an ACL matches, or Infinity. Filters are
- * indexed by the fields that they set, so the time per ACL does not grow with their number.
- */
-function firstMatchOf(filters: readonly AclFilter[]): (binding: AclBinding) => number {
-  const indexKey = (fields: readonly Field[], acl: AclFilter): string =>
-    JSON.stringify(fields.map((field) => acl[field]));
-  const byFields = new Map<
+const isComplete = (filter: AclFilter): filter is AclBinding =>
+  FIELDS.every((field) => filter[field] !== undefined);
+
+const indexKey = (fields: readonly Field[], acl: AclFilter): string =>
+  JSON.stringify(fields.map((field) => acl[field]));
+
+/** Filters are indexed by the fields that they set, so the time per ACL does not grow with their number. */
+export class AclFilterIndex {
+  readonly #byFields = new Map<
     string,
     { readonly fields: readonly Field[]; readonly first: Map<string, number> }
   >();
-  filters.forEach((filter, at) => {
+
+  /** The positions must rise. */
+  add(filter: AclFilter, position: number): void {
     const fields = FIELDS.filter((field) => filter[field] !== undefined);
-    const index = byFields.get(fields.join()) ?? { fields, first: new Map<string, number>() };
-    byFields.set(fields.join(), index);
+    const index = this.#byFields.get(fields.join()) ?? { fields, first: new Map<string, number>() };
+    this.#byFields.set(fields.join(), index);
     const key = indexKey(fields, filter);
-    if (!index.first.has(key)) index.first.set(key, at);
-  });
-  const indexes = [...byFields.values()];
-  return (binding) =>
-    Math.min(...indexes.map(({ fields, first }) => first.get(indexKey(fields, binding)) ?? Infinity));
+    if (!index.first.has(key)) index.first.set(key, position);
+  }
+
+  /** Returns the position of the first filter that the ACL matches, or Infinity. */
+  firstMatch(binding: AclBinding): number {
+    let position = Infinity;
+    for (const { fields, first } of this.#byFields.values())
+      position = Math.min(position, first.get(indexKey(fields, binding)) ?? Infinity);
+    return position;
+  }
 }
 
 /** Whether the ACL matches the filter. */

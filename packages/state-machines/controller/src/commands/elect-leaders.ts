@@ -4,6 +4,7 @@ import { listOf, struct, text, type CodecValue } from '@tidemark/codec';
 import { failure, type Failure } from '@tidemark/core';
 import { NO_LEADER, resultCodec, signedVarint, enumOf } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
+import type { PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition, preferredLeader } from '../partitions/partition-change.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
@@ -47,10 +48,7 @@ export const electLeaders = defineCommand({
       if (seen.has(key))
         return reject(failure('INVALID_REQUEST', 'The request contains the partition more than once.'));
       seen.add(key);
-      const wanted =
-        election === 'preferred'
-          ? preferredLeader(before.replicas, (id) => image.isDrained(id))
-          : before.leader;
+      const wanted = wantedLeader(image, election, before);
       if (before.leader === wanted && wanted !== NO_LEADER) return reject(failure('ELECTION_NOT_NEEDED'));
       if (records.length >= MAX_CHANGED_PARTITIONS) return reject(failure('OPERATION_NOT_ATTEMPTED'));
       const isr = before.isr.filter((id) => image.isActive(id));
@@ -63,19 +61,23 @@ export const electLeaders = defineCommand({
       records.push(record!);
       return { ok: true, topic: name, partition };
     };
-    if (partitions !== undefined) return commandResult({ partitions: partitions.map(elect) }, records);
-    const results: TopicPartitionResult[] = [];
-    for (const named of allPartitions(image)) {
-      const result = elect(named);
-      if (result.ok || result.error !== 'ELECTION_NOT_NEEDED') results.push(result);
-    }
+    const results = Array.from(partitions ?? partitionsToElect(image, election), elect);
     return commandResult({ partitions: results }, records);
   },
 });
 export type ElectLeadersCommand = CommandOf<typeof electLeaders>;
 
-function* allPartitions(image: MetadataImage): Iterable<TopicPartitionName> {
+type Election = 'preferred' | 'unclean';
+
+const wantedLeader = (image: MetadataImage, election: Election, { replicas, leader }: PartitionImage) =>
+  election === 'preferred' ? preferredLeader(replicas, (id) => image.isDrained(id)) : leader;
+
+/** The partitions that need an election of this kind. */
+export function* partitionsToElect(image: MetadataImage, election: Election): Iterable<TopicPartitionName> {
   for (const { name, partitions } of image.topics()) {
-    for (const { partition } of partitions) yield { topic: name, partition };
+    for (const each of partitions) {
+      if (each.leader === NO_LEADER || each.leader !== wantedLeader(image, election, each))
+        yield { topic: name, partition: each.partition };
+    }
   }
 }

@@ -7,8 +7,8 @@ import type { MetadataImage } from '../image/metadata-image.ts';
 import { partitionCountOf, topicsInNamespace } from '../namespaces/namespace-rules.ts';
 
 /**
- * A request becomes one entry of the metadata log, whose size this limits. Kafka's controller has the same
- * limit.
+ * A command becomes one entry of the metadata log, whose size this limits. Kafka's controller has the same
+ * limit. Brokers divide requests with several large topics into commands.
  */
 const MAX_PARTITIONS_PER_REQUEST = 10_000;
 

@@ -26,7 +26,8 @@ import { callerAsOwner } from '../../access/owner-policy.ts';
 import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { longWork } from '../../scheduling.ts';
+import { submitDivided } from '../divided-command.ts';
 import { authorizeRetentionGroups } from '../groups/retention-groups.ts';
 import { checkBacklogLimit, setsBacklogLimit } from './backlog-limit.ts';
 import { checkDeadLetterTopic } from './dead-letter-topic.ts';
@@ -115,51 +116,50 @@ export const alterConfigs = defineRequest({
     const barrier = request.resources.some(({ changes }) => setsBacklogLimit(changes))
       ? await context.metadata.readBarrier(context.config.get('controller.quorum.request.timeout.ms'))
       : undefined;
-    const wanted = request.resources.map(({ resource, changes, replace }) => {
-      const known = checked(resource);
-      if (isFailure(known)) return known;
-      const strange = changes.find(({ operation }) => !(operation in OPERATIONS));
-      if (strange !== undefined) {
-        return failure('INVALID_REQUEST', `operation ${strange.operation} on ${strange.name} is unknown`);
-      }
-      const error =
-        isFailure(barrier) && setsBacklogLimit(changes)
-          ? barrier
-          : checkChanges(context, call, known, changes);
-      if (error !== undefined) return error;
-      return {
-        resource: known,
-        replace,
-        changes: changes.flatMap(({ name, value, operation }) =>
-          OPERATIONS[operation] === 'set' ? [{ name, value }] : [],
-        ),
-        listChanges: changes.flatMap(({ name, value = '', operation: wire }) => {
-          const operation = OPERATIONS[wire];
-          return operation === 'set' ? [] : [{ resource: known, name, operation, value }];
-        }),
-      };
-    });
-    const accepted = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
-    const listChanges = accepted.flatMap((each) => each.listChanges);
-    const replaced = accepted.flatMap(({ resource, replace }) => (replace ? [resource] : []));
-    const owner = accepted.some(
-      ({ resource, changes }) => resource.type === 'group' || unroutableTopicIn(changes) !== undefined,
-    )
-      ? callerAsOwner(context, call.caller)
-      : undefined;
-    const command = {
-      type: 'alterConfigs',
-      resources: accepted.map(({ resource, changes }) => ({ resource, changes })),
-      validateOnly: request.validateOnly,
-      listChanges,
-      replaced,
-      owner,
-    } as const;
-    const response = await submitToController(context, call, command, 0);
-    const results = resultsInRequestOrder(
-      wanted,
-      isFailure(response) ? response : { results: response.resources },
+    const wanted = await longWork(context, call.caller).map(
+      request.resources,
+      ({ resource, changes, replace }) => {
+        const known = checked(resource);
+        if (isFailure(known)) return known;
+        const strange = changes.find(({ operation }) => !(operation in OPERATIONS));
+        if (strange !== undefined) {
+          return failure('INVALID_REQUEST', `operation ${strange.operation} on ${strange.name} is unknown`);
+        }
+        const error =
+          isFailure(barrier) && setsBacklogLimit(changes)
+            ? barrier
+            : checkChanges(context, call, known, changes);
+        if (error !== undefined) return error;
+        return {
+          resource: known,
+          replace,
+          changes: changes.flatMap(({ name, value, operation }) =>
+            OPERATIONS[operation] === 'set' ? [{ name, value }] : [],
+          ),
+          listChanges: changes.flatMap(({ name, value = '', operation: wire }) => {
+            const operation = OPERATIONS[wire];
+            return operation === 'set' ? [] : [{ resource: known, name, operation, value }];
+          }),
+        };
+      },
     );
+    const results = await submitDivided(context, call, wanted, {
+      key: ({ resource }) => `${resource.type}:${resource.name}`,
+      weight: ({ changes, listChanges }) => 1 + changes.length + listChanges.length,
+      command: (part) => ({
+        type: 'alterConfigs',
+        resources: part.map(({ resource, changes }) => ({ resource, changes })),
+        validateOnly: request.validateOnly,
+        listChanges: part.flatMap((each) => each.listChanges),
+        replaced: part.flatMap(({ resource, replace }) => (replace ? [resource] : [])),
+        owner: part.some(
+          ({ resource, changes }) => resource.type === 'group' || unroutableTopicIn(changes) !== undefined,
+        )
+          ? callerAsOwner(context, call.caller)
+          : undefined,
+      }),
+      results: ({ resources }) => resources,
+    });
     const awaited = request.resources.map(
       (each, at) =>
         !request.validateOnly &&

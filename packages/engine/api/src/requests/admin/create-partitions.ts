@@ -1,7 +1,6 @@
 // AdminService.CreatePartitions: adds partitions to existing topics. Responds when this broker hosts its
 // replicas of them.
 
-import { isFailure } from '@tidemark/core';
 import {
   errorDetail,
   failureDetail,
@@ -13,7 +12,8 @@ import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
-import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { waitForLocalReplicas } from '../controller-submit.ts';
+import { submitDivided, topicWeight } from '../divided-command.ts';
 import { withRequestTimeout } from '../request-timeout.ts';
 
 export const createPartitions = defineRequest({
@@ -38,16 +38,21 @@ export const createPartitions = defineRequest({
   ): Promise<CreatePartitionsResponse> {
     const { topics, timeoutMs, validateOnly } = request;
     const response = await withRequestTimeout(context.clock, timeoutMs, async () => {
-      const command = {
-        type: 'createPartitions' as const,
-        topics: topics.map(({ name, totalCount, assignments }) => ({
-          name,
-          totalCount,
-          assignments: assignments.map(({ partition, brokerIds }) => ({ partition, replicas: brokerIds })),
-        })),
-        validateOnly,
-      };
-      const made = await submitToController(context, call, command, timeoutMs);
+      const made = await submitDivided(context, call, topics, {
+        key: ({ name }) => name,
+        weight: ({ totalCount }) => topicWeight(totalCount),
+        command: (part) => ({
+          type: 'createPartitions',
+          topics: part.map(({ name, totalCount, assignments }) => ({
+            name,
+            totalCount,
+            assignments: assignments.map(({ partition, brokerIds }) => ({ partition, replicas: brokerIds })),
+          })),
+          validateOnly,
+        }),
+        results: (decided) => decided.topics,
+        timeoutMs,
+      });
       const known = topics.flatMap(({ name }) => context.metadata.image.topicByName(name)?.id ?? []);
       await waitForLocalReplicas(context, known);
       return made;
@@ -56,13 +61,11 @@ export const createPartitions = defineRequest({
       const error = errorDetail('REQUEST_TIMED_OUT', 'the partitions are still being created');
       return { results: topics.map(({ name }) => ({ name, error })) };
     }
-    if (isFailure(response)) {
-      return { results: topics.map(({ name }) => ({ name, error: failureDetail(response) })) };
-    }
     return {
-      results: response.topics.map((topic) =>
-        topic.ok ? { name: topic.name } : { name: topic.name, error: failureDetail(topic) },
-      ),
+      results: response.map((result, at) => {
+        const { name } = topics[at]!;
+        return result.ok ? { name } : { name, error: failureDetail(result) };
+      }),
     };
   },
 });

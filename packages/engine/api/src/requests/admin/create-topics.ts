@@ -25,10 +25,11 @@ import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
-import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { longWork } from '../../scheduling.ts';
 import { authorizeRetentionGroups } from '../groups/retention-groups.ts';
 import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
 import { withRequestTimeout } from '../request-timeout.ts';
+import { submitNewTopics } from './submit-new-topics.ts';
 import { checkUnroutableTopic } from './unroutable-topic.ts';
 
 function newTopic(wire: NewTopicOutput): NewTopic {
@@ -58,13 +59,16 @@ export const createTopics = defineRequest({
     request: CreateTopicsRequestOutput,
     call: ApiCall,
   ): Promise<CreateTopicsResponse> {
-    const rejected = request.topics.map(({ name, configs }): CreateTopicResult | undefined => {
-      if (isInternalTopic(name)) return errorOf(context, name);
-      const denied =
-        checkUnroutableTopic(context, call.caller, name, configs[UNROUTABLE_TOPIC_CONFIG]) ??
-        authorizeRetentionGroups(context, call.caller, name, configs[RETENTION_GROUPS_CONFIG]);
-      return denied && { name, error: failureDetail(denied) };
-    });
+    const rejected = await longWork(context, call.caller).map(
+      request.topics,
+      ({ name, configs }): CreateTopicResult | undefined => {
+        if (isInternalTopic(name)) return errorOf(context, name);
+        const denied =
+          checkUnroutableTopic(context, call.caller, name, configs[UNROUTABLE_TOPIC_CONFIG]) ??
+          authorizeRetentionGroups(context, call.caller, name, configs[RETENTION_GROUPS_CONFIG]);
+        return denied && { name, error: failureDetail(denied) };
+      },
+    );
     const topics = request.topics.filter((_, at) => rejected[at] === undefined);
     const { results } = await create(context, { ...request, topics }, call);
     let next = 0;
@@ -106,19 +110,12 @@ async function create(
       : undefined;
     const command = {
       type: 'createTopics',
-      topics: topics.map(newTopic),
+      topics: await longWork(context, call.caller).map(topics, newTopic),
       validateOnly,
       creator,
       owner,
     } as const;
-    const response =
-      checkNoRestoreAwaited(context) ?? (await submitToController(context, call, command, timeoutMs));
-    if (isFailure(response)) return response;
-    const ids = response.topics.flatMap((topic) =>
-      topic.ok && topic.topicId !== undefined ? [topic.topicId] : [],
-    );
-    await waitForLocalReplicas(context, ids);
-    return response;
+    return checkNoRestoreAwaited(context) ?? submitNewTopics(context, call, command, timeoutMs);
   });
   if (created === 'late') {
     const error = errorDetail(
@@ -131,7 +128,7 @@ async function create(
     return { results: topics.map(({ name }) => ({ name, error: failureDetail(created) })) };
   }
   return {
-    results: created.topics.map((topic): CreateTopicResult =>
+    results: created.map((topic, at): CreateTopicResult =>
       topic.ok
         ? {
             name: topic.name,
@@ -139,7 +136,7 @@ async function create(
             partitionCount: topic.partitionCount,
             replicationFactor: topic.replicationFactor,
           }
-        : { name: topic.name, error: failureDetail(topic) },
+        : { name: topics[at]!.name, error: failureDetail(topic) },
     ),
   };
 }

@@ -14,7 +14,7 @@ import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
-import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { submitDivided, topicWeight } from '../divided-command.ts';
 import { checkTopicId } from '../partition-validation.ts';
 import { withRequestTimeout } from '../request-timeout.ts';
 
@@ -45,22 +45,22 @@ export const deleteTopics = defineRequest({
       // setting.
       context.config.get('delete.topic.enable') ? checked(topic) : failure('TOPIC_DELETION_DISABLED'),
     );
+    const { image } = context.metadata;
+    const find = ({ name = '', topicId }: DeleteTopic) =>
+      topicId === undefined ? image.topicByName(name) : image.topicById(topicId);
     const response = await withRequestTimeout(context.clock, request.timeoutMs, () =>
-      submitToController(
-        context,
-        call,
-        { type: 'deleteTopics', topics: wanted.flatMap((each) => (isFailure(each) ? [] : [each])) },
-        request.timeoutMs,
-      ),
+      submitDivided(context, call, wanted, {
+        key: (topic) => find(topic)?.id ?? `${topic.name}/${topic.topicId}`,
+        weight: (topic) => topicWeight(find(topic)?.partitions.length ?? 0),
+        command: (topics) => ({ type: 'deleteTopics', topics }),
+        results: ({ topics }) => topics,
+        timeoutMs: request.timeoutMs,
+      }),
     );
-    const results =
-      response === 'late'
-        ? failure('REQUEST_TIMED_OUT', 'the topic is still being deleted')
-        : isFailure(response)
-          ? response
-          : { results: response.topics };
+    const late = failure('REQUEST_TIMED_OUT', 'the topic is still being deleted');
+    const results = response === 'late' ? wanted.map((each) => (isFailure(each) ? each : late)) : response;
     return {
-      results: resultsInRequestOrder(wanted, results).map((result, at) => {
+      results: results.map((result, at) => {
         const { name, topicId } = isFailure(result) ? request.topics[at]! : result;
         return isFailure(result) ? { name, topicId, error: failureDetail(result) } : { name, topicId };
       }),

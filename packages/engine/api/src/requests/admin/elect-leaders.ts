@@ -1,13 +1,14 @@
 // AdminService.ElectLeaders: runs preferred or unclean leader elections (KIP-460) on the active controller.
 
-import { failure, isFailure } from '@tidemark/core';
+import { partitionsToElect } from '@tidemark/controller';
+import { failure } from '@tidemark/core';
 import { failureDetail, type ElectLeadersRequestOutput, type ElectLeadersResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
 import { perClusterPartition } from '../../cost.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
-import { quorumError } from '../quorum/controller-hint.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
-import { requestTimeoutOf } from '../request-timeout.ts';
+import { changePartitions } from './change-partitions.ts';
 
 export const electLeaders = defineRequest({
   name: 'ElectLeaders',
@@ -18,27 +19,24 @@ export const electLeaders = defineRequest({
     request: ElectLeadersRequestOutput,
     call: ApiCall,
   ): Promise<ElectLeadersResponse> {
-    const { type, partitions } = request;
+    const { type, partitions, timeoutMs } = request;
     if (type !== 'ELECTION_TYPE_PREFERRED' && type !== 'ELECTION_TYPE_UNCLEAN') {
       return {
         error: failureDetail(failure('INVALID_REQUEST', 'the election type must be PREFERRED or UNCLEAN')),
       };
     }
-    const response = await context.metadata.submit(
-      {
+    const election = type === 'ELECTION_TYPE_PREFERRED' ? 'preferred' : 'unclean';
+    const elect = (named: typeof partitions) =>
+      changePartitions(context, call, named, timeoutMs, (part) => ({
         type: 'electLeaders',
-        election: type === 'ELECTION_TYPE_PREFERRED' ? 'preferred' : 'unclean',
-        partitions: partitions.length === 0 ? undefined : partitions,
-      },
-      requestTimeoutOf(request),
-      call,
-    );
-    if (isFailure(response)) return { error: quorumError(context, response) };
-    return {
-      results: response.partitions.map((each) => {
-        const { topic, partition } = each;
-        return each.ok ? { topic, partition } : { topic, partition, error: failureDetail(each) };
-      }),
-    };
+        election,
+        partitions: part,
+      }));
+    if (partitions.length > 0) return elect(partitions);
+    const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs });
+    if (error !== undefined) return { error };
+    const response = await elect([...partitionsToElect(context.metadata.image, election)]);
+    const results = response.results?.filter((result) => result.error?.name !== 'ELECTION_NOT_NEEDED');
+    return results === undefined ? response : { results };
   },
 });

@@ -3,14 +3,14 @@
 // first, as in Kafka.
 
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
-import { isFailure, isInternalTopic, isTopicName, parseQueueTopicName } from '@tidemark/core';
+import { isInternalTopic, isTopicName, parseQueueTopicName } from '@tidemark/core';
 import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { metadataCost } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { submitNewTopics } from '../admin/submit-new-topics.ts';
 import { checkNoRestoreAwaited } from '../restore/awaited-restore.ts';
 import { describeAllTopics, describeNamedTopics, metadataResponse } from './metadata-responses.ts';
 
@@ -68,16 +68,14 @@ export async function autoCreateTopics(
     configs: new Map<string, string>(),
   }));
   const creator = caller.principal;
-  const created = await submitToController(
+  const created = await submitNewTopics(
     context,
     call,
     { type: 'createTopics', topics, validateOnly: false, creator },
     0,
   );
-  if (isFailure(created)) {
-    context.log.warn({ failure: created }, 'topics could not be created automatically');
-    return;
-  }
-  const ids = created.topics.flatMap((topic) => (topic.ok ? (topic.topicId ?? []) : []));
-  await waitForLocalReplicas(context, ids);
+  // A failure without a name belongs to a whole command.
+  const failed = created.find((result) => !('name' in result));
+  if (failed !== undefined)
+    context.log.warn({ failure: failed }, 'topics could not be created automatically');
 }

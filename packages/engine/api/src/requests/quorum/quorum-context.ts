@@ -1,6 +1,7 @@
 // The parts of a node that the cluster and quorum handlers need: the metadata replica and access to the
 // active controller. A subset of NodeContext, so that tests need to provide less.
 
+import type { WorkScheduler } from '@tidemark/async';
 import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';
 import type { BrokerServices, DiskStatus } from '@tidemark/node';
@@ -25,7 +26,7 @@ export type ClusterMetadataNode = Pick<
   | 'forward'
 > &
   // Broker sessions are known only to the active controller.
-  Partial<Pick<MetadataNode, 'peerRequests' | 'sessions'>> & { readonly quorum: QuorumStatus };
+  Partial<Pick<MetadataNode, 'peerRequests' | 'sessions' | 'isActive'>> & { readonly quorum: QuorumStatus };
 
 export interface QuorumContext {
   /** The listener on which the call arrived. Responses contain addresses for this listener. */
@@ -36,6 +37,7 @@ export interface QuorumContext {
   /** The node's static configuration. */
   readonly config: BrokerConfig;
   readonly clock: Clock;
+  readonly scheduler: WorkScheduler;
   readonly metadata: ClusterMetadataNode;
   readonly disk?: Pick<DiskStatus, 'hangingNodes'> | undefined;
   readonly surveyCluster?: (timeoutMs: number) => Promise<ClusterSurvey>;

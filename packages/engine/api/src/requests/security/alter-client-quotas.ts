@@ -1,6 +1,12 @@
 // SecurityService.AlterClientQuotas.
 
-import { quotaEntity, quotaNames, type QuotaAlteration, type QuotaName } from '@tidemark/controller';
+import {
+  quotaEntity,
+  quotaNames,
+  type QuotaAlteration,
+  type QuotaName,
+  quotaKey,
+} from '@tidemark/controller';
 import { failure, type Failure, isFailure } from '@tidemark/core';
 import {
   failureDetail,
@@ -12,7 +18,8 @@ import { validateIpAddress } from '../../access/ip-address-validation.ts';
 import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
-import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { longWork } from '../../scheduling.ts';
+import { submitDivided } from '../divided-command.ts';
 
 const isQuotaName = (name: string): name is QuotaName => (quotaNames as readonly string[]).includes(name);
 
@@ -45,17 +52,20 @@ export const alterClientQuotas = defineRequest({
     request: AlterClientQuotasRequestOutput,
     call: ApiCall,
   ): Promise<AlterClientQuotasResponse> {
-    const wanted = request.alterations.map((each) => alterationOf(context, each));
-    const alterations = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
-    const ips = alterations.map(({ ip = null }) => ip);
-    const command = {
-      type: 'alterClientQuotas',
-      alterations,
-      validateOnly: request.validateOnly,
-      ips,
-    } as const;
-    const response = await submitToController(context, call, command, 0);
-    const results = resultsInRequestOrder(wanted, response);
+    const wanted = await longWork(context, call.caller).map(request.alterations, (each) =>
+      alterationOf(context, each),
+    );
+    const results = await submitDivided(context, call, wanted, {
+      key: quotaKey,
+      weight: ({ changes }) => 1 + changes.length,
+      command: (alterations) => ({
+        type: 'alterClientQuotas',
+        alterations,
+        validateOnly: request.validateOnly,
+        ips: alterations.map(({ ip = null }) => ip),
+      }),
+      results: (response) => response.results,
+    });
     return {
       results: request.alterations.map(({ entity }, at) => {
         const result = results[at]!;

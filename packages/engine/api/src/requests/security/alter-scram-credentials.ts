@@ -1,6 +1,6 @@
 // SecurityService.AlterScramCredentials.
 
-import type { ScramCredential, ScramResult, ScramRotation } from '@tidemark/controller';
+import { type ScramCredential, type ScramRotation, scramKey } from '@tidemark/controller';
 import { failure, type Failure, isFailure, isScramMechanism, type ScramMechanism } from '@tidemark/core';
 import {
   failureDetail,
@@ -13,7 +13,8 @@ import { onCluster } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
-import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { longWork } from '../../scheduling.ts';
+import { submitDivided } from '../divided-command.ts';
 
 type Named = { readonly user: string; readonly mechanism: string };
 const known = <T extends Named>(each: T): (T & { readonly mechanism: ScramMechanism }) | Failure =>
@@ -41,9 +42,6 @@ function rotationOf({ credential, overlapMs }: ScramRotationOutput): ScramRotati
   return { ...wanted, overlapMs: Math.min(MAX_OVERLAP_MS, Math.max(-1, overlapMs)) };
 }
 
-const accepted = <T extends object>(wanted: readonly (T | Failure)[]): T[] =>
-  wanted.filter((each): each is T => !isFailure(each));
-
 export const alterScramCredentials = defineRequest({
   name: 'AlterScramCredentials',
   cost: perEntry,
@@ -53,32 +51,33 @@ export const alterScramCredentials = defineRequest({
     request: AlterScramCredentialsRequestOutput,
     call: ApiCall,
   ): Promise<AlterScramCredentialsResponse> {
-    const upsertions = request.upsertions.map(credentialOf);
-    const deletions = request.deletions.map(known);
-    const rotations = request.rotations.map(rotationOf);
-    const discards = request.discardPrevious.map(known);
-    const results: (ScramResult | Failure)[] = [];
-    if (upsertions.length + deletions.length > 0) {
-      const wanted = { upsertions: accepted(upsertions), deletions: accepted(deletions) };
-      const response = await submitToController(
-        context,
-        call,
-        { type: 'alterScramCredentials', ...wanted },
-        0,
-      );
-      results.push(...resultsInRequestOrder([...upsertions, ...deletions], response));
-    }
-    if (rotations.length + discards.length > 0) {
-      const wanted = { rotations: accepted(rotations), discards: accepted(discards) };
-      const wallMs = context.clock.wallMs();
-      const response = await submitToController(
-        context,
-        call,
-        { type: 'rotateScramCredentials', ...wanted, wallMs },
-        0,
-      );
-      results.push(...resultsInRequestOrder([...rotations, ...discards], response));
-    }
+    const work = longWork(context, call.caller);
+    const upsertions = await work.map(request.upsertions, credentialOf);
+    const deletions = await work.map(request.deletions, known);
+    const rotations = await work.map(request.rotations, rotationOf);
+    const discards = await work.map(request.discardPrevious, known);
+    const altered = await submitDivided(context, call, [...upsertions, ...deletions], {
+      key: scramKey,
+      command: (part) => ({
+        type: 'alterScramCredentials',
+        upsertions: part.filter((each): each is ScramCredential => 'salt' in each),
+        deletions: part.filter((each) => !('salt' in each)),
+      }),
+      results: (response) => response.results,
+    });
+    const wallMs = context.clock.wallMs();
+    const rotated = await submitDivided(context, call, [...rotations, ...discards], {
+      key: scramKey,
+      weight: () => 2,
+      command: (part) => ({
+        type: 'rotateScramCredentials',
+        rotations: part.filter((each): each is ScramRotation => 'salt' in each),
+        discards: part.filter((each) => !('salt' in each)),
+        wallMs,
+      }),
+      results: (response) => response.results,
+    });
+    const results = [...altered, ...rotated];
     const names = [
       ...request.upsertions,
       ...request.deletions,

@@ -13,7 +13,8 @@ import { validateIpAddress } from '../../access/ip-address-validation.ts';
 import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
-import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { longWork } from '../../scheduling.ts';
+import { submitDivided } from '../divided-command.ts';
 import { parseAclFilter } from './acl-filter.ts';
 
 function bindingOf(context: NodeContext, acl: AclOutput): AclBinding | Failure {
@@ -45,20 +46,20 @@ export const createAcls = defineRequest({
     { acls }: CreateAclsRequestOutput,
     call: ApiCall,
   ): Promise<CreateAclsResponse> {
-    const wanted = acls.map((acl) => bindingOf(context, acl));
-    const bindings = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
+    const wanted = await longWork(context, call.caller).map(acls, (acl) => bindingOf(context, acl));
     const unenforced = context.config.get('authorizer.class.name') === '';
-    if (bindings.length > 0 && unenforced) {
+    if (unenforced && !wanted.every(isFailure)) {
       context.log.warn(
         {},
         'ACLs were created but are not enforced, because no authorizer is configured (authorizer.class.name)',
       );
     }
-    const response = await submitToController(context, call, { type: 'createAcls', bindings }, 0);
+    const results = await submitDivided(context, call, wanted, {
+      command: (bindings) => ({ type: 'createAcls', bindings }),
+      results: (response) => response.results,
+    });
     return {
-      results: resultsInRequestOrder(wanted, response).map((result) =>
-        isFailure(result) ? { error: failureDetail(result) } : {},
-      ),
+      results: results.map((result) => (isFailure(result) ? { error: failureDetail(result) } : {})),
       unenforced,
     };
   },

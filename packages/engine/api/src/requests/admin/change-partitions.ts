@@ -1,0 +1,39 @@
+// Submits elections and reassignments, which have the same form of response.
+
+import type { ControllerCommand } from '@tidemark/controller';
+import type { Failure } from '@tidemark/core';
+import { failureDetail, type ElectLeadersResponse } from '@tidemark/messages';
+import type { ApiCall } from '../../request.ts';
+import { submitDivided } from '../divided-command.ts';
+import { quorumError } from '../quorum/controller-hint.ts';
+import type { QuorumContext } from '../quorum/quorum-context.ts';
+
+/**
+ * If a whole command fails, so does the request. Repeating it does not harm the partitions that have changed.
+ */
+export async function changePartitions<Entry extends { readonly topic: string; readonly partition: number }>(
+  context: QuorumContext,
+  call: ApiCall,
+  entries: readonly Entry[],
+  timeoutMs: number,
+  command: (
+    part: readonly Entry[],
+  ) => Extract<ControllerCommand, { type: 'electLeaders' | 'reassignPartitions' }>,
+): Promise<ElectLeadersResponse> {
+  const results = await submitDivided(context, call, entries, {
+    key: ({ topic, partition }) => `${topic}-${partition}`,
+    command,
+    results: ({ partitions }) => partitions,
+    timeoutMs,
+  });
+  const failed = results.find(
+    (result): result is Failure => !('topic' in result) && result.error !== 'INVALID_REQUEST',
+  );
+  if (failed !== undefined) return { error: quorumError(context, failed) };
+  return {
+    results: entries.map(({ topic, partition }, at) => {
+      const result = results[at]!;
+      return result.ok ? { topic, partition } : { topic, partition, error: failureDetail(result) };
+    }),
+  };
+}
