@@ -103,6 +103,9 @@ export function checkSetting(
   return { name, value: shown, source, cause: parsed.cause, remedy: parsed.remedy };
 }
 
+/** No setting resembles a longer name, and comparing it with all of them would take long. */
+const MAX_SIMILAR_LENGTH = 128;
+
 /**
  * For an unknown name, returns the setting that the user probably meant, or `text` with what to do instead.
  */
@@ -110,6 +113,7 @@ export function suggestionFor(
   table: ConfigKeys,
   name: string,
 ): { readonly key?: string | undefined; readonly text?: string | undefined } {
+  if (name.length > MAX_SIMILAR_LENGTH) return {};
   const { elsewhere = {}, synonyms = {} } = table;
   const known = Object.keys(table.specs);
   const text = Object.entries(elsewhere).find(([other]) => isSimilarSettingName(name, other))?.[1];

@@ -87,3 +87,12 @@ describe('topic configs', () => {
     expect(minInsyncReplicas(lax, 3)).to.equal(1);
   });
 });
+
+describe('overrides with many unknown names', () => {
+  it('get a limited number of suggestions, and their known names are still checked', () => {
+    const unknown = Array.from({ length: 1_000 }, (_, at) => [`k${at}`, '1'] as const);
+    const problems = checkTopicOverrides(new Map<string, string>([...unknown, ['retention.ms', 'x']]));
+    expect(problems).to.have.length(21);
+    expect(problems.at(-1)!.name).to.equal('retention.ms');
+  });
+});
