@@ -7,6 +7,7 @@ import type { DiskSpace } from './disk/disk-space.ts';
 import type { OpenFiles } from './disk/open-files.ts';
 import type { SegmentIndexes } from './index/segment-indexes.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
+import type { EventLoopBudget } from './offload/event-loop-budget.ts';
 import type { ProducerBudget } from './producer/producer-budget.ts';
 import type { TailCacheBudget } from './read/tail-cache.ts';
 import type { SearchIndexCache } from './search/search-index-cache.ts';
@@ -56,6 +57,8 @@ export interface LogContext {
   readonly checkpointBytes: number;
   readonly maxProducerIds: number;
   readonly producerBudget: ProducerBudget;
+  /** Limits the batches that all searches by time decompress in one turn. */
+  readonly lookupBudget: EventLoopBudget;
   readonly verifyReads: boolean;
   readonly cleaner: CleanerSettings;
   /** Unwritten bytes of all partitions. */

@@ -21,6 +21,7 @@ import { OpenFiles } from './disk/open-files.ts';
 import { SegmentIndexCache } from './index/segment-index-cache.ts';
 import type { LogContext, WriteLimits } from './log-context.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
+import { EventLoopBudget } from './offload/event-loop-budget.ts';
 import { ProducerBudget } from './producer/producer-budget.ts';
 import { TailCacheBudget } from './read/tail-cache.ts';
 import { SearchIndexCache } from './search/search-index-cache.ts';
@@ -110,6 +111,7 @@ export class LogDirContext implements LogContext {
   readonly checkpointBytes: number;
   readonly maxProducerIds: number;
   readonly producerBudget: ProducerBudget;
+  readonly lookupBudget: EventLoopBudget;
   readonly verifyReads: boolean;
   readonly cleaner: CleanerSettings;
   readonly checkpoints: LogDirCheckpoints;
@@ -147,6 +149,7 @@ export class LogDirContext implements LogContext {
     };
     this.checkpointBytes = settings.checkpointBytes ?? 64 * 1024;
     this.maxProducerIds = settings.maxProducerIds ?? 100_000;
+    this.lookupBudget = new EventLoopBudget(clock, Infinity);
     this.producerBudget = new ProducerBudget(clock, settings.producerBytes ?? Infinity);
     this.verifyReads = settings.verifyReads ?? true;
     this.cleaner = settings.cleaner ?? defaultCleanerSettings;

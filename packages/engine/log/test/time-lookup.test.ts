@@ -198,3 +198,23 @@ describe('lookup by timestamp', () => {
     await world.logManager.close();
   });
 });
+
+describe('concurrent lookups by time', () => {
+  it('decode one slow batch in each turn of the event loop', async () => {
+    const { world, log } = await timed([[1, 2]], 0);
+    const nextTurn: (() => void)[] = [];
+    let [nowMs, foundCount] = [0, 0];
+    world.clock.monotonicMs = () => (nowMs += 10);
+    world.clock.setTimer = (delayMs, callback) => {
+      if (delayMs === 0) nextTurn.push(callback);
+      return { cancel: () => undefined };
+    };
+    for (let count = 0; count < 3; count++)
+      void log.offsetForTimestamp(2, log.logEndOffset).then(() => foundCount++);
+    for (const expected of [1, 2, 3]) {
+      await new Promise(setImmediate);
+      expect(foundCount).to.equal(expected);
+      for (const callback of nextTurn.splice(0)) callback();
+    }
+  });
+});

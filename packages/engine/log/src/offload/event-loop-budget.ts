@@ -76,6 +76,17 @@ export class EventLoopBudget {
     return inflated.ok ? inflated.bytes : undefined;
   }
 
+  /** Runs one piece of work as soon as the budget allows it. */
+  async run<T>(work: () => T): Promise<T> {
+    while (this.#pause !== undefined) await this.#pause;
+    const startedMs = this.#clock.monotonicMs();
+    try {
+      return work();
+    } finally {
+      this.spend(startedMs);
+    }
+  }
+
   /** Calls `visit` for each item, and lets other work run whenever the budget is used up. */
   async forEach<T>(items: Iterator<T>, visit: (item: T) => void): Promise<void> {
     for (let isDone = false; !isDone;) {

@@ -50,7 +50,10 @@ export class TimeLookup {
       for (;;) {
         const batch = await this.#scan(segment, from, limit, isCandidate);
         if (batch === undefined) break;
-        const record = findRecordByTime(batch, timestampMs, this.#startFrom(first), this.#context.codecs);
+        const { lookupBudget, codecs } = this.#context;
+        const record = await lookupBudget.run(() =>
+          findRecordByTime(batch, timestampMs, this.#startFrom(first), codecs),
+        );
         if (record !== undefined) return record.offset < upTo ? record : undefined;
         // If the log starts inside this batch, the matching record may be below the log start offset.
         from = batchLastOffset(batch) + 1;
@@ -173,8 +176,12 @@ export class TimeLookup {
       // The batch with the segment's largest timestamp is in range. Read it to confirm that the record is,
       // too, because the range may start inside that batch.
       const batch = await this.#scan(segment, lastOffset, limit, () => true);
-      const { codecs } = this.#context;
-      if (batch !== undefined && largestRecordTime(batch, start, codecs) === largest) return largest;
+      const { lookupBudget, codecs } = this.#context;
+      if (
+        batch !== undefined &&
+        (await lookupBudget.run(() => largestRecordTime(batch, start, codecs))) === largest
+      )
+        return largest;
     }
     return this.#scanLargest(segment, start, limit);
   }
