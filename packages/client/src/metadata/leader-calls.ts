@@ -155,10 +155,9 @@ export class LeaderCalls {
         try {
           const requested = request(connections.channel(address), group, timeoutMs);
           const { results } = await this.#whileLed(leaderId, group, requested);
+          const byName = new Map(results.map((each) => [partitionName(each.topic, each.partition), each]));
           for (const target of group) {
-            const response = results.find(
-              ({ topic, partition }) => topic === target.topic && partition === target.partition,
-            );
+            const response = byName.get(partitionName(target.topic, target.partition));
             const error = errorFromDetail(response?.error);
             if (error !== undefined) settle(error);
             else if (response !== undefined) responses.set(target, response);

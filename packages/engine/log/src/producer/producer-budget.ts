@@ -95,8 +95,11 @@ export class ProducerBudget {
    * the fraction `part` of the limit. Returns Infinity if the total already fits.
    */
   #fairSize(part: number): number {
-    const sizes = Uint32Array.from(this.#states, ({ size }) => size).sort();
     let left = this.#maxProducers * part;
+    let total = 0;
+    for (const { size } of this.#states) total += size;
+    if (total <= left) return Infinity;
+    const sizes = Uint32Array.from(this.#states, ({ size }) => size).sort();
     for (const [index, size] of sizes.entries()) {
       const share = Math.floor(left / (sizes.length - index));
       if (size > share) return Math.max(1, share);

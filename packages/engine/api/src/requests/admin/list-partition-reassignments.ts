@@ -37,9 +37,9 @@ export const listPartitionReassignments = defineRequest({
 });
 
 function movesOf({ name, id, partitions }: TopicImage, only?: number): OngoingReassignment[] {
+  const wanted = only === undefined ? partitions : only < 0 ? [] : partitions.slice(only, only + 1);
   const moves: OngoingReassignment[] = [];
-  for (const { partition, replicas, addingReplicas, removingReplicas } of partitions) {
-    if (only !== undefined && partition !== only) continue;
+  for (const { partition, replicas, addingReplicas, removingReplicas } of wanted) {
     if (addingReplicas.length + removingReplicas.length === 0) continue;
     moves.push({
       topic: name,

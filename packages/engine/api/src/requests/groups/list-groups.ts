@@ -27,11 +27,12 @@ export const listGroups = defineRequest({
       const message = `${JSON.stringify(unknown.slice(0, 64))} is not a group state: use ${STATES.join(', ')}`;
       return { error: failureDetail(failure('INVALID_REQUEST', message)) };
     }
+    const wanted = new Set(states);
     const listed = groups.list();
     const failed = listed.failure ?? groups.offlineFailure();
     return {
       error: failed === undefined ? null : failureDetail(failed),
-      groups: listed.groups.filter(({ state }) => states.length === 0 || states.includes(state)),
+      groups: listed.groups.filter(({ state }) => wanted.size === 0 || wanted.has(state)),
     };
   },
 });

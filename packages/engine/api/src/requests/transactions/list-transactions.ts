@@ -32,9 +32,10 @@ export const listTransactions = defineRequest({
     const startedBeforeMs = clock.wallMs() - minDurationMs;
     const isOpenLongEnough = (transaction: Transaction): boolean =>
       minDurationMs <= 0 || (isUnfinished(transaction) && transaction.startTimestampMs < startedBeforeMs);
+    const [wantedStates, wantedIds] = [new Set(states), new Set(producerIds)];
     const matches = (transaction: Transaction): boolean =>
-      (states.length === 0 || states.includes(transaction.state)) &&
-      (producerIds.length === 0 || producerIds.includes(transaction.producerId)) &&
+      (states.length === 0 || wantedStates.has(transaction.state)) &&
+      (producerIds.length === 0 || wantedIds.has(transaction.producerId)) &&
       isOpenLongEnough(transaction);
     const listed = transactions.list();
     const failed = listed.failure ?? transactions.offlineFailure();

@@ -41,11 +41,14 @@ export const describeLogDirs = defineApi({
 export const describeLogDirsHandler = defineHandler(describeLogDirs, {
   async handle({ run }, { topics }) {
     const { logDirs = [] } = await run(requests.describeLogDirs, {});
-    const names = (topics ?? []).map(({ topic }) => topic);
+    const names = [...new Set(topics?.map(({ topic }) => topic))];
     const { replicas = [] } =
       topics !== null && names.length === 0 ? {} : await run(requests.describeReplicas, { topics: names });
+    const requested = new Set(
+      topics?.flatMap(({ topic, partitions }) => partitions.map((each) => `${each} ${topic}`)),
+    );
     const isRequested = (name: string, partition: number): boolean =>
-      topics?.some(({ topic, partitions }) => topic === name && partitions.includes(partition)) ?? true;
+      topics === null || requested.has(`${partition} ${name}`);
     const held = groupByTopic(
       replicas.filter(
         ({ topic = '', partition = 0, error }) => error == null && isRequested(topic, partition),

@@ -34,16 +34,19 @@ export const listGroups = defineApi({
  * Filters ignore case and surrounding spaces. Clients may send states and types of group protocols that this
  * broker does not have.
  */
-const passes = (filter: readonly string[], value: string): boolean =>
-  filter.length === 0 || filter.some((wanted) => wanted.trim().toLowerCase() === value.toLowerCase());
+function matcherOf(filter: readonly string[]): (value: string) => boolean {
+  const wanted = new Set(filter.map((each) => each.trim().toLowerCase()));
+  return (value) => wanted.size === 0 || wanted.has(value.toLowerCase());
+}
 
 export const listGroupsHandler = defineHandler(listGroups, {
   async handle({ run }, { statesFilter, typesFilter }) {
     const { error, groups = [] } = await run(requests.listGroups, { states: [] });
+    const [hasState, hasType] = [matcherOf(statesFilter), matcherOf(typesFilter)];
     return {
       errorCode: errorCode(error),
       groups: groups
-        .filter(({ state = '', type = '' }) => passes(statesFilter, state) && passes(typesFilter, type))
+        .filter(({ state = '', type = '' }) => hasState(state) && hasType(type))
         .map(({ groupId = '', protocolType = '', state = '', type = '' }) => ({
           groupId,
           protocolType,
