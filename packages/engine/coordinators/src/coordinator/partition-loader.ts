@@ -64,7 +64,7 @@ export async function loadPartition<T extends ShardTypes>(
  * Passes each record to `take`. Stops if `onChunk`, which gets the offset of the next record, returns false.
  */
 async function readRecords(
-  { partition, leading, codecs, limits, onError }: CoordinatedPartitionOptions,
+  { partition, leading, codecs, limits, onError, background, clock }: CoordinatedPartitionOptions,
   sleeper: Sleeper,
   take: Take,
   onChunk: (endOffset: number) => boolean,
@@ -78,6 +78,8 @@ async function readRecords(
   while (offset < endOffset && !shouldStop()) {
     const options = { maxBytes: limits.loadChunkBytes, upTo: endOffset, atLeastOne: true };
     const read = await readLog(() => log.read(offset, options));
+    // After a failover, many partitions load at once.
+    while (background.pause !== undefined) await background.pause;
     if (shouldStop()) break;
     if (isFailure(read)) {
       if (read.error === 'CORRUPT_MESSAGE') return read;
@@ -89,11 +91,13 @@ async function readRecords(
     }
     // Compaction has removed the remaining records up to the end.
     if (read.sizeBytes === 0) break;
+    const startedMs = clock.monotonicMs();
     for (const part of read.parts) {
       const failed = readBatches(cursor, part, offset, take);
       if (failed !== undefined)
         return failure(failed.error, `${name} at offset ${cursor.offset}: ${failed.message}`);
     }
+    background.spend(startedMs);
     offset = read.nextOffset;
     if (!onChunk(offset)) return 'noRoom';
     await sleeper.sleep(0);
