@@ -44,8 +44,8 @@ interface MarkerRequest extends TransactionPartition {
 
 const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 10_000;
-/** A marker takes about 50 µs, and a transaction can have thousands of partitions. */
-const MARKERS_PER_TURN = 256;
+/** A marker takes 50 to 200 µs, and a transaction can have thousands of partitions. */
+const MARKERS_PER_TURN = 64;
 const RETRY = { firstMs: 20, maxMs: 1_000 };
 
 const markerFields = struct<Omit<TransactionMarker, 'committed' | 'participants'>>({

@@ -80,6 +80,9 @@ const TURN_MS = 3_000;
  */
 const MAX_EAGER_PARTITIONS = 64;
 
+/** A message has at most this many records, and after as many the feed lets other work run. */
+const RECORDS_PER_TURN = 8_192;
+
 export class RecordFeed {
   readonly #client: ReadingClient;
   readonly #outbox: RecordOutbox;
@@ -104,6 +107,8 @@ export class RecordFeed {
    */
   #turnEndsMs = -Infinity;
   #oversized: TidemarkError | undefined;
+  /** The records that were sent since the feed last let other work run. */
+  #sentCount = 0;
   #isScheduled = false;
   #awaitsRound = false;
   #isClosed = false;
@@ -243,8 +248,9 @@ export class RecordFeed {
 
   #room(): Room | undefined {
     if (this.#outbox.isFull || this.#oversized !== undefined) return undefined;
-    const room = this.#sink.room();
-    return room.records > 0 && room.bytes > 0 ? room : undefined;
+    if (this.#sentCount >= RECORDS_PER_TURN) return undefined;
+    const { records, bytes } = this.#sink.room();
+    return records > 0 && bytes > 0 ? { records: Math.min(records, RECORDS_PER_TURN), bytes } : undefined;
   }
 
   /** Reports gaps, and returns the partitions that have a record for the client. */
@@ -290,9 +296,15 @@ export class RecordFeed {
       if (writer.count >= room.records || writer.sizeBytes >= bytes) break;
     }
     if (writer.count === 0) return;
+    this.#sentCount += writer.count;
     const encoded = writer.finish(this.#sink.token?.());
     this.#outbox.send({ encoded }, encoded.byteLength);
     this.#window.onSent(encoded.byteLength, this.#client.context.clock.monotonicMs());
+    if (this.#sentCount < RECORDS_PER_TURN) return;
+    this.#client.context.clock.setTimer(0, () => {
+      this.#sentCount = 0;
+      this.wake();
+    });
   }
 
   /**

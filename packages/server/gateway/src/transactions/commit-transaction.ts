@@ -86,6 +86,7 @@ async function commit(
   const recordCount = request.writes.reduce((count, { records }) => count + records.length, 0);
   if (recordCount > RECORDS_PER_TURN) await longWork(context, caller).pause();
   await reserveMemory(context, call, request, limits.signal);
+  if (recordCount > RECORDS_PER_TURN) await longWork(context, caller).pause();
   const writes = new TransactionWrites(context, call);
   const calls = new RoutedCalls(context, caller);
   const content = digestWrites(request.writes);

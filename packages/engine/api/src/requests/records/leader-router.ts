@@ -30,7 +30,7 @@ const BUSY_INTERVAL_MS = 5;
  */
 export const RECORDS_PER_TURN = 4_096;
 /** The fixed cost of a batch, in records. */
-const MIN_BATCH_RECORDS = 8;
+const BATCH_COST_RECORDS = 32;
 
 export class LeaderRouter {
   readonly #context: BrokerContext;
@@ -110,7 +110,7 @@ export class LeaderRouter {
       const text = `the record needs ${bytes} bytes, above socket.request.max.bytes (${this.#maxRequestBytes}); send a smaller one`;
       return failure('MESSAGE_TOO_LARGE', text);
     }
-    this.#flushedRecords += Math.max(MIN_BATCH_RECORDS, batchRecordCount(batch.batch));
+    this.#flushedRecords += BATCH_COST_RECORDS + batchRecordCount(batch.batch);
     if (partition.leader === self) {
       void appendForwarded(this.#context, forwarded).then(onResult);
       return undefined;
