@@ -84,9 +84,13 @@ export const offsetsCost: Cost<{
 }> = ({ allPartitions, partitions }, { metadata }) =>
   HANDLER_BYTES + 512 * (allPartitions ? metadata.image.partitionCount : partitions.length);
 
-/** The price of a response that can list all ACLs. */
-export const aclsCost: Cost = (request, context) =>
-  perEntry(request, context) + ITEM_BYTES * context.metadata.image.access.acls.size;
+/** The price of a response that can list all ACLs, quotas or credentials. */
+export const accessListCost =
+  (table: 'acls' | 'quotas' | 'scram'): Cost =>
+  (request, context) =>
+    perEntry(request, context) + ITEM_BYTES * context.metadata.image.access[table].size;
+
+export const aclsCost = accessListCost('acls');
 
 function listBytes(message: object, entryBytes: number, nestedBytes: number): number {
   let bytes = 0;

@@ -2,10 +2,11 @@
 
 import { expect } from 'chai';
 import { ImageFollowers, PublicCalls, type BrokerContext } from '@tidemark/api';
-import { TURN_MS, WorkScheduler, ListeningClock } from '@tidemark/async';
-import type { Clock } from '@tidemark/core';
+import { TURN_MS, WorkScheduler, ListeningClock, LongWork } from '@tidemark/async';
+import { isFailure, type Clock } from '@tidemark/core';
 import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { BatchBuilder } from '@tidemark/record';
+import { handlePartitionsInTurns } from '../src/requests/partition-validation.ts';
 import { LeaderRouter, RECORDS_PER_TURN } from '../src/requests/records/leader-router.ts';
 
 /** An event loop whose clock advances only with `work`. */
@@ -114,5 +115,29 @@ describe('the turns of the event loop', () => {
       for (const name of 'bcde') schedule(name);
     });
     expect(served).to.deep.equal(['1a', '1b', '2c', '2d', '3e', '3f']);
+  });
+
+  it('stay short for a request with many partitions, whose duplicates are still found', async () => {
+    const loop = new Loop();
+    const wires = Array.from({ length: 5_001 }, (_, at) => ({
+      topic: 'a',
+      topicId: '',
+      partition: at % 5_000,
+    }));
+    let results: Promise<unknown[]> | undefined;
+    const longestMs = await loop.longestTurnMs(() => {
+      results = handlePartitionsInTurns(
+        new LongWork(loop.scheduler, { owner: 'a', lane: 1 }),
+        wires,
+        (_, address) => {
+          loop.work(0.02);
+          return address;
+        },
+        (accepted) => accepted,
+        (_, result) => (isFailure(result) ? result.error : result.partition),
+      );
+    });
+    expect(longestMs).to.be.below(2 * TURN_MS);
+    expect(await results).to.deep.equal(wires.map(({ partition }) => partition || 'INVALID_REQUEST'));
   });
 });

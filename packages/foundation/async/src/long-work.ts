@@ -9,6 +9,10 @@ import type { Flow, WorkScheduler } from './work-scheduler.ts';
 export const ITEMS_PER_STEP = 32;
 
 const ITEMS_PER_SLICE = 256;
+const ITEMS_PER_SORT = 2_048;
+
+const byKey = (a: { readonly key: string }, b: { readonly key: string }): number =>
+  a.key < b.key ? -1 : a.key === b.key ? 0 : 1;
 
 export class LongWork {
   readonly #scheduler: WorkScheduler;
@@ -56,8 +60,8 @@ export class LongWork {
   async inSlices<T, R>(
     items: readonly T[],
     start: (slice: readonly T[]) => Promise<readonly R[]>,
-  ): Promise<readonly R[]> {
-    if (items.length <= ITEMS_PER_SLICE) return start(items);
+  ): Promise<R[]> {
+    if (items.length <= ITEMS_PER_SLICE) return [...(await start(items))];
     const slices: Promise<readonly R[]>[] = [];
     for (let at = 0; at < items.length; at += ITEMS_PER_SLICE) {
       if (at > 0) await this.pause();
@@ -67,6 +71,16 @@ export class LongWork {
       slices.push(results);
     }
     return (await Promise.all(slices)).flat();
+  }
+
+  /** Returns the items in the order of their keys. The sort is stable. */
+  async sort<T extends { readonly key: string }>(items: readonly T[]): Promise<readonly T[]> {
+    if (items.length <= ITEMS_PER_SORT) return items.toSorted(byKey);
+    const middle = items.length >> 1;
+    const halves = [...(await this.sort(items.slice(0, middle))), ...(await this.sort(items.slice(middle)))];
+    await this.pause();
+    // V8 recognizes the two sorted runs, and only merges them.
+    return halves.sort(byKey);
   }
 
   /** Like `Array.map`. */

@@ -64,4 +64,21 @@ describe('long work', () => {
     expect(await failed.catch(String)).to.equal('Error: failed');
     expect(visited).to.deep.equal([1, 2]);
   });
+
+  it('sorts in several turns, and keeps the order of equal keys', async () => {
+    const items = Array.from({ length: 10_000 }, (_, at) => ({
+      at,
+      get key() {
+        nowMs += 0.001;
+        return `${at % 7}`;
+      },
+    }));
+    const sorted = work.sort(items);
+    await new Promise(setImmediate);
+    const durationsMs = await turns();
+    expect(Math.max(...durationsMs)).to.be.below(0.7 * nowMs);
+    expect((await sorted).map(({ at }) => at)).to.deep.equal(
+      items.map(({ at }) => at).sort((a, b) => (a % 7) - (b % 7)),
+    );
+  });
 });

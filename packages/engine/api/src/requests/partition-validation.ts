@@ -2,6 +2,7 @@
 // partitions are rejected with individual errors, so that the rest of the code only handles valid branded
 // values.
 
+import type { LongWork } from '@tidemark/async';
 import {
   failure,
   type Failure,
@@ -97,12 +98,12 @@ export async function handlePartitions<Wire extends WirePartition, Domain, Resul
   check: (wire: Wire, address: PartitionAddress) => Domain | Failure,
   run: (accepted: readonly Domain[]) => Promise<readonly Result[]> | readonly Result[],
   respond: (wire: Wire, result: Result | Failure) => Response,
+  repeated = findRepeated(wires),
 ): Promise<Response[]> {
-  const counts = mayRepeatPartition(wires) ? countByPartition(wires) : undefined;
   const accepted: Domain[] = [];
   const outcomes: (Failure | undefined)[] = [];
   for (const wire of wires) {
-    const outcome = checkOne(wire, counts, check);
+    const outcome = checkOne(wire, repeated, check);
     if (isFailure(outcome)) outcomes.push(outcome);
     else {
       outcomes.push(undefined);
@@ -114,11 +115,25 @@ export async function handlePartitions<Wire extends WirePartition, Domain, Resul
   return wires.map((wire, at) => respond(wire, outcomes[at] ?? results[next++]!));
 }
 
-/** Up to this many partitions are compared in pairs, which is cheaper than building their keys. */
+/**
+ * Like `handlePartitions`, for requests whose partitions are independent and need not start at once. `run` is
+ * called for each slice of them.
+ */
+export function handlePartitionsInTurns<Wire extends WirePartition, Domain, Result, Response>(
+  work: LongWork,
+  wires: readonly Wire[],
+  check: (wire: Wire, address: PartitionAddress) => Domain | Failure,
+  run: (accepted: readonly Domain[]) => Promise<readonly Result[]> | readonly Result[],
+  respond: (wire: Wire, result: Result | Failure) => Response,
+): Promise<Response[]> {
+  const repeated = findRepeated(wires);
+  return work.inSlices(wires, (slice) => handlePartitions(slice, check, run, respond, repeated));
+}
+
+/** Up to this many partitions are compared in pairs, which is cheaper than building a map. */
 const MAX_COMPARED = 16;
 
 const topicOf = ({ topic, topicId }: WirePartition): string => (topicId === '' ? topic : topicId);
-const partitionKey = (wire: WirePartition): string => `${topicOf(wire)}/${wire.partition}`;
 
 /**
  * A cheap pre-check for duplicate partitions. Returns false only if all partitions are distinct. For long
@@ -136,20 +151,31 @@ export function mayRepeatPartition(wires: readonly WirePartition[]): boolean {
   return false;
 }
 
-function countByPartition(wires: readonly WirePartition[]): ReadonlyMap<string, number> {
-  const counts = new Map<string, number>();
-  for (const key of wires.map(partitionKey)) counts.set(key, (counts.get(key) ?? 0) + 1);
-  return counts;
+const NONE: ReadonlySet<WirePartition> = new Set();
+
+/** Returns the entries whose partition occurs more than once. */
+function findRepeated(wires: readonly WirePartition[]): ReadonlySet<WirePartition> {
+  if (!mayRepeatPartition(wires)) return NONE;
+  const repeated = new Set<WirePartition>();
+  const firsts = new Map<string, Map<number, WirePartition>>();
+  for (const wire of wires) {
+    let ofTopic = firsts.get(topicOf(wire));
+    if (ofTopic === undefined) firsts.set(topicOf(wire), (ofTopic = new Map<number, WirePartition>()));
+    const first = ofTopic.get(wire.partition);
+    if (first === undefined) ofTopic.set(wire.partition, wire);
+    else repeated.add(first).add(wire);
+  }
+  return repeated;
 }
 
 function checkOne<Wire extends WirePartition, Domain>(
   wire: Wire,
-  counts: ReadonlyMap<string, number> | undefined,
+  repeated: ReadonlySet<WirePartition>,
   check: (wire: Wire, address: PartitionAddress) => Domain | Failure,
 ): CheckResult<Domain> {
   const address = checkPartitionAddress(wire);
   if ('ok' in address) return address;
-  if ((counts?.get(partitionKey(wire)) ?? 1) > 1) {
+  if (repeated.has(wire)) {
     return failure(
       'INVALID_REQUEST',
       `the request contains partition ${wire.partition} of ${wire.topic || wire.topicId} more than once`,

@@ -56,7 +56,7 @@ export class ProducePath {
     const partition = this.#options.find(entry.address);
     if (isFailure(partition)) {
       this.#options.firstSequences.rejected(entry);
-      production.rejected(at, { ...entry.address, failure: partition });
+      production.rejected(at, { failure: partition, ...entry.address });
       return;
     }
     const { leaderEpoch } = partition;

@@ -10,8 +10,9 @@ import {
 import { onTopics } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
-import { handlePartitions } from '../partition-validation.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
+import { handlePartitionsInTurns } from '../partition-validation.ts';
 
 const NO_BROKER = failure('NOT_LEADER_OR_FOLLOWER', 'this node is only a controller and has no partitions');
 
@@ -20,11 +21,13 @@ export const describeProducers = defineRequest({
   cost: perEntry,
   allow: onTopics('partitions', 'read'),
   async handle(
-    { replicas }: NodeContext,
+    { replicas, scheduler }: NodeContext,
     { partitions }: DescribeProducersRequestOutput,
+    call: ApiCall,
   ): Promise<DescribeProducersResponse> {
-    const results = await handlePartitions(
-      partitions.map((partition) => ({ ...partition, topicId: '' })),
+    const results = await handlePartitionsInTurns(
+      longWork({ scheduler }, call.caller),
+      partitions.map(({ topic, partition }) => ({ topic, partition, topicId: '' })),
       (_wire, address) => ({ address }),
       (accepted) => accepted.map(({ address }) => replicas?.producers(address) ?? NO_BROKER),
       ({ topic, partition }, producers) =>

@@ -12,7 +12,7 @@ import type { WatchMetadataRequestOutput, WatchMetadataResponse } from '@tidemar
 import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { NodeContext } from '../../node-context.ts';
-import { flowOf } from '../../scheduling.ts';
+import { longWork } from '../../scheduling.ts';
 import { metadataResponse } from './metadata-responses.ts';
 import { topicsWithNewMetadata } from './topic-metadata.ts';
 import { AllTopics, NamedTopics, type WatchedTopics } from './watched-topics.ts';
@@ -49,10 +49,11 @@ export const watchMetadata = defineStream({
       return stream.sent({ metadata, onlyChanges });
     };
     const showChanges = async (): Promise<void> => {
-      const flow = flowOf(stream.caller);
+      const work = longWork(context, stream.caller);
       while (isOutdated) {
         // One change of the cluster can concern thousands of watches.
-        if (!context.scheduler.mayStart(flow, 'begun')) await context.scheduler.later(flow);
+        const wait = work.pause();
+        if (wait !== undefined) await wait;
         isOutdated = false;
         if (!stream.isClosed) await show(watched!);
       }

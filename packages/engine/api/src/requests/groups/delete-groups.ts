@@ -22,7 +22,7 @@ import { releaseRetention, retainingTopics } from './retention-groups.ts';
  * Maximum number of concurrent deletions per request. The coordinator's queue is bounded, and must keep room
  * for the requests of group members. Starting the deletion of a group with 100 offsets takes 0.2 ms.
  */
-const MAX_IN_FLIGHT = 100;
+const MAX_IN_FLIGHT = 50;
 
 /** The call refers to each request to the coordinator until the client has read the response. */
 const DELETION_BYTES = 1024;

@@ -18,6 +18,7 @@ import { checkedByHandler } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { groupIdOf } from './group-requests.ts';
 
 /**
@@ -45,14 +46,22 @@ export const listTopicGroups = defineRequest({
         wanted.set(name, { topic, readers: retainedFor(context, topic) });
     }
     const listed = groups.list();
-    for (const group of listed.groups)
+    const work = longWork(context, caller);
+    await work.forEach(listed.groups, (group) => {
       for (const [name, memberCount] of groups.membersByTopic(group.groupId) ?? [])
         wanted.get(name)?.readers.set(group.groupId, { ...group, memberCount });
-    const described = [...wanted.values()].flatMap(({ topic, readers }) =>
-      [...readers.values()]
-        .filter(({ groupId }) => authorizer.allows(caller, 'describe', 'group', groupId))
-        .map((reader) => describe(context, topic, reader)),
-    );
+    });
+    const described: Promise<TopicGroup>[] = [];
+    for (const { topic, readers } of wanted.values()) {
+      for (const reader of readers.values()) {
+        if (!authorizer.allows(caller, 'describe', 'group', reader.groupId)) continue;
+        await work.step(topic.partitions.length);
+        const group = describe(context, topic, reader);
+        // `Promise.all` reports a rejection, which must not count as unhandled until then.
+        group.catch(() => undefined);
+        described.push(group);
+      }
+    }
     return {
       error: listed.failure === undefined ? null : failureDetail(listed.failure),
       groups: await Promise.all(described),

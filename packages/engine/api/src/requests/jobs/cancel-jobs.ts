@@ -29,7 +29,7 @@ export const cancelJobs = defineRequest({
     { jobs }: CancelJobsRequestOutput,
     { caller }: ApiCall,
   ): Promise<CancelJobsResponse> {
-    const results = await forEachJob(context, jobs, async (wire, partition) => {
+    const results = await forEachJob(context, caller, jobs, async (wire, partition) => {
       const offset = checkOffset(wire.offset, 'offset');
       if (isFailure(offset)) return offset;
       const requester = requesterOf(context, caller, partition.topic);

@@ -10,8 +10,9 @@ import {
 import { onTopics } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
-import { handlePartitions } from '../partition-validation.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
+import { handlePartitionsInTurns } from '../partition-validation.ts';
 
 const MAX_READERS = 1_000;
 
@@ -20,10 +21,12 @@ export const describeReaders = defineRequest({
   cost: perEntry,
   allow: onTopics('partitions', 'describe'),
   async handle(
-    { replicas, eventReaders }: BrokerContext,
+    { replicas, eventReaders, scheduler }: BrokerContext,
     { partitions }: DescribeReadersRequestOutput,
+    call: ApiCall,
   ): Promise<DescribeReadersResponse> {
-    const results = await handlePartitions(
+    const results = await handlePartitionsInTurns(
+      longWork({ scheduler }, call.caller),
       partitions,
       ({ readerIds }, address) => {
         if (readerIds.length <= MAX_READERS) return { address, readerIds };

@@ -53,7 +53,7 @@ export const findJobs = defineRequest({
       const place = found.get(wire.id);
       return place && { ...place, partition: partition.index };
     };
-    const results = await forEachJob(context, jobs, async (wire, partition) => {
+    const results = await forEachJob(context, caller, jobs, async (wire, partition) => {
       const job = await (parseDerivedJobId(wire.id) === undefined
         ? context.jobIds.find(partition, wire.id)
         : findDerived(wire, partition));

@@ -6,6 +6,7 @@ import { onTopics } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { checkOffset, handlePartitions } from '../partition-validation.ts';
 
 export const countRecords = defineRequest({
@@ -13,7 +14,7 @@ export const countRecords = defineRequest({
   cost: perEntry,
   allow: onTopics('partitions', 'describe'),
   async handle(
-    { jobs, quotas }: BrokerContext,
+    { jobs, quotas, scheduler }: BrokerContext,
     request: CountRecordsRequestOutput,
     { caller }: ApiCall,
   ): Promise<CountRecordsResponse> {
@@ -24,6 +25,7 @@ export const countRecords = defineRequest({
         return isFailure(fromOffset) ? fromOffset : { address, fromOffset };
       },
       async (accepted) => {
+        await longWork({ scheduler }, caller).step(accepted.length);
         const { counts, workedMs } = await jobs.queries.countRecords(accepted);
         quotas.of(caller).use('request_percentage', workedMs);
         return counts;

@@ -11,7 +11,7 @@ import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
-import { handlePartitions, checkOffset } from '../partition-validation.ts';
+import { checkOffset, handlePartitionsInTurns } from '../partition-validation.ts';
 import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const deleteRecords = defineRequest({
@@ -23,17 +23,15 @@ export const deleteRecords = defineRequest({
     request: DeleteRecordsRequestOutput,
     call: ApiCall,
   ): Promise<DeleteRecordsResponse> {
-    const results = await handlePartitions(
+    const results = await handlePartitionsInTurns(
+      longWork(context, call.caller),
       request.partitions,
       (wire, address) => {
         if (wire.beforeOffset === -1) return { address, beforeOffset: undefined };
         const beforeOffset = checkOffset(wire.beforeOffset, 'before_offset');
         return isFailure(beforeOffset) ? beforeOffset : { address, beforeOffset };
       },
-      (accepted) =>
-        longWork(context, call.caller).inSlices(accepted, (slice) =>
-          context.replicas.deleteRecords(slice, requestTimeoutOf(request)),
-        ),
+      (accepted) => context.replicas.deleteRecords(accepted, requestTimeoutOf(request)),
       ({ topic, topicId, partition }, result) =>
         isFailure(result)
           ? { topic, topicId, partition, error: failureDetail(result), logStartOffset: -1 }

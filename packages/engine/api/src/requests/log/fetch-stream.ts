@@ -23,6 +23,7 @@ import { DataMemory } from '../../memory/data-memory.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
+import { longWork } from '../../scheduling.ts';
 import { checkPartitionAddress } from '../partition-validation.ts';
 import { toFetchPartitionResponse } from './fetch-responses.ts';
 import { checkFetchPartition } from './fetch.ts';
@@ -31,6 +32,9 @@ import { readerFilterOf } from './reader-filter.ts';
 import { readerLocationOf } from './reader-location.ts';
 
 const DEFAULT_PUSH_BYTES = 1024 * 1024;
+
+/** A push with this many partitions is read and encoded in separate turns. */
+const MIN_LONG_PARTITIONS = 1_000;
 
 interface Push {
   readonly results: readonly FetchPartitionResponse[];
@@ -135,12 +139,8 @@ function add(
     reject(session, wire, checked);
     return;
   }
-  session.add({
-    ...checked,
-    maxBytes: wire.partitionMaxBytes === 0 ? DEFAULT_PUSH_BYTES : checked.maxBytes,
-    positionId: wire.positionId,
-    ...reader,
-  });
+  const maxBytes = wire.partitionMaxBytes === 0 ? DEFAULT_PUSH_BYTES : checked.maxBytes;
+  session.add(Object.assign(checked, { maxBytes, positionId: wire.positionId }, reader));
 }
 
 /** The address may be invalid, so the error is returned under the names from the request. */
@@ -176,6 +176,7 @@ async function push(
     quota.sent(bytes);
     traffic.fetched(pushes);
     upcoming = next();
+    if (pushes.length >= MIN_LONG_PARTITIONS) await longWork(context, caller).pause();
     if (stream.isClosed) {
       lease.release();
       memory.release(bytes);

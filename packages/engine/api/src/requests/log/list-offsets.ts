@@ -8,7 +8,7 @@ import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
-import { handlePartitions, checkEpoch } from '../partition-validation.ts';
+import { checkEpoch, handlePartitionsInTurns } from '../partition-validation.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { checkReaderGroup } from './reader-filter.ts';
 
@@ -48,7 +48,8 @@ export const listOffsets = defineRequest({
     const isolationLevel = isolationLevelOf(request.isolationLevel);
     const groupId = request.groupId || undefined;
     const denied = groupId === undefined ? undefined : checkReaderGroup(context, call.caller, groupId);
-    const results = await handlePartitions(
+    const results = await handlePartitionsInTurns(
+      longWork(context, call.caller),
       request.partitions,
       (wire, address) => {
         if (denied !== undefined) return denied;
@@ -59,8 +60,7 @@ export const listOffsets = defineRequest({
           ? requested
           : { address, currentLeaderEpoch, query: requested, isolationLevel, groupId };
       },
-      (accepted) =>
-        longWork(context, call.caller).inSlices(accepted, (slice) => context.replicas.listOffsets(slice)),
+      (accepted) => context.replicas.listOffsets(accepted),
       ({ topic, topicId, partition }, result) =>
         isFailure(result)
           ? {

@@ -10,8 +10,9 @@ import {
 import { onTopics } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
-import { handlePartitions, checkEpoch } from '../partition-validation.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
+import { checkEpoch, handlePartitionsInTurns } from '../partition-validation.ts';
 
 export const offsetForLeaderEpoch = defineRequest({
   name: 'OffsetForLeaderEpoch',
@@ -20,8 +21,10 @@ export const offsetForLeaderEpoch = defineRequest({
   async handle(
     context: BrokerContext,
     request: OffsetForLeaderEpochRequestOutput,
+    call: ApiCall,
   ): Promise<OffsetForLeaderEpochResponse> {
-    const results = await handlePartitions(
+    const results = await handlePartitionsInTurns(
+      longWork(context, call.caller),
       request.partitions,
       (wire, address) => {
         const currentLeaderEpoch = checkEpoch(wire.currentLeaderEpoch, 'current_leader_epoch');

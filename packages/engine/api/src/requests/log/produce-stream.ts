@@ -15,6 +15,7 @@ import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
+import { longWork } from '../../scheduling.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import {
   recordBytes,
@@ -51,6 +52,9 @@ const MIN_EARLIER_MS = 50;
 const REQUEST_BYTES = 2 * 1024;
 const PARTITION_BYTES = 1024;
 
+/** A request with this many partitions is decoded, appended and answered in separate turns. */
+const MIN_LONG_PARTITIONS = 1_000;
+
 type Stream = MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseData>;
 
 export const produceStream = defineStream({
@@ -72,7 +76,7 @@ class ProduceStream implements StreamHandler {
   #unreadResults = 0;
   #ended = false;
   #closed = false;
-  /** A received request is waiting for memory. Nothing is read in the meantime. */
+  /** A received request is waiting for memory or its turn. Nothing is read in the meantime. */
   #waiting = false;
   #draining = false;
   /** The client is over a quota. Nothing is read until the quota allows it. */
@@ -135,11 +139,12 @@ class ProduceStream implements StreamHandler {
     const run = (): void => this.#run(message.correlationId, request, arrival, lease, memory);
     this.#inFlight += 1;
     this.#inFlightBytes += bytes;
-    this.#waiting = !memory.tryCharge(heapBytes, bufferBytes);
+    this.#waiting =
+      request.partitions.length >= MIN_LONG_PARTITIONS || !memory.tryCharge(heapBytes, bufferBytes);
     if (!this.#waiting) run();
     this.#flow();
     if (!this.#waiting) return undefined;
-    return memory.wait(heapBytes, bufferBytes).then((isGranted) => {
+    return this.#inOwnTurn(request, memory.wait(heapBytes, bufferBytes)).then((isGranted) => {
       this.#waiting = false;
       if (isGranted && !memory.isClosed) run();
       else {
@@ -149,6 +154,17 @@ class ProduceStream implements StreamHandler {
         if (!this.#closed) this.#fail(memory.shortageError(heapBytes, bufferBytes));
       }
       this.#flow();
+    });
+  }
+
+  #inOwnTurn<T>(
+    { partitions }: { readonly partitions: readonly unknown[] },
+    pending: Promise<T>,
+  ): Promise<T> {
+    if (partitions.length < MIN_LONG_PARTITIONS) return pending;
+    return pending.then(async (result) => {
+      await longWork(this.#context, this.#stream.caller).pause();
+      return result;
     });
   }
 
@@ -182,7 +198,7 @@ class ProduceStream implements StreamHandler {
     try {
       const { acks, results, released } = startProduce(this.#context, request, arrival, this.#permission);
       void released.then(release);
-      results.then(
+      this.#inOwnTurn(request, results).then(
         (results) => {
           const isRejected = results.some((each) => each.error !== undefined);
           rpc.observe(clock.monotonicMs() - startedMs, isRejected);

@@ -3,25 +3,32 @@
 import { quotaEntity, type QuotaEntity } from '@tidemark/controller';
 import type { DescribeClientQuotasResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
-import { perEntry } from '../../cost.ts';
+import { accessListCost } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 
 export const describeClientQuotas = defineRequest({
   name: 'DescribeClientQuotas',
-  cost: perEntry,
+  cost: accessListCost('quotas'),
   allow: onCluster('describe-configs'),
-  async handle(context: NodeContext): Promise<DescribeClientQuotasResponse> {
+  async handle(
+    context: NodeContext,
+    _request: unknown,
+    call: ApiCall,
+  ): Promise<DescribeClientQuotasResponse> {
     const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs: 0 });
     if (error !== undefined) return { error };
     const order = ({ user, clientId, ip }: QuotaEntity): string =>
       `${ip ?? ''} ${user ?? ''} ${clientId ?? ''}`;
-    const quotas = [...context.metadata.image.access.quotas.values()].sort((a, b) =>
-      order(a) < order(b) ? -1 : 1,
-    );
+    const work = longWork(context, call.caller);
+    const quotas = await work.map([...context.metadata.image.access.quotas.values()], (quota) => ({
+      quota,
+      key: order(quota),
+    }));
     return {
-      quotas: quotas.map((quota) => ({
+      quotas: await work.map(await work.sort(quotas), ({ quota }) => ({
         entity: quotaEntity(quota),
         values: [...quota.values]
           .sort(([a], [b]) => (a < b ? -1 : 1))

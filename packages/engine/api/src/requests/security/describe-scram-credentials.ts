@@ -1,20 +1,21 @@
 // SecurityService.DescribeScramCredentials. Keys are never returned.
 
-import { CLUSTER_RESOURCE, previousScramCredential } from '@tidemark/controller';
+import { CLUSTER_RESOURCE, previousScramCredential, type ScramCredential } from '@tidemark/controller';
 import {
   errorDetail,
   type DescribeScramCredentialsRequestOutput,
   type DescribeScramCredentialsResponse,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
-import { perEntry } from '../../cost.ts';
+import { accessListCost } from '../../cost.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { longWork } from '../../scheduling.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 
 export const describeScramCredentials = defineRequest({
   name: 'DescribeScramCredentials',
-  cost: perEntry,
+  cost: accessListCost('scram'),
   allow: onCluster('describe'),
   async handle(
     context: NodeContext,
@@ -29,18 +30,26 @@ export const describeScramCredentials = defineRequest({
     if (error !== undefined) return { error };
     const { access } = context.metadata.image;
     const wallMs = context.clock.wallMs();
-    const all = [...access.scram.values()]
-      // Omits the decoy credential, which has an empty user name.
-      .filter(({ user }) => user !== '' && (users.length === 0 || users.includes(user)))
-      .sort((a, b) => (a.user + a.mechanism < b.user + b.mechanism ? -1 : 1));
+    const work = longWork(context, caller);
+    const wanted = new Set(users);
+    const found: { readonly credential: ScramCredential; readonly key: string }[] = [];
+    await work.forEach(access.scram.values(), (credential) => {
+      const { user, mechanism } = credential;
+      // The decoy credential has an empty user name.
+      if (user !== '' && (wanted.size === 0 || wanted.has(user)))
+        found.push({ credential, key: user + mechanism });
+    });
     return {
-      credentials: all.map(({ user, mechanism, iterations, salt }) => ({
-        user,
-        mechanism,
-        iterations,
-        ...(includeSalts ? { salt: salt } : {}),
-        previousExpiresAtMs: previousScramCredential(access, user, mechanism, wallMs)?.expiresAtMs ?? 0,
-      })),
+      credentials: await work.map(
+        await work.sort(found),
+        ({ credential: { user, mechanism, iterations, salt } }) => ({
+          user,
+          mechanism,
+          iterations,
+          ...(includeSalts ? { salt: salt } : {}),
+          previousExpiresAtMs: previousScramCredential(access, user, mechanism, wallMs)?.expiresAtMs ?? 0,
+        }),
+      ),
     };
   },
 });

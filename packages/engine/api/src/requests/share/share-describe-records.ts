@@ -14,7 +14,8 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { handlePartitions, checkOffset, checkPartitionCount } from '../partition-validation.ts';
+import { longWork } from '../../scheduling.ts';
+import { checkOffset, checkPartitionCount, handlePartitionsInTurns } from '../partition-validation.ts';
 import { toSharePartitionResponse } from './share-requests.ts';
 
 interface Accepted {
@@ -43,7 +44,8 @@ export const shareDescribeRecords = defineRequest({
   ): Promise<ShareDescribeRecordsResponse> {
     checkPartitionCount(request);
     const permission = topicPermission(context, call.caller, 'describe');
-    const results = await handlePartitions(
+    const results = await handlePartitionsInTurns(
+      longWork(context, call.caller),
       request.partitions,
       (wire, address): Accepted | Failure => {
         const offset = checkOffset(wire.offset, 'offset');

@@ -9,7 +9,8 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { handlePartitions, checkOffset, checkPartitionCount } from '../partition-validation.ts';
+import { longWork } from '../../scheduling.ts';
+import { checkOffset, checkPartitionCount, handlePartitionsInTurns } from '../partition-validation.ts';
 import { chargeResendQuota } from './resend-quota.ts';
 import { toSharePartitionResponse } from './share-requests.ts';
 
@@ -35,7 +36,8 @@ export const shareRedeliver = defineRequest({
   ): Promise<ShareRedeliverResponse> {
     checkPartitionCount(request);
     const permission = topicPermission(context, call.caller, 'read');
-    const results = await handlePartitions(
+    const results = await handlePartitionsInTurns(
+      longWork(context, call.caller),
       request.partitions,
       (wire, address): Accepted | Failure => {
         const error =

@@ -1,7 +1,7 @@
 // LogService.ShareSeek: an operator moves a share group that may have members, or skips some of its records.
 
 import { errorTable, failure, type Failure } from '@tidemark/core';
-import { type ShareSeekRequestOutput, type ShareSeekResponse } from '@tidemark/messages';
+import type { ShareSeekRequestOutput, ShareSeekResponse } from '@tidemark/messages';
 import type { ShareSeek } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
@@ -9,7 +9,8 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { checkPartitionCount, handlePartitions } from '../partition-validation.ts';
+import { longWork } from '../../scheduling.ts';
+import { checkPartitionCount, handlePartitionsInTurns } from '../partition-validation.ts';
 import { checkSeek } from '../seek-validation.ts';
 import { checkTopicNotRecreated } from './share-redeliver.ts';
 import { toSharePartitionResponse } from './share-requests.ts';
@@ -26,7 +27,8 @@ export const shareSeek = defineRequest({
     const { groupId, keepsLocked, keepsPostponed } = request;
     checkPartitionCount(request);
     const permission = topicPermission(context, call.caller, 'read');
-    const results = await handlePartitions(
+    const results = await handlePartitionsInTurns(
+      longWork(context, call.caller),
       request.partitions,
       (wire, address): (ShareSeek & { readonly address: PartitionAddress }) | Failure => {
         const error = permission(wire) ?? checkTopicNotRecreated(context, address) ?? checkSeek(wire);

@@ -1,6 +1,6 @@
 // DescribeShareGroupOffsets, AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932).
 
-import { requests, type BrokerContext, visibleTopicId } from '@tidemark/api';
+import { requests, type BrokerContext, visibleTopicId, longWork } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import type { PartitionIndex, TopicId } from '@tidemark/core';
 import type { ShareGroupOffset, ResponseError } from '@tidemark/messages';
@@ -157,22 +157,28 @@ const topicResponses = (offsets: readonly ShareGroupOffset[]) =>
     partitions,
   }));
 
+/** Each group is a request of its own, whose price covers all partitions of the cluster. */
+const MAX_IN_FLIGHT = 4;
+
 export const describeShareGroupOffsetsHandler = defineHandler(describeShareGroupOffsets, {
   async handle({ run, context, caller }, { groups }) {
     const topicIdOf = (topic: string): string => visibleTopicId(context, caller, topic);
-    return {
-      groups: await Promise.all(
-        groups.map(async (group) => {
-          const { groupId } = group;
-          const { offsets = [], ...described } = await run(requests.describeShareGroupOffsets, { groupId });
-          // As with OffsetFetch, a group that does not exist has no offsets.
-          const error = described.error?.name === 'GROUP_ID_NOT_FOUND' ? null : described.error;
-          const known = await Promise.all(offsets.map((offset) => withoutEmpty(context, offset)));
-          const found = error == null ? wantedOffsets(group, known, topicIdOf) : [];
-          return { groupId, topics: topicResponses(found), ...status(error) };
-        }),
-      ),
+    const describe = async (group: DescribedGroup) => {
+      const { groupId } = group;
+      const { offsets = [], ...described } = await run(requests.describeShareGroupOffsets, { groupId });
+      // As with OffsetFetch, a group that does not exist has no offsets.
+      const error = described.error?.name === 'GROUP_ID_NOT_FOUND' ? null : described.error;
+      const known = await Promise.all(offsets.map((offset) => withoutEmpty(context, offset)));
+      const found = error == null ? wantedOffsets(group, known, topicIdOf) : [];
+      return { groupId, topics: topicResponses(found), ...status(error) };
     };
+    const work = longWork(context, caller);
+    const results = [];
+    for (let at = 0; at < groups.length; at += MAX_IN_FLIGHT) {
+      if (at > 0) await work.pause();
+      results.push(...(await Promise.all(groups.slice(at, at + MAX_IN_FLIGHT).map(describe))));
+    }
+    return { groups: results };
   },
   errorResponse: ({ groups }, error) => ({
     groups: groups.map(({ groupId }) => ({ groupId, topics: [], ...status(error) })),

@@ -1,6 +1,6 @@
 // AlterClientQuotas (KIP-546).
 
-import { requests } from '@tidemark/api';
+import { requests, longWork } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { defineHandler } from '../../server/handler.ts';
 import { errorFields } from '../partition-error.ts';
@@ -36,8 +36,10 @@ export const alterClientQuotas = defineApi({
 });
 
 export const alterClientQuotasHandler = defineHandler(alterClientQuotas, {
-  async handle({ run }, { entries, validateOnly }) {
-    const problems = entries.map(({ entity }) => validateQuotaEntity(entity));
+  async handle({ run, context, caller }, { entries, validateOnly }) {
+    const problems = await longWork(context, caller).map(entries, ({ entity }) =>
+      validateQuotaEntity(entity),
+    );
     const accepted = entries.filter((_, at) => problems[at] === undefined);
     const { results = [] } = await run(requests.alterClientQuotas, {
       validateOnly,
@@ -46,10 +48,10 @@ export const alterClientQuotasHandler = defineHandler(alterClientQuotas, {
         changes: ops.map(({ key, value, remove }) => (remove ? { name: key } : { name: key, value })),
       })),
     });
-    const left = [...results];
+    let next = 0;
     return {
-      entries: entries.map(({ entity }, at) => ({
-        ...errorFields(problems[at] ?? left.shift()?.error),
+      entries: await longWork(context, caller).map(entries, ({ entity }, at) => ({
+        ...errorFields(problems[at] ?? results[next++]?.error),
         entity,
       })),
     };

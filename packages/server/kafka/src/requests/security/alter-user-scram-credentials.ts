@@ -1,7 +1,7 @@
 // AlterUserScramCredentials (KIP-554). Clients send the salted password, from which the stored keys are
 // computed.
 
-import { requests } from '@tidemark/api';
+import { requests, longWork } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { isScramMechanism } from '@tidemark/core';
 import { scramVerifierOf } from '@tidemark/net';
@@ -32,13 +32,16 @@ export const alterUserScramCredentials = defineApi({
 const NO_KEYS = { storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) };
 
 export const alterUserScramCredentialsHandler = defineHandler(alterUserScramCredentials, {
-  async handle({ run }, { deletions, upsertions }) {
+  async handle({ run, context, caller }, { deletions, upsertions }) {
     const { results = [] } = await run(requests.alterScramCredentials, {
-      upsertions: upsertions.map(({ name, mechanism: code, iterations, salt, saltedPassword }) => {
-        const mechanism = scramMechanismName(code);
-        const keys = isScramMechanism(mechanism) ? scramVerifierOf(mechanism, saltedPassword) : NO_KEYS;
-        return { user: name, mechanism, iterations, salt: Uint8Array.from(salt), ...keys };
-      }),
+      upsertions: await longWork(context, caller).map(
+        upsertions,
+        ({ name, mechanism: code, iterations, salt, saltedPassword }) => {
+          const mechanism = scramMechanismName(code);
+          const keys = isScramMechanism(mechanism) ? scramVerifierOf(mechanism, saltedPassword) : NO_KEYS;
+          return { user: name, mechanism, iterations, salt: Uint8Array.from(salt), ...keys };
+        },
+      ),
       deletions: deletions.map(({ name, mechanism }) => ({
         user: name,
         mechanism: scramMechanismName(mechanism),

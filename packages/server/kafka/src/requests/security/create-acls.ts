@@ -1,6 +1,6 @@
 // CreateAcls.
 
-import { requests } from '@tidemark/api';
+import { requests, longWork } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { defineHandler } from '../../server/handler.ts';
 import { errorFields } from '../partition-error.ts';
@@ -35,9 +35,11 @@ export const createAcls = defineApi({
 });
 
 export const createAclsHandler = defineHandler(createAcls, {
-  async handle({ run, context }, { creations }) {
+  async handle({ run, context, caller }, { creations }) {
     requireAuthorizer(context);
-    const acls = creations.map((wire) => aclOf({ ...wire, patternType: wire.resourcePatternType }));
+    const acls = await longWork(context, caller).map(creations, (wire) =>
+      aclOf({ ...wire, patternType: wire.resourcePatternType }),
+    );
     const { results = [] } = await run(requests.createAcls, { acls });
     return { results: results.map(({ error }) => errorFields(error)) };
   },

@@ -1,6 +1,6 @@
 // DeleteAcls.
 
-import { requests } from '@tidemark/api';
+import { requests, longWork } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorName, TidemarkError } from '@tidemark/core';
 import type { AclOutput } from '@tidemark/messages';
@@ -66,22 +66,27 @@ async function filtersFor(run: KafkaCall['run'], { filter, matches }: AclSelecti
 }
 
 export const deleteAclsHandler = defineHandler(deleteAcls, {
-  async handle({ run, context }, { filters }) {
+  async handle({ run, context, caller }, { filters }) {
     requireAuthorizer(context);
     const expanded: AclOutput[][] = [];
-    for (const wire of filters) expanded.push(await filtersFor(run, aclSelectionOf(wire)));
+    const work = longWork(context, caller);
+    for (const wire of filters) {
+      await work.step();
+      expanded.push(await filtersFor(run, aclSelectionOf(wire)));
+    }
     const { results = [] } = await run(requests.deleteAcls, { filters: expanded.flat() });
     let next = 0;
-    return {
-      filterResults: expanded.map(({ length }) => {
-        const own = results.slice(next, (next += length));
-        const acls = own.flatMap(({ deleted = [] }) => deleted);
-        return {
-          matchingAcls: acls.map((acl) => Object.assign(errorFields(undefined), aclCodes(acl))),
-          ...errorFields(own.find(({ error }) => error != null)?.error),
-        };
-      }),
-    };
+    const filterResults = [];
+    for (const { length } of expanded) {
+      await work.step();
+      const own = results.slice(next, (next += length));
+      const acls = own.flatMap(({ deleted = [] }) => deleted);
+      filterResults.push({
+        matchingAcls: await work.map(acls, (acl) => Object.assign(errorFields(undefined), aclCodes(acl))),
+        ...errorFields(own.find(({ error }) => error != null)?.error),
+      });
+    }
+    return { filterResults };
   },
   errorResponse: ({ filters }, error) => ({
     filterResults: filters.map(() => ({ ...errorFields(error), matchingAcls: [] })),

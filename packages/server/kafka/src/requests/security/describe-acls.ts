@@ -1,8 +1,8 @@
 // DescribeAcls.
 
-import { requests } from '@tidemark/api';
+import { requests, longWork } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { groupByTopic, defineHandler } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
 import { errorFields } from '../partition-error.ts';
 import { aclCodes, aclSelectionOf } from './acl-codes.ts';
 import { requireAuthorizer } from './require-authorizer.ts';
@@ -39,25 +39,28 @@ export const describeAcls = defineApi({
   },
 });
 
+type Codes = ReturnType<typeof aclCodes>;
+
 export const describeAclsHandler = defineHandler(describeAcls, {
-  async handle({ run, context }, request) {
+  async handle({ run, context, caller }, request) {
     requireAuthorizer(context);
     const { filter, matches = () => true } = aclSelectionOf(request);
     const { error, acls = [] } = await run(requests.describeAcls, { filter });
-    const resources = groupByTopic(
-      acls.filter(matches).map(aclCodes),
-      ({ resourceType, resourceName, patternType }) => `${resourceType} ${patternType} ${resourceName}`,
-      ({ principal, host, operation, permissionType }) => ({ principal, host, operation, permissionType }),
-    );
-    return {
-      ...errorFields(error),
-      resources: resources.map(({ first, partitions }) => ({
-        resourceType: first.resourceType,
-        resourceName: first.resourceName,
-        patternType: first.patternType,
-        acls: partitions,
-      })),
-    };
+    const resources = new Map<
+      string,
+      Pick<Codes, 'resourceType' | 'resourceName' | 'patternType'> & { readonly acls: Codes[] }
+    >();
+    await longWork(context, caller).forEach(acls, (acl) => {
+      if (!matches(acl)) return;
+      const codes = aclCodes(acl);
+      const { resourceType, resourceName, patternType } = codes;
+      const key = `${resourceType} ${patternType} ${resourceName}`;
+      const resource = resources.get(key);
+      if (resource === undefined)
+        resources.set(key, { resourceType, resourceName, patternType, acls: [codes] });
+      else resource.acls.push(codes);
+    });
+    return { ...errorFields(error), resources: [...resources.values()] };
   },
   errorResponse: (_request, error) => ({ ...errorFields(error), resources: [] }),
 });

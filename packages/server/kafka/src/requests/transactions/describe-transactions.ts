@@ -50,7 +50,7 @@ export const describeTransactionsHandler = defineHandler(describeTransactions, {
     return {
       transactionStates: transactions.map((described) => {
         const { transactionalId = '', error, partitions = [] } = described;
-        if (error != null) return { ...UNKNOWN, transactionalId, errorCode: errorCode(error) };
+        if (error != null) return { transactionalId, errorCode: errorCode(error), ...UNKNOWN };
         const topics = groupByTopic(
           partitions,
           ({ topic = '' }) => topic,
