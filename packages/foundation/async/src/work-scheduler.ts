@@ -207,11 +207,11 @@ export class WorkScheduler {
 
   /**
    * Counts `ms` as used by the work that is running. This is for work that is cheap to start, and expensive
-   * in later turns.
+   * in later turns. Such work gains nothing from a burst, so `BUSY_TURN_MS` of it use up any turn.
    */
   prepay(ms: number): void {
     this.#hasTime(this.#clock.monotonicMs());
-    this.#turnStartMs! -= ms;
+    this.#turnStartMs! -= (ms * this.#turnMs) / BUSY_TURN_MS;
     this.#runningSinceMs -= ms;
   }
 
@@ -234,10 +234,14 @@ export class WorkScheduler {
     return oldest !== undefined && this.#clock.monotonicMs() - oldest.sinceMs > maxAgeMs;
   }
 
+  get #turnMs(): number {
+    return this.#fullTurns < BUSY_TURNS ? TURN_MS : BUSY_TURN_MS;
+  }
+
   #hasTime(nowMs: number): boolean {
     this.#turnStartMs ??= nowMs;
     this.#requestTurn();
-    this.#isOutOfTime = nowMs - this.#turnStartMs >= (this.#fullTurns < BUSY_TURNS ? TURN_MS : BUSY_TURN_MS);
+    this.#isOutOfTime = nowMs - this.#turnStartMs >= this.#turnMs;
     return !this.#isOutOfTime;
   }
 

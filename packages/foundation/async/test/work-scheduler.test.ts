@@ -229,7 +229,7 @@ describe('the work scheduler', () => {
   it('counts prepaid time against the turn', () => {
     const start = (): void => {
       started.push('stream');
-      scheduler.prepay(TURN_MS / 4);
+      scheduler.prepay(BUSY_TURN_MS / 4);
     };
     for (let at = 0; at < 10; at++)
       scheduler.admit(flow('all', at), 'new', { timeoutMs: Infinity, start, refuse: () => undefined });
