@@ -12,7 +12,7 @@ import { FREE_KEEP_ALIVE_MS, throttleRequest } from './quotas/throttle.ts';
 import type { ApiCall, ForwardingFields, RequestDefinition } from './request.ts';
 import { quorumError } from './requests/quorum/controller-hint.ts';
 import { requestTimeoutOf } from './requests/request-timeout.ts';
-import { longWork } from './scheduling.ts';
+import { flowOf, longWork } from './scheduling.ts';
 
 /**
  * Prices up to this one do not count towards `NodeMemory.handlers`, so that they pass while large requests
@@ -55,11 +55,19 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   call.memory.hold();
   try {
     if (!price.tryCharge(bytes)) await waitForPrice(context, price, name, bytes);
-    const run = bytes < MIN_LONG_PRICE_BYTES ? respond : respondInTurns;
-    const response = await run(context, definition, request, call, onDenied);
+    // Other work runs between the decoding of a large request, its handler and the encoding of its response.
+    const work = bytes < MIN_LONG_PRICE_BYTES ? undefined : longWork(context, call.caller);
+    if (work !== undefined) await work.pause();
+    const response = await respond(context, definition, request, call, onDenied);
+    const turn = call.isClosed ? undefined : (work?.pause() ?? turnToRespond(context, call));
+    if (turn !== undefined) {
+      await turn;
+      // The end of a call releases the buffers of its response.
+      if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
+    }
     failed = hasError(response);
-    if (run === respond || encode === undefined || call.isClosed) return response;
-    return await encode(response, longWork(context, call.caller), call);
+    if (work === undefined || encode === undefined || call.isClosed) return response;
+    return await encode(response, work, call);
   } finally {
     price.close();
     call.memory.unhold();
@@ -90,20 +98,8 @@ async function waitForPrice(
   );
 }
 
-/**
- * Lets other work run between the decoding of a large request, its handler and the encoding of its response.
- */
-const respondInTurns: typeof respond = async (context, definition, request, call, onDenied) => {
-  const work = longWork(context, call.caller);
-  await work.pause();
-  const response = await respond(context, definition, request, call, onDenied);
-  const wait = call.isClosed ? undefined : work.pause();
-  if (wait === undefined) return response;
-  await wait;
-  // The end of a call releases the buffers of its response.
-  if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
-  return response;
-};
+const turnToRespond = ({ scheduler }: NodeContext, { caller }: ApiCall): Promise<void> | undefined =>
+  scheduler.mayRespond() ? undefined : scheduler.later(flowOf(caller));
 
 async function respond<Context extends NodeContext, Request, Response extends object>(
   context: Context,

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { NodeMemory } from '@tidemark/async';
+import { NodeMemory, WorkScheduler } from '@tidemark/async';
 import {
   applyRecords,
   MetadataImage,
@@ -193,6 +193,7 @@ describe('request_percentage quota', () => {
     );
     const context = {
       clock,
+      scheduler: new WorkScheduler(clock),
       authorizer: allowAllAuthorizer,
       quotas: new ClientQuotas(clock, () => image.access, noMetrics),
       metadata: { image },

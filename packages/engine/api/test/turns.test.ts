@@ -1,11 +1,20 @@
 // Work for thousands of streams or records is spread over turns of the event loop.
 
 import { expect } from 'chai';
-import { ImageFollowers, PublicCalls, type BrokerContext } from '@tidemark/api';
-import { TURN_MS, WorkScheduler, ListeningClock, LongWork } from '@tidemark/async';
+import {
+  allowAllAuthorizer,
+  ANONYMOUS_CALLER,
+  ImageFollowers,
+  PublicCalls,
+  requests,
+  runRequest,
+  type ApiCall,
+  type BrokerContext,
+} from '@tidemark/api';
+import { deferred, NodeMemory, TURN_MS, WorkScheduler, ListeningClock, LongWork } from '@tidemark/async';
 import { isFailure, type Clock } from '@tidemark/core';
-import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { BatchBuilder } from '@tidemark/record';
+import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { handlePartitionsInTurns } from '../src/requests/partition-validation.ts';
 import { LeaderRouter, RECORDS_PER_TURN } from '../src/requests/records/leader-router.ts';
 
@@ -28,7 +37,8 @@ class Loop extends ManualLoop {
   /** Calls `start`, runs until the loop is idle, and returns the duration of the longest turn. */
   async longestTurnMs(start: () => void): Promise<number> {
     let longestMs = 0;
-    for (this.nextTurn(start); !this.isIdle;) {
+    this.nextTurn(start);
+    while (!this.isIdle) {
       const startMs = this.#nowMs;
       await this.turn();
       longestMs = Math.max(longestMs, this.#nowMs - startMs);
@@ -58,6 +68,27 @@ describe('the turns of the event loop', () => {
     );
     expect(await loop.longestTurnMs(() => followers.imageChanged())).to.be.below(TURN_MS + 10);
     expect(seen).to.deep.equal(new Array(STREAM_COUNT - 1).fill(2));
+  });
+
+  it('stay short when one event finishes thousands of calls', async () => {
+    const loop = new Loop();
+    const context = {
+      clock: loop.clock,
+      scheduler: loop.scheduler,
+      authorizer: allowAllAuthorizer,
+      quotas: { isOff: true },
+      metrics: { rpc: () => ({ observe: () => undefined }) },
+      log: { isLevelEnabled: () => false },
+    } as unknown as BrokerContext;
+    const memory = new NodeMemory(loop.clock, { heapBytes: Infinity, bufferBytes: Infinity }).open('');
+    const committed = deferred<object>();
+    const definition = { ...requests.describeCluster, cost: () => 0, handle: () => committed.promise };
+    const calls = Array.from({ length: STREAM_COUNT }, async () => {
+      await runRequest(context, definition as never, {}, { memory, caller: ANONYMOUS_CALLER } as ApiCall);
+      loop.work(STREAM_MS);
+    });
+    expect(await loop.longestTurnMs(() => committed.resolve({}))).to.be.below(TURN_MS + 10);
+    await Promise.all(calls);
   });
 
   it('stay short when a broker ends all its streams', async () => {

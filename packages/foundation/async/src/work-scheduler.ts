@@ -52,6 +52,8 @@ const LANE_QUANTUM_MS = 0.25;
 const RUN_MS = 2;
 /** Work counts with at least this time, so that flows take turns even on a clock that stands still. */
 const MIN_WORK_MS = 0.01;
+/** This many responses take about as long as a turn. */
+export const RESPONSES_PER_TURN = 200;
 
 /** A call is refused on arrival if the queue of its flow is older than this part of the call's timeout. */
 const QUEUE_PART = 1 / 20;
@@ -117,6 +119,7 @@ export class WorkScheduler {
   /** It stays true while waiting work is started, because `#step` then requests the next turn itself. */
   #isTurnRequested = false;
   #isOutOfTime = false;
+  #responseCount = 0;
   /** How many turns in a row have run out of time before this one. */
   #fullTurns = 0;
   /** How many more pieces of waiting work this turn may start. Work that they add waits for the next turn. */
@@ -163,6 +166,15 @@ export class WorkScheduler {
     const running = this.#running;
     if (running !== undefined && running.key === lane && nowMs - this.#runningSinceMs < RUN_MS) return true;
     return this.#waitingCounts[priority] === 0 && this.#hasTime(nowMs);
+  }
+
+  /**
+   * Returns true if a finished call may send its response now. Otherwise it must wait with `later`. One event,
+   * such as the commit of a batch, can finish thousands of calls. Their promises all settle before the first
+   * response is sent, so this counts them instead of their time.
+   */
+  mayRespond(): boolean {
+    return ++this.#responseCount <= RESPONSES_PER_TURN;
   }
 
   /**
@@ -254,6 +266,7 @@ export class WorkScheduler {
   readonly #beginTurn = (): void => {
     this.#fullTurns = this.#isOutOfTime ? this.#fullTurns + 1 : 0;
     this.#isOutOfTime = false;
+    this.#responseCount = 0;
     this.#turnStartMs = undefined;
     this.#stepsLeft = this.#waiting.length;
     this.#isTurnRequested = this.#stepsLeft > 0;
