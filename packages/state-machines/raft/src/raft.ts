@@ -18,7 +18,7 @@ import type { AppendRequest, JoinRequest, RaftMessage, SnapshotRequest } from '.
 import type { Role } from './observer.ts';
 import type { RaftOptions } from './options.ts';
 import type { Ready } from './ready.ts';
-import { ReplicaState, type LastLeaderContact } from './replica-state.ts';
+import { excusedContact, ReplicaState, type LastLeaderContact } from './replica-state.ts';
 import { isSameReplica, type ReplicaKey, type VoterSet } from './replica.ts';
 import { applyVoterChange, majoritiesOverlap, type VoterChange, type VoterUpdate } from './voter-change.ts';
 import { encodeVoters } from './voters-codec.ts';
@@ -177,6 +177,7 @@ export class Raft {
    */
   excuse(delayMs: number): void {
     this.#state.excuse(delayMs);
+    this.#predecessor = excusedContact(this.#predecessor, delayMs);
     this.#leadership?.excuse(delayMs);
   }
 

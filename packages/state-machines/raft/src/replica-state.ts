@@ -18,9 +18,17 @@ const GONE_AFTER_HEARTBEATS = 1.5;
 export interface LastLeaderContact {
   readonly leader: ReplicaKey;
   readonly term: Term;
-  /** The time at which this replica last received a message from `leader` in `term`. */
+  /**
+   * The time at which this replica last received a message from `leader` in `term`, plus its own delays since
+   * then.
+   */
   readonly atMs: number;
 }
+
+export const excusedContact = (
+  contact: LastLeaderContact | undefined,
+  delayMs: number,
+): LastLeaderContact | undefined => contact && { ...contact, atMs: contact.atMs + delayMs };
 
 export class ReplicaState {
   readonly options: RaftOptions;
@@ -132,6 +140,7 @@ export class ReplicaState {
   excuse(delayMs: number): void {
     this.electionMs += delayMs;
     this.#leaderContactMs += delayMs;
+    this.heardLeader = excusedContact(this.heardLeader, delayMs);
   }
 
   /** A random time between one and two election timeouts from now. */

@@ -44,6 +44,18 @@ describe('a Raft group', () => {
     expect(three.raft(three.leader!.node).predecessor).equals(undefined);
   });
 
+  it('does not count its own delays as the silence of the previous leader', () => {
+    const three = group([1, 2, 3]);
+    three.run(3000);
+    three.crash(three.leader!.node);
+    const silentMs = three.nowMs;
+    for (const node of three.nodes) if (three.isUp(node)) three.raft(node).excuse(2000);
+    three.run(7000);
+    const successor = three.raft(three.leader!.node);
+    successor.excuse(1000);
+    expect(successor.predecessor!.atMs - 3000).within(silentMs - timing.heartbeatIntervalMs, silentMs);
+  });
+
   it('recovers after a restart of all replicas', () => {
     const three = group([1, 2, 3]);
     three.run(3000);

@@ -137,6 +137,7 @@ export class RaftQuorum {
 
   /** The leader that this node replaced, and when it was last heard from. */
   get predecessor(): Raft['predecessor'] {
+    this.#reportDelays();
     return this.#raft.predecessor;
   }
 
@@ -310,9 +311,13 @@ export class RaftQuorum {
 
   /** Returns the time for the next input of the state machine, which first learns of this node's delays. */
   #now(): number {
+    this.#reportDelays();
+    return this.#options.clock.monotonicMs();
+  }
+
+  #reportDelays(): void {
     const delayMs = this.#delays.take();
     if (delayMs > 0) this.#raft.excuse(delayMs);
-    return this.#options.clock.monotonicMs();
   }
 
   #receive(from: NodeId, payload: Uint8Array): void {
