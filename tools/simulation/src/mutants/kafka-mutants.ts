@@ -7,7 +7,7 @@ import { DATA_LOSS_CHECKERS } from './record-mutants.ts';
 const mutants: readonly Mutant[] = [
   {
     name: 'Kafka: responses leave as soon as they are ready',
-    file: 'kafka/dist/server/connection.js',
+    file: 'kafka/dist/server/response-queue.js',
     find: 'const ready = [];',
     replace: 'const ready = []; this.#slots.sort((a, b) => Number(!a.parts) - Number(!b.parts));',
     expected: ['protocol-error'],

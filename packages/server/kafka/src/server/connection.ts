@@ -1,8 +1,6 @@
-// One connection of a Kafka client. Responses leave in the order of the requests, which clients rely on. As
-// in Kafka, a request is handled when the previous one has its response; only Produce requests overlap,
-// because producers send several at a time. They use the same stream as gRPC producers, with its limits and
-// its flow control. While anything waits, the connection is not read. A response counts as sent when the
-// operating system has taken it, so a client that does not read cannot collect responses in memory.
+// One connection of a Kafka client. As in Kafka, a request is handled when the previous one has its response;
+// only Produce requests overlap, because producers send several at a time. They use the same stream as gRPC
+// producers, with its limits and its flow control. While anything waits, the connection is not read.
 
 import {
   ownerOf,
@@ -26,14 +24,13 @@ import {
   type MemoryAccount,
   type Priority,
 } from '@tidemark/async';
-import { ProtocolError, WireReader, skipTaggedFields, WireWriter } from '@tidemark/codec';
+import { ProtocolError, WireReader, skipTaggedFields } from '@tidemark/codec';
 import {
   MessageProgress,
   occupiedBytesOf,
   releaseBytes,
   TidemarkError,
   unpoolBytes,
-  writeInt32,
   type BufferPool,
 } from '@tidemark/core';
 import {
@@ -42,19 +39,14 @@ import {
   errorDetailFromThrown,
   type ResponseError as ErrorDetail,
 } from '@tidemark/messages';
-import { entryLimits, LENGTH_PREFIX_BYTES } from '@tidemark/net';
+import { entryLimits } from '@tidemark/net';
 import { apiVersions } from '../requests/api-versions.ts';
 import { fetch } from '../requests/fetch.ts';
 import { metadata } from '../requests/metadata.ts';
 import { produce, produceRequest, produceResponse } from '../requests/produce.ts';
 import type { RequestOf } from '../wire/api.ts';
-import {
-  requestHeader,
-  requestHeaderVersion,
-  responseHeader,
-  responseHeaderVersion,
-} from '../wire/header.ts';
-import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
+import { requestHeader, requestHeaderVersion } from '../wire/header.ts';
+import type { ByteStream } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { FrameDecoder } from './frame-decoder.ts';
 import type { Handler, KafkaCall } from './handler.ts';
@@ -62,6 +54,7 @@ import { KnownBrokers } from './known-brokers.ts';
 import { itemLimit } from './item-limit.ts';
 import { ProducerStream } from './producer-stream.ts';
 import { RequestCall } from './request-call.ts';
+import { ResponseQueue, type Header, type Slot } from './response-queue.ts';
 import type { SaslSession } from './sasl.ts';
 import type { ShareSessionCache } from './share-session-cache.ts';
 import { actionWhileWithdrawn } from './withdrawn-node.ts';
@@ -109,32 +102,16 @@ export interface ConnectionOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
-interface Header {
-  readonly apiKey: number;
-  readonly apiVersion: number;
-  readonly correlationId: number;
-}
-
-/**
- * A position in the queue of responses, reserved in request order. `parts` is set when the response is ready.
- */
-interface Slot {
-  parts?: readonly Uint8Array[];
-  /** Called when the operating system has taken the response, but not if the connection ends before. */
-  taken?: () => void;
-}
-
 type ProduceMessage = RequestOf<typeof produce>;
 
 export class Connection {
   readonly memory: MemoryAccount;
   readonly #received: MemoryMeter;
-  readonly #unsent: MemoryMeter;
   readonly #options: ConnectionOptions;
   readonly #stream: ByteStream;
   readonly #frames: FrameDecoder;
   readonly #knownBrokers = new KnownBrokers();
-  readonly #slots: Slot[] = [];
+  readonly #responses: ResponseQueue;
   readonly #endListeners = new Set<() => void>();
   /** The last request that was passed to a handler. */
   #handled: RequestCall | undefined;
@@ -156,8 +133,6 @@ export class Connection {
   #waitingBytes = 0;
   /** The Produce request that waits for memory, with the memory of its message. */
   #parked: { readonly bytes: number; readonly settled: Promise<void> } | undefined;
-  #unsentCount = 0;
-  #unsentBytes = 0;
   /** Time of the connection's latest activity, on the monotonic clock. */
   #activeAtMs: number;
 
@@ -167,7 +142,10 @@ export class Connection {
     this.#caller = options.caller;
     this.memory = options.context.memory.open(ownerOf(options.caller), { end: (error) => this.fail(error) });
     this.#received = new MemoryMeter(this.memory, SMALL_MESSAGE);
-    this.#unsent = new MemoryMeter(this.memory, SMALL_MESSAGE);
+    this.#responses = new ResponseQueue(options.stream, this.memory, {
+      onResponse: () => (this.#activeAtMs = options.context.clock.monotonicMs()),
+      onShortage: (error) => this.fail(error),
+    });
     this.#frames = new FrameDecoder(options.maxRequestBytes, options.received.buffers);
     this.#activeAtMs = options.context.clock.monotonicMs();
     const progress = new MessageProgress();
@@ -200,7 +178,7 @@ export class Connection {
    * handled.
    */
   idleMs(nowMs: number): number {
-    return this.#isBusy || this.#slots.length > 0 ? 0 : nowMs - this.#activeAtMs;
+    return this.#isBusy || !this.#responses.isEmpty ? 0 : nowMs - this.#activeAtMs;
   }
 
   /** Closes the connection when everything that was accepted has its response. */
@@ -357,7 +335,7 @@ export class Connection {
       // know.
       if (header.apiKey === API_VERSIONS && handler !== undefined) {
         const rejected = handler.errorResponse(undefined, errorDetail('UNSUPPORTED_VERSION', ''), 0);
-        this.#sendResponse(this.#slot(), handler, { ...header, apiVersion: 0 }, rejected);
+        this.#sendResponse(this.#responses.reserve(), handler, { ...header, apiVersion: 0 }, rejected);
         return;
       }
       throw new ProtocolError(`version ${header.apiVersion} of API ${header.apiKey} is not supported`);
@@ -422,7 +400,7 @@ export class Connection {
 
   #produce(header: Header, handler: Handler, request: ProduceMessage, message: Buffer): void {
     const converted = produceRequest(request, header.apiVersion);
-    const slot = request.acks === 0 ? undefined : this.#slot();
+    const slot = request.acks === 0 ? undefined : this.#responses.reserve();
     this.#producer ??= new ProducerStream(this.#options.context, this);
     const waiting = this.#producer.receive(converted, (result, taken) => {
       if (slot === undefined) return;
@@ -443,7 +421,7 @@ export class Connection {
   /** Stops handling requests until the returned slot has been sent. */
   #busySlot(onTaken: () => void = () => undefined): Slot {
     this.#isBusy = true;
-    const slot = this.#slot();
+    const slot = this.#responses.reserve();
     slot.taken = () => {
       onTaken();
       // The request may have completed the authentication.
@@ -468,9 +446,7 @@ export class Connection {
     const slot = this.#busySlot();
     try {
       const { authBytes } = await sasl.next(message);
-      const writer = frameWriter();
-      writer.bytes(authBytes);
-      this.#respond(slot, writer);
+      this.#responses.respondBare(slot, authBytes);
     } catch (thrown) {
       this.fail(thrown);
     }
@@ -536,57 +512,13 @@ export class Connection {
     };
   }
 
-  #slot(): Slot {
-    const slot: Slot = {};
-    this.#slots.push(slot);
-    return slot;
-  }
-
-  #sendResponse(
-    slot: Slot,
-    { api }: Handler,
-    { apiVersion, correlationId }: Header,
-    response: unknown,
-    buffer?: Buffer,
-  ): void {
+  #sendResponse(slot: Slot, { api }: Handler, header: Header, response: unknown, buffer?: Buffer): void {
     if (this.#isClosed) return;
-    const writer = frameWriter(buffer);
-    responseHeader.write(writer, responseHeaderVersion(api, apiVersion), { correlationId });
-    api.response.write(writer, apiVersion, throttled(response, this.#overloadMs));
-    this.#respond(slot, writer, buffer?.length);
-  }
-
-  /** `bufferBytes` is the size of the pooled buffer with which the writer has begun. */
-  #respond(slot: Slot, writer: WireWriter, bufferBytes = 0): void {
-    const bytes = bufferBytes + writer.length;
-    const { taken } = slot;
-    if (!this.#chargeUnsent(1, bytes)) {
-      if (!this.memory.isClosed) this.fail(this.memory.shortageError(CHUNK_HEAP_BYTES, bytes));
-      return;
-    }
-    slot.taken = () => {
-      this.#chargeUnsent(-1, -bytes);
-      taken?.();
-    };
-    slot.parts = writer.finish();
-    writeInt32(slot.parts[0]!, 0, writer.length - LENGTH_PREFIX_BYTES);
-    this.#send();
-  }
-
-  #chargeUnsent(count: number, bytes: number): boolean {
-    return this.#unsent.set((this.#unsentCount += count) * CHUNK_HEAP_BYTES, (this.#unsentBytes += bytes));
-  }
-
-  /** Sends the responses whose predecessors have been sent. */
-  #send(): void {
-    const ready: OutgoingMessage[] = [];
-    while (this.#slots[0]?.parts !== undefined) ready.push(this.#slots.shift() as OutgoingMessage);
-    if (ready.length > 0) this.#stream.write(ready);
-    this.#activeAtMs = this.#options.context.clock.monotonicMs();
+    this.#responses.respond(slot, api, header, throttled(response, this.#overloadMs), buffer);
   }
 
   #maybeEnd(): void {
-    if (this.#isDraining && !this.#isBusy && this.#slots.length === 0) this.#stream.end();
+    if (this.#isDraining && !this.#isBusy && this.#responses.isEmpty) this.#stream.end();
   }
 
   /** Closes the connection: the protocol has no message for an error that concerns no request. */
@@ -657,17 +589,6 @@ function throttled(response: unknown, throttleMs: number): unknown {
   if (throttleMs === 0) return response;
   const fields = response as { readonly throttleTimeMs?: number };
   return { ...fields, throttleTimeMs: Math.max(throttleMs, fields.throttleTimeMs ?? 0) };
-}
-
-/** Enough for most responses to Produce. */
-const MIN_BUFFER_BYTES = 256;
-const pooledBytes = (sizeBytes: number): Buffer => Buffer.allocUnsafe(Math.max(sizeBytes, MIN_BUFFER_BYTES));
-
-/** Returns a writer that begins with space for the length of its message. */
-function frameWriter(buffer?: Buffer): WireWriter {
-  const writer = new WireWriter(pooledBytes, buffer);
-  writer.int32(0);
-  return writer;
 }
 
 /** Converts an expected error for a response. Any other error is a bug and is rethrown. */
