@@ -13,6 +13,8 @@ const TARGET_PART = 1 / 3;
 const WINDOW_MS = 200;
 /** The least and the most by which the limit grows after a window of fast calls. */
 const GROWTH = { min: 1.05, max: 2 };
+/** A limit outlasts its owner's calls by this time, because calls that share a batch all end together. */
+const IDLE_MS = 1_000;
 export const MIN_CONCURRENCY = 64;
 
 /** Either the fast or the slow successful calls of a window. */
@@ -42,10 +44,19 @@ class Pipeline {
   #fast = new Calls();
   #slow = new Calls();
 
+  get hasBeenSlow(): boolean {
+    return this.limit < Infinity || this.#slow.count > 0;
+  }
+
   /** `concurrency` is the number of calls that ran when this one started. `part` is that of its timeout. */
   addSuccess(nowMs: number, concurrency: number, part: number): void {
     if (nowMs >= this.#windowEndMs) this.#adjust(nowMs);
     (part <= TARGET_PART ? this.#fast : this.#slow).add(concurrency, part);
+  }
+
+  /** Slow calls may be the last ones that succeed, so their window cannot wait for another success. */
+  endSlowWindow(nowMs: number): void {
+    if (nowMs >= this.#windowEndMs && this.#slow.count > this.#fast.count) this.#adjust(nowMs);
   }
 
   #adjust(nowMs: number): void {
@@ -60,10 +71,12 @@ class Pipeline {
   }
 }
 
-/** The limits for one kind of call. An owner without running calls has no limit, and takes no memory. */
+/** The limits for one kind of call. An owner without recent calls has no limit. */
 export class ConcurrencyLimits {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #pipelines = new Map<string, Pipeline>();
+  /** The times since which the pipelines without calls have been kept, oldest first. */
+  readonly #idleSinceMs = new Map<string, number>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
@@ -81,20 +94,34 @@ export class ConcurrencyLimits {
    * called exactly once, when the call has ended.
    */
   start({ owner, lane }: Flow, timeoutMs: number): (hasSucceeded: boolean) => void {
+    const startedMs = this.#clock.monotonicMs();
+    if (this.#idleSinceMs.size > 0) {
+      this.#forgetIdle(startedMs);
+      this.#idleSinceMs.delete(owner);
+    }
     const pipeline = this.#pipelines.get(owner) ?? new Pipeline();
     if (pipeline.count === 0) this.#pipelines.set(owner, pipeline);
     const { lanes } = pipeline;
     const concurrency = ++pipeline.count;
-    const startedMs = this.#clock.monotonicMs();
+    pipeline.endSlowWindow(startedMs);
     lanes.set(lane, (lanes.get(lane) ?? 0) + 1);
     return (hasSucceeded) => {
       const left = lanes.get(lane)! - 1;
       if (left === 0) lanes.delete(lane);
       else lanes.set(lane, left);
-      if (--pipeline.count === 0) this.#pipelines.delete(owner);
-      if (!hasSucceeded) return;
       const nowMs = this.#clock.monotonicMs();
-      pipeline.addSuccess(nowMs, concurrency, (nowMs - startedMs) / timeoutMs);
+      if (hasSucceeded) pipeline.addSuccess(nowMs, concurrency, (nowMs - startedMs) / timeoutMs);
+      if (--pipeline.count > 0) return;
+      if (pipeline.hasBeenSlow) this.#idleSinceMs.set(owner, nowMs);
+      else this.#pipelines.delete(owner);
     };
+  }
+
+  #forgetIdle(nowMs: number): void {
+    for (const [owner, sinceMs] of this.#idleSinceMs) {
+      if (nowMs - sinceMs < IDLE_MS) break;
+      this.#idleSinceMs.delete(owner);
+      this.#pipelines.delete(owner);
+    }
   }
 }

@@ -48,6 +48,18 @@ describe('the concurrency limits', () => {
     expect(run(1_000, 100, 90).succeeded).to.equal(90);
   });
 
+  it('limits the calls after one slow batch, even if no further call succeeds', () => {
+    run(1_800, 1, 0);
+    run(1, 0, 900);
+    expect(run(1_000, 1, 0).refused).to.be.above(0.7);
+  });
+
+  it('keeps the limit if all calls end together', () => {
+    run(6_000, 5, 1);
+    run(1, 0, Infinity);
+    expect(run(1_000, 5, 0).refused).to.be.above(4);
+  });
+
   it('admits other owners, and the other connections of the same owner', () => {
     run(6_000, 5, 1);
     while (!limits.isFull(HEAVY)) limits.start(HEAVY, TIMEOUT_MS);
