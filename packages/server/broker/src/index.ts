@@ -6,7 +6,7 @@ export { HttpListener, type HealthCheck, type HealthReasons } from './listeners/
 export { bindListener } from './listeners/listeners.ts';
 export { RequestServer, type GatewayPeers } from './request-server.ts';
 export type { ServiceListeners } from './security/node-security.ts';
-export { callerHeaders } from './security/forwarded-caller.ts';
+export { callerHeaders, forwardedFlow } from './security/forwarded-caller.ts';
 export { clientServices } from './grpc/services.ts';
 export { RequestMetrics } from './metrics/request-metrics.ts';
 export { Tracing } from './tracing.ts';

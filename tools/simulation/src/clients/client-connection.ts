@@ -3,13 +3,14 @@
 // responses.
 
 import { status } from '@grpc/grpc-js';
+import { ownerOf } from '@tidemark/api';
 import type { CallStream, Connection } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import { type CallDefinition, type CallOptions, errorFromStatus } from '@tidemark/grpc';
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';
 import type { SimTime } from '../ports/sim-clock.ts';
 import { messageBytes, type CallStatus, type ServerCall } from './server-call.ts';
-import type { ConnectionIdentity, SimListener } from './sim-listener.ts';
+import type { AcceptedConnection, ConnectionIdentity, SimListener } from './sim-listener.ts';
 
 const DEFAULT_TIMEOUT_MS = 2_000;
 const RETRY_CUT_MS = 10;
@@ -39,10 +40,16 @@ class Pipe {
   readonly #options: ClientConnectionOptions;
   readonly #waiting: { atMs: number; readonly deliver: () => void }[] = [];
   readonly #opensAtMs: number;
+  readonly #readsAll: boolean;
   #isBusy = false;
   #isBroken = false;
 
-  constructor(to: SimTime, options: ClientConnectionOptions, opensAtMs = 0) {
+  /**
+   * With `readsAll`, one event takes all messages that have arrived, like a read from a socket. Otherwise a
+   * busy receiver would get one in each turn, and never see its backlog.
+   */
+  constructor(to: SimTime, options: ClientConnectionOptions, opensAtMs = 0, readsAll = false) {
+    this.#readsAll = readsAll;
     this.#opensAtMs = opensAtMs;
     this.#to = to;
     this.#options = options;
@@ -79,9 +86,11 @@ class Pipe {
         this.#next();
         return;
       }
-      this.#waiting.shift();
+      let count = 1;
+      if (this.#readsAll) while ((this.#waiting[count]?.atMs ?? Infinity) <= this.#options.nowMs()) count++;
+      const arrived = this.#waiting.splice(0, count);
       this.#next();
-      first.deliver();
+      for (const { deliver } of arrived) deliver();
     });
   }
 }
@@ -89,6 +98,7 @@ class Pipe {
 /** A connection to one broker process. */
 interface Session {
   readonly listener: SimListener;
+  readonly connection: AcceptedConnection;
   readonly identity?: ConnectionIdentity | undefined;
   readonly isReading?: () => boolean;
   readonly up: Pipe;
@@ -109,16 +119,17 @@ class ClientCall {
   #server: ServerCall | undefined;
   #isClosed = false;
 
-  constructor(session: Session, path: string, peer: string, responses: Responses) {
+  constructor(session: Session, path: string, timeoutMs: number, responses: Responses) {
     this.#session = session;
     this.#responses = responses;
-    const { listener, up, down } = session;
+    const { listener, connection, up, down } = session;
     session.calls.add(this);
     up.send(() => {
       this.#server = listener.accept(
         path,
         {
-          peer,
+          connection,
+          timeoutMs,
           send: (bytes, taken) => {
             if (session.isReading?.() === false) return;
             const { takesAtOnce } = down;
@@ -207,7 +218,7 @@ export class ClientConnection implements Connection {
         signal?.removeEventListener('abort', abort);
         work();
       };
-      const call = this.#call(method.path, {
+      const call = this.#call(method.path, timeoutMs, {
         onMessage: (bytes) => {
           response = method.responseDeserialize(bytes);
         },
@@ -242,7 +253,7 @@ export class ClientConnection implements Connection {
       end?: () => void;
     };
     const listeners = { data: [], error: [], end: [] } as { [E in keyof Listeners]-?: Listeners[E][] };
-    const call = this.#call(method.path, {
+    const call = this.#call(method.path, Infinity, {
       onMessage: (bytes) => {
         const response = method.responseDeserialize(bytes);
         for (const each of listeners.data) each?.(response);
@@ -292,21 +303,26 @@ export class ClientConnection implements Connection {
     });
   }
 
-  #call(path: string, responses: Responses): ClientCall {
-    const { client, clock, nowMs, handshakeTripMs } = this.#options;
+  #call(path: string, timeoutMs: number, responses: Responses): ClientCall {
+    const { client, identity, clock, nowMs, handshakeTripMs } = this.#options;
     if (this.isPeerDead) this.break('the connection was closed by the broker');
     const listener = this.#options.listener();
     if (listener === undefined && this.#session === undefined) return this.#onConnectionRefused(responses);
     const opensAtMs = Math.min(nowMs(), this.#preconnectedAtMs) + HANDSHAKE_TRIPS * handshakeTripMs();
     const session = (this.#session ??= {
       listener: listener!,
-      identity: this.#options.identity,
+      connection: {
+        remoteAddress: client,
+        certificate: undefined,
+        ...(identity && { owner: ownerOf(identity.caller) }),
+      },
+      identity,
       isReading: this.#options.isReading,
-      up: new Pipe(listener!.clock, this.#options, opensAtMs),
+      up: new Pipe(listener!.clock, this.#options, opensAtMs, listener!.costs !== undefined),
       down: new Pipe(clock, this.#options),
       calls: new Set(),
     });
-    return new ClientCall(session, path, `${client}:1`, responses);
+    return new ClientCall(session, path, timeoutMs, responses);
   }
 
   #onConnectionRefused(responses: Responses): ClientCall {
@@ -314,11 +330,12 @@ export class ClientConnection implements Connection {
     nowhere.break();
     const session = {
       listener: undefined as never,
+      connection: undefined as never,
       up: nowhere,
       down: nowhere,
       calls: new Set<ClientCall>(),
     };
-    const call = new ClientCall(session, '', '', responses);
+    const call = new ClientCall(session, '', Infinity, responses);
     const callStatus = { code: status.UNAVAILABLE, details: 'connection refused' };
     this.#options.clock.after(this.#options.delayMs(), () => call.finish(callStatus));
     return call;

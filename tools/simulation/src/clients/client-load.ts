@@ -21,6 +21,7 @@ import { JobEventLoad } from './job-event-load.ts';
 import type { GroupProtocolChoice } from './group-protocol.ts';
 import { GroupReader, type ReaderMode } from './group-reader.ts';
 import { MemoryLoad } from './memory-load.ts';
+import { OverloadLoad, type OverloadOptions } from './overload-load.ts';
 import { PartitionOwnerHistory } from './partition-owner-history.ts';
 import { ProduceLoad } from './produce-load.ts';
 import { QueueLoad, type QueueLoadOptions } from './queue-load.ts';
@@ -64,6 +65,8 @@ export interface ClientLoadOptions {
   readonly flows?: ApplicationLoadOptions | undefined;
   /** Clients that compete for the memory of brokers with small limits. */
   readonly memory?: ApplicationLoadOptions | undefined;
+  /** Requests take time, calls are refused, and a client floods the brokers. */
+  readonly overload?: OverloadOptions | undefined;
 }
 
 const PATTERN = new RegExp(`^${CLIENT_TOPIC_PREFIX}`);
@@ -86,6 +89,7 @@ export class ClientLoad {
   readonly #queue: QueueLoad | undefined;
   readonly #later: ScheduleLoad | undefined;
   readonly #routing: RoutingLoad | undefined;
+  readonly #overload: OverloadLoad | undefined;
   readonly #applications: ApplicationLoad[] = [];
   #faultsStopped = false;
 
@@ -98,6 +102,10 @@ export class ClientLoad {
     this.#network.observers.push(
       new PartitionOwnerHistory(world.violations.report, () => world.clock.monotonicMs()),
     );
+    if (options.overload !== undefined) {
+      this.#overload = new OverloadLoad(world, this.#network, options.overload, prng.fork('overload'));
+      this.#applications.push(this.#overload);
+    }
     const topics = Array.from({ length: options.topics }, (_, at) => `${CLIENT_TOPIC_PREFIX}${at + 1}`);
     this.#named = topics;
     this.#changes = new TopicChanges(world, this.#network, topics, options.partitions, prng.fork('admin'));
@@ -224,6 +232,11 @@ export class ClientLoad {
     this.#later?.check();
     this.#routing?.check();
     this.#world.clock.trace.note('clients', this.#history.acknowledged, this.#history.deliveries);
+  }
+
+  /** Call this when the cluster has healed. */
+  async runTrial(): Promise<void> {
+    await this.#overload?.runTrial();
   }
 
   #addGroup(group: string, reading: ReaderMode, reset: 'earliest' | 'latest'): void {

@@ -9,6 +9,7 @@ import { type NodeSimClock } from '../ports/node-sim-clock.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { ClientConnection } from './client-connection.ts';
 import { checkMemoryLimits } from './memory-checks.ts';
+import type { CallCosts } from './sim-gate.ts';
 import { SimListener, type ConnectionIdentity, type RequestObserver } from './sim-listener.ts';
 
 /** Keepalive closes a connection after messages have been blocked for this long. */
@@ -30,6 +31,8 @@ export class ClientNetwork {
   readonly observers: RequestObserver[] = [];
   /** The distance between applications and brokers. Half of it is added to the delay of each message. */
   roundTripMs = 0;
+  /** Set this before the first client connects, so that requests take time and can be refused. */
+  costs: CallCosts | undefined;
 
   constructor(world: SimWorld, prng: SimPrng) {
     this.#world = world;
@@ -107,11 +110,16 @@ export class ClientNetwork {
     if (serving === undefined) return undefined;
     let listener = this.#listeners.get(serving);
     if (listener === undefined) {
-      listener = new SimListener(serving, this.observers, (caller) => ({
-        brokers: [address],
-        transport: this.#transport(gatewayName(address), serving.env.clock, { gate: 'forwarded', caller }),
-        random: () => this.#prng.below(2 ** 30) / 2 ** 30,
-      }));
+      listener = new SimListener(
+        serving,
+        this.observers,
+        (caller) => ({
+          brokers: [address],
+          transport: this.#transport(gatewayName(address), serving.env.clock, { gate: 'forwarded', caller }),
+          random: () => this.#prng.below(2 ** 30) / 2 ** 30,
+        }),
+        this.costs,
+      );
       this.#listeners.set(serving, listener);
     }
     return listener;

@@ -4,6 +4,9 @@ import type { MemoryAccount, MemoryShare } from '@tidemark/async';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
 import type { SimListener } from './sim-listener.ts';
 
+/** How long an account may outlive its client, in ms. */
+const RELEASE_MS = 6_000;
+
 /** A broker has no accounts before its first client. */
 const accountsOf = ({ hosts }: SimWorld) =>
   hosts.flatMap(({ id, node }) => {
@@ -33,8 +36,21 @@ export function checkMemoryLimits(world: SimWorld): void {
   }
 }
 
+/** Waits until the accounts of these clients, which have logged in and then left, are gone. */
+export async function checkAccountsEnd(
+  world: SimWorld,
+  operator: { pause(ms: number): Promise<void> },
+  clients: readonly string[],
+): Promise<void> {
+  const owners = clients.map((name) => `User:${name}`);
+  for (let ms = 0; ms < RELEASE_MS && findAccount(world, owners) !== undefined; ms += 100)
+    await operator.pause(100);
+  const left = findAccount(world, owners);
+  if (left !== undefined) world.violations.report('memory-leak', `${left} has outlived its client`);
+}
+
 /** Describes an account that one of `owners` still has on a broker, or returns undefined. */
-export function findAccount(world: SimWorld, owners: readonly string[]): string | undefined {
+function findAccount(world: SimWorld, owners: readonly string[]): string | undefined {
   for (const { id, memory } of accountsOf(world))
     for (const owner of owners) {
       const account = memory.owners.get(owner);

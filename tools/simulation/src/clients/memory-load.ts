@@ -8,7 +8,7 @@ import { logService, recordService, type CallDefinition } from '@tidemark/grpc';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { ApplicationLoad, unless } from './application-load.ts';
 import type { ClientProcess } from './client-process.ts';
-import { findAccount } from './memory-checks.ts';
+import { checkAccountsEnd } from './memory-checks.ts';
 
 const BULK = `${JOB_TOPIC_PREFIX}memory-bulk`;
 const SMALL = `${JOB_TOPIC_PREFIX}memory-small`;
@@ -20,8 +20,6 @@ const BULK_RECORDS = 8;
 const SMALL_MS = 4_000;
 /** Several rounds in which a broker ends readers that have stopped reading, in ms. */
 const STALLED_MS = 18_000;
-/** How long an account may outlive its client, in ms. */
-const RELEASE_MS = 6_000;
 
 export class MemoryLoad extends ApplicationLoad {
   readonly clients = [...GREEDY, SMALL_CLIENT];
@@ -57,11 +55,7 @@ export class MemoryLoad extends ApplicationLoad {
     await this.#expectWithin(STALLED_MS, sibling, () => this.#read(sibling, target, BULK));
 
     for (const process of [...greedy, small, sibling]) process.kill();
-    const owners = this.clients.map((name) => `User:${name}`);
-    for (let ms = 0; ms < RELEASE_MS && findAccount(this.world, owners) !== undefined; ms += 100)
-      await operator.pause(100);
-    const left = findAccount(this.world, owners);
-    if (left !== undefined) this.world.violations.report('memory-leak', `${left} has outlived its client`);
+    await checkAccountsEnd(this.world, operator, this.clients);
   }
 
   /** Starts a process that writes more than fits, and reads without taking any response. */

@@ -5,13 +5,13 @@
 import { EventEmitter } from 'node:events';
 import { Metadata, status } from '@grpc/grpc-js';
 import { releaseBytes, type BufferPool } from '@tidemark/core';
-import type { DirectCall } from '@tidemark/grpc';
+import type { DirectCall, RequestSource } from '@tidemark/grpc';
 import { simulatedBufferPool } from '../cluster/nodes/sim-buffers.ts';
 
 export interface CallStatus {
   readonly code: number;
   readonly details: string;
-  readonly metadata?: Metadata | undefined;
+  readonly metadata?: Metadata | null | undefined;
 }
 
 /** The subset of Buffer that serialized messages implement. */
@@ -31,6 +31,21 @@ export interface ServerCallOptions {
   readonly finish: (status: CallStatus) => void;
 }
 
+/** Schedules the requests of one call. */
+export interface RequestTurns {
+  /** Returns true if the next request may start now. Otherwise it calls one of the two functions. */
+  mayStart(sizeBytes: number, onTurn: () => void, refuse: (status: CallStatus) => void): boolean;
+  /** Takes the time of a request that starts. */
+  spend(): void;
+  later(start: () => void): void;
+}
+
+export const INSTANT_TURNS: RequestTurns = {
+  mayStart: () => true,
+  spend: () => undefined,
+  later: (start) => start(),
+};
+
 export const OK_STATUS: CallStatus = { code: status.OK, details: '' };
 
 export function messageBytes(message: Gathered): Buffer {
@@ -44,22 +59,25 @@ export class ServerCall extends EventEmitter {
   /** The request of a unary call. */
   request: unknown;
   cancelled = false;
+  /** The code with which the broker has ended the call. */
+  statusCode: number | undefined;
+  readonly #requests: RequestSource & { isWaiting: boolean } = {
+    onMessage: (listener, borrows) => {
+      if (borrows) this.#buffers = simulatedBufferPool();
+      this.on('data', listener);
+    },
+    onHalfClose: (listener) => void this.on('end', listener),
+    onArriving: () => undefined,
+    isWaiting: false,
+    takeTurn: (start) => this.#turns!.later(start),
+    pause: () => {
+      this.#isPaused = true;
+    },
+    resume: () => this.#resume(),
+  };
   /** Used by `directCallOf`, `connectionOf` and `resetCall`. */
   readonly call: DirectCall & { readonly stream: object; connection?: object } = {
-    requests: {
-      onMessage: (listener, borrows) => {
-        if (borrows) this.#buffers = simulatedBufferPool();
-        this.on('data', listener);
-      },
-      onHalfClose: (listener) => void this.on('end', listener),
-      onArriving: () => undefined,
-      isWaiting: false,
-      takeTurn: (start) => start(),
-      pause: () => {
-        this.#isPaused = true;
-      },
-      resume: () => this.#resume(),
-    },
+    requests: this.#requests,
     sendMessage: (response, taken) => this.write(response, taken),
     stream: { close: () => this.#finish({ code: status.RESOURCE_EXHAUSTED, details: 'the call was reset' }) },
   };
@@ -67,6 +85,8 @@ export class ServerCall extends EventEmitter {
   readonly #received: Buffer[] = [];
   /** Overwrites a borrowed message when it is released. */
   #buffers: BufferPool | undefined;
+  /** It is undefined until the call has been admitted. */
+  #turns: RequestTurns | undefined;
   #hasEnded = false;
   #isPaused = false;
   #isFlowing = false;
@@ -86,9 +106,16 @@ export class ServerCall extends EventEmitter {
     });
   }
 
-  /** A simulated client cancels its call at the deadline, but does not announce it. */
+  /** A simulated client cancels its call at the deadline, and announces it only to the gate. */
   getDeadline(): number {
     return Infinity;
+  }
+
+  /** Calls `listen`, and then passes on the requests, including those that have waited for the admission. */
+  start(turns: RequestTurns, listen: () => void): void {
+    this.#turns = turns;
+    listen();
+    this.#flow();
   }
 
   // --- from the client ---
@@ -131,10 +158,22 @@ export class ServerCall extends EventEmitter {
     queueMicrotask(() => this.#flow());
   }
 
-  #flow(): void {
-    if (this.#isFlowing) return;
+  readonly #onTurn = (): void => {
+    this.#requests.isWaiting = false;
+    this.#flow(true);
+  };
+
+  #flow(hasTurn = false): void {
+    const turns = this.#turns;
+    if (this.#isFlowing || turns === undefined || this.#requests.isWaiting) return;
     this.#isFlowing = true;
     while (!this.#isPaused && !this.#isClosed && this.#received.length > 0) {
+      if (!hasTurn && !turns.mayStart(this.#received[0]!.length, this.#onTurn, (why) => this.#finish(why))) {
+        this.#requests.isWaiting = true;
+        break;
+      }
+      hasTurn = false;
+      turns.spend();
       const received = this.#received.shift()!;
       const bytes = this.#buffers?.copy(received) ?? received;
       this.emit('data', this.#options.decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)));
@@ -149,6 +188,7 @@ export class ServerCall extends EventEmitter {
   #finish(callStatus: CallStatus): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.statusCode = callStatus.code;
     this.#options.finish(callStatus);
     queueMicrotask(() => this.#left());
   }

@@ -3,23 +3,24 @@
 // affected.
 
 import type { handleUnaryCall, MethodDefinition } from '@grpc/grpc-js';
-import type { Caller, RecordsContext } from '@tidemark/api';
-import { WorkScheduler } from '@tidemark/async';
+import { isUrgent, type Caller, type RecordsContext } from '@tidemark/api';
 import {
   callerHeaders,
   clientServices,
   createLogger,
+  forwardedFlow,
   type GatewayPeers,
   RequestMetrics,
   RequestServer,
   type ServiceListeners,
   Tracing,
 } from '@tidemark/broker';
-import { HealthRegistry, type ServiceRegistration } from '@tidemark/grpc';
+import { CallGate, HealthRegistry, HeldConnections, type ServiceRegistration } from '@tidemark/grpc';
 import type { ClientFacingServer } from '@tidemark/node';
 import type { ServingBroker } from '../cluster/nodes/simulated-node.ts';
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';
-import { ServerCall, type ServerCallOptions } from './server-call.ts';
+import { INSTANT_TURNS, ServerCall, type ServerCallOptions } from './server-call.ts';
+import { eventLoopOf, RefusingScheduler, requestTurns, streamOf, type CallCosts } from './sim-gate.ts';
 import { StreamedRequests } from './streamed-requests.ts';
 
 /** How long a shutdown waits for pending calls, in milliseconds. */
@@ -51,19 +52,39 @@ export interface ConnectionIdentity {
 
 type Gate = ConnectionIdentity['gate'] | 'anonymous';
 
-/** Where to send the frames of a call. */
-export type AcceptedCall = Omit<ServerCallOptions, 'decode' | 'encode'>;
+/** A connection as the broker sees it. Its `remoteAddress` is the name of the client. */
+export type AcceptedConnection = Parameters<CallGate['accept']>[2];
+
+/** Where a call comes from, and where to send its frames. */
+export interface AcceptedCall extends Pick<ServerCallOptions, 'send' | 'finish'> {
+  readonly connection: AcceptedConnection;
+  readonly timeoutMs: number;
+}
+
+interface ServedMethod {
+  readonly method: Method;
+  readonly handler: Handler;
+  readonly callGate: CallGate;
+}
 
 export class SimListener implements ClientFacingServer {
   readonly clock: NodeSimClock;
-  readonly #methods = new Map<string, { readonly method: Method; readonly handler: Handler }>();
+  /** Without costs, requests take no time and skip the gate. */
+  readonly costs: CallCosts | undefined;
+  readonly #methods = new Map<string, ServedMethod>();
+  readonly #scheduler: RefusingScheduler;
   readonly #server: RequestServer;
   readonly #calls = new Set<ServerCall>();
   readonly #broker: ServingBroker;
   readonly #observers: readonly RequestObserver[];
   #onIdle: () => void = () => undefined;
 
-  constructor(broker: ServingBroker, observers: readonly RequestObserver[], access: GatewayPeers['access']) {
+  constructor(
+    broker: ServingBroker,
+    observers: readonly RequestObserver[],
+    access: GatewayPeers['access'],
+    costs: CallCosts | undefined,
+  ) {
     const { node, config, env } = broker;
     this.#broker = broker;
     this.#observers = observers;
@@ -71,7 +92,9 @@ export class SimListener implements ClientFacingServer {
     this.clock = clock;
     const tracing = new Tracing(() => undefined, clock);
     const metrics = new RequestMetrics();
-    const scheduler = new WorkScheduler(clock);
+    const scheduler = new RefusingScheduler(clock, costs && eventLoopOf(clock));
+    this.#scheduler = scheduler;
+    this.costs = costs;
     const peerCalls: GatewayPeers = {
       access,
       // Simulated clients share no connections.
@@ -137,29 +160,38 @@ export class SimListener implements ClientFacingServer {
   }
 
   #register(gate: Gate, services: readonly ServiceRegistration[]): void {
+    const callGate = new CallGate(
+      { scheduler: this.#scheduler, isUrgent, ...(gate === 'forwarded' && { forwardedFlow }) },
+      services.map(([definition]) => definition),
+      new HeldConnections(this.clock, Infinity),
+      this.clock,
+    );
     for (const [definition, implementation] of services) {
       for (const [name, method] of Object.entries(definition)) {
         this.#methods.set(gate + method.path, {
           method,
           handler: implementation[name] as unknown as Handler,
+          callGate,
         });
       }
     }
   }
 
   /**
-   * Starts a call. Its handler runs when the first request arrives, or immediately if it reads a stream of
-   * requests.
+   * Starts a call if the gate admits it. Its handler runs when the first request arrives, or immediately if
+   * it reads a stream of requests.
    */
   accept(path: string, accepted: AcceptedCall, identity?: ConnectionIdentity): ServerCall {
     const found = this.#methods.get((identity?.gate ?? 'anonymous') + path);
     if (found === undefined) throw new RangeError(`no broker serves ${path}`);
-    const { method, handler } = found;
+    const { method, handler, callGate } = found;
+    const { connection, timeoutMs, finish } = accepted;
     let onResponse: readonly ((response: unknown) => void)[] = [];
     const streamed = StreamedRequests.of(path, (at, request) => this.#arrived(at, request));
     if (streamed !== undefined) onResponse = [(response) => streamed.sent(response)];
     const call = new ServerCall({
-      ...accepted,
+      peer: `${connection.remoteAddress}:1`,
+      finish,
       send: (bytes, taken) => {
         for (const observe of onResponse) observe(method.responseDeserialize(bytes));
         accepted.send(bytes, taken);
@@ -174,26 +206,41 @@ export class SimListener implements ClientFacingServer {
       this.#calls.delete(call);
       this.#onIdle();
     });
-    if (method.requestStream) {
-      if (streamed !== undefined) call.on('data', (message: unknown) => streamed.received(message));
-      handler(call);
+    const listen = (): void => {
+      if (method.requestStream) {
+        if (streamed !== undefined) call.on('data', (message: unknown) => streamed.received(message));
+        handler(call);
+        return;
+      }
+      call.once('data', (request: unknown) => {
+        call.request = request;
+        if (!method.responseStream) {
+          onResponse = this.#arrived(path, request);
+        }
+        if (method.responseStream) handler(call);
+        else {
+          handler(call, (error, response) => {
+            if (error === null) {
+              call.write(response);
+              call.end();
+            } else call.emit('error', error);
+          });
+        }
+      });
+    };
+    const { clock, costs } = this;
+    if (costs === undefined) {
+      call.start(INSTANT_TURNS, listen);
       return call;
     }
-    call.once('data', (request: unknown) => {
-      call.request = request;
-      if (!method.responseStream) {
-        onResponse = this.#arrived(path, request);
-      }
-      if (method.responseStream) handler(call);
-      else {
-        handler(call, (error, response) => {
-          if (error === null) {
-            call.write(response);
-            call.end();
-          } else call.emit('error', error);
-        });
-      }
-    });
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const timeout = timeoutMs < Infinity && { 'grpc-timeout': `${Math.ceil(timeoutMs)}m` };
+    const requestMs = costs.requestMs(connection.remoteAddress);
+    this.#scheduler.isRefusing = identity?.gate !== 'forwarded' && costs.isRefused?.(path) === true;
+    callGate.accept(streamOf(call), { ...headers, ...timeout, ':path': path }, connection, (turns) =>
+      call.start(requestTurns(turns, method, deadlineMs, clock, requestMs), listen),
+    );
+    this.#scheduler.isRefusing = false;
     return call;
   }
 }

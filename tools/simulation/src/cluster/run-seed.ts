@@ -29,7 +29,12 @@ import { MetadataLoad } from './loads/metadata-load.ts';
 import { OutageLoad } from './loads/outage-load.ts';
 import { randomProfileSchedule, type Profile, untieredProfile, withProfile } from './loads/profiles.ts';
 import { RecordLoad } from './loads/record-load.ts';
-import { type ClientWorkloadSelection, randomWorkloads, type Workloads } from './loads/workloads.ts';
+import {
+  type ClientWorkloadSelection,
+  drawOverload,
+  randomWorkloads,
+  type Workloads,
+} from './loads/workloads.ts';
 import { clusterVariantOf } from './nodes/production-variant.ts';
 import { SimWorld } from './nodes/sim-world.ts';
 import type { NodeFactory, SimulatedNode } from './nodes/simulated-node.ts';
@@ -40,7 +45,7 @@ export type ClientLoadFactory = (
   world: SimWorld,
   options: ClientLoadOptions,
   prng: SimPrng,
-) => Pick<ClientLoad, 'start' | 'stopFaults' | 'missing' | 'check' | 'deliveries'>;
+) => Pick<ClientLoad, 'start' | 'stopFaults' | 'missing' | 'check' | 'runTrial' | 'deliveries'>;
 
 /** Injected for the same reason. */
 export type KafkaLoadFactory = (
@@ -271,6 +276,8 @@ class SeedRun {
       kafka?.readBacklog();
       await runBacklogTrial(this.#world);
     }
+    if (loads.clients?.overload !== undefined && this.#world.violations.first === undefined)
+      return clients?.runTrial();
     if (loads.hasFullStateTrial === true) return runFullStateTrial(this.#world);
     const trial = this.#trial;
     if (trial === undefined || this.#world.violations.first !== undefined) return;
@@ -455,7 +462,13 @@ export function scenarioForSeed(
     const plain = scenarioForSeed(seed, clients, profile === 'kafka-racks' ? 'kafka' : 'clients');
     return { ...plain, loads: { ...plain.loads, hasRacks: true } };
   }
+  if (profile === 'memory') return scenarioForSeed(seed, 'memory', 'clients');
   const own = new SimPrng(seed);
+  if (profile === 'overload') {
+    const { schedule, loads } = scenarioForSeed(seed, clients, 'clients');
+    const overload = drawOverload(own.fork('overload'));
+    return { schedule, loads: { ...loads, clients: { ...loads.clients!, overload } } };
+  }
   const schedule = randomProfileSchedule(own.fork('schedule'), untieredProfile(profile));
   const loads = randomWorkloads(
     own.fork('loads'),

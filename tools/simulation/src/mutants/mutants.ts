@@ -21,6 +21,7 @@ import { kafkaMutants } from './kafka-mutants.ts';
 import { memoryMutants } from './memory-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { outageMutants } from './outage-mutants.ts';
+import { overloadMutants } from './overload-mutants.ts';
 import { produceMutants } from './produce-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
@@ -145,6 +146,7 @@ export const mutants: readonly Mutant[] = [
   ...followerReadMutants,
   ...bufferMutants,
   ...memoryMutants,
+  ...overloadMutants,
   ...kafkaMutants,
   ...gatewayReadMutants,
   ...groupMutants,

@@ -1,11 +1,14 @@
 // NodeSimClock: a node's view of the shared SimClock. Its monotonic clock runs slightly fast or slow, and its
 // wall clock has an offset and jumps. It can be paused like a process with SIGSTOP: no callbacks run, and
 // overdue ones run right after it resumes. After `kill` no callback runs. Everything a node waits for uses
-// this clock, including its disk.
+// this clock, including its disk. Callbacks take no time, unless they call `spend`.
 
 import { type Timer } from '@tidemark/core';
 import { NEVER_FIRING_TIMER, type SimClock, type SimTime } from './sim-clock.ts';
 import { type Trace } from './trace.ts';
+
+/** A shorter time is an error of rounding. */
+const ROUNDING_MS = 1e-3;
 
 export interface NodeSimClockOptions {
   /** Speed relative to the world's clock, 0.5 to 2. Default: 1. */
@@ -20,7 +23,7 @@ class NodeTimer implements Timer {
   readonly #owner: NodeSimClock;
   readonly dueMs: number;
   readonly callback: () => void;
-  /** The event in the world's clock. Undefined once it has expired while the node was paused. */
+  /** The event in the world's clock. Undefined once it has expired while the node was paused or busy. */
   event: Timer | undefined;
   /** Neighbours in the list of pending timers. Undefined at the ends of the list and after removal. */
   before: NodeTimer | undefined;
@@ -89,6 +92,12 @@ export class NodeSimClock implements SimTime {
   /** Lower bound of the clock, which keeps rounding errors from making a timer run early. */
   #floorMs = 0;
   #wallOffsetMs: number;
+  /** The world's time until which the event loop is blocked. */
+  #busyUntilMs = 0;
+  /**
+   * The timers that wait for the event loop, in the order of their expiry. It is undefined if that is idle.
+   */
+  #backlog: NodeTimer[] | undefined;
   #isPaused = false;
   #isDead = false;
 
@@ -159,6 +168,41 @@ export class NodeSimClock implements SimTime {
     this.#world.trace.note('wall jumps', byMs);
   }
 
+  /** The running callback takes `ms` longer. This clock advances at once, and all other callbacks wait. */
+  spend(ms: number): void {
+    this.#floorMs = this.monotonicMs() + ms;
+    this.#busyUntilMs = this.#world.monotonicMs() + this.#busyMs + ms / this.#rate;
+    if (this.#backlog !== undefined) return;
+    this.#backlog = [];
+    this.#world.after(this.#busyMs, this.#runBacklog);
+  }
+
+  /** Runs `callback` after the microtasks of the running callback, and before all others of this node. */
+  afterMicrotasks(callback: () => void): void {
+    if (this.#isDead) return;
+    const timer = new NodeTimer(this, this.monotonicMs(), callback);
+    this.#pending.add(timer);
+    this.spend(0);
+    this.#backlog!.unshift(timer);
+  }
+
+  get #busyMs(): number {
+    return Math.max(0, this.#busyUntilMs - this.#world.monotonicMs());
+  }
+
+  /** Runs one timer in each event, so that its microtasks finish before the next one. */
+  readonly #runBacklog = (): void => {
+    if (this.#busyMs < ROUNDING_MS) {
+      const timer = this.#backlog!.shift();
+      if (timer === undefined) {
+        this.#backlog = undefined;
+        return;
+      }
+      if (timer.isPending) this.#run(timer);
+    }
+    this.#world.after(this.#busyMs, this.#runBacklog);
+  };
+
   /** Stops all callbacks of this node until `resume`. The clock continues to run. */
   pause(): void {
     this.#isPaused = true;
@@ -189,12 +233,17 @@ export class NodeSimClock implements SimTime {
 
   #arm(timer: NodeTimer): void {
     const leftMs = Math.max(0, timer.dueMs - this.monotonicMs());
-    timer.event = this.#world.after(leftMs / this.#rate, timer.runOut);
+    timer.event = this.#world.after(this.#busyMs + leftMs / this.#rate, timer.runOut);
   }
 
   /** Only called by timers, when they are due in the world's clock. */
   ranOut(timer: NodeTimer): void {
     timer.event = undefined;
+    if (this.#backlog === undefined) this.#run(timer);
+    else this.#backlog.push(timer);
+  }
+
+  #run(timer: NodeTimer): void {
     if (this.#isPaused) {
       this.#overdue.push(timer);
       return;

@@ -4,6 +4,7 @@ import { Consumer, stringDeserializer, type ConsumerRecord } from '@tidemark/cli
 import { Admin } from '@tidemark/client/admin';
 import { ClientNetwork } from '../../src/clients/client-network.ts';
 import { ClientProcess } from '../../src/clients/client-process.ts';
+import { checkAccountsEnd } from '../../src/clients/memory-checks.ts';
 import { nodeFactoryFor } from '../../src/cluster/nodes/production-node.ts';
 import { clusterVariantOf } from '../../src/cluster/nodes/production-variant.ts';
 import type { SimHost } from '../../src/cluster/nodes/sim-host.ts';
@@ -37,6 +38,8 @@ export interface FixtureOptions {
   readonly predecessor?: ClientFixture;
   /** Of topics with records. A batch must fit into it. Default: 1 KiB. */
   readonly segmentBytes?: number;
+  /** With costs, requests take time and can be refused. */
+  readonly costs?: ClientNetwork['costs'];
   /** The scenario fails if it takes more. Default: 100,000. */
   readonly maxEvents?: number;
 }
@@ -76,6 +79,7 @@ export class ClientFixture {
       predecessor,
     });
     this.network = new ClientNetwork(this.#world, this.#world.prng.fork('client network'));
+    this.network.costs = options.costs;
     this.main = this.process('main');
     this.admin = new Admin(this.main.options);
   }
@@ -134,6 +138,15 @@ export class ClientFixture {
   /** Messages from one broker to another take `delayFactor` times as long. */
   slowDown(from: SimHost, to: SimHost, delayFactor: number): void {
     this.#world.network.setLink(from.id, to.id, { delayFactor });
+  }
+
+  limitBandwidth(from: SimHost, to: SimHost, bytesPerMs: number): void {
+    this.#world.network.setLink(from.id, to.id, { bytesPerMs });
+  }
+
+  /** The scenario fails unless the memory accounts of these processes disappear. */
+  checkAccountsEnd(clients: readonly string[]): Promise<void> {
+    return checkAccountsEnd(this.#world, this.main, clients);
   }
 
   /** Adds these round-trip times between applications and brokers, and between the brokers. */

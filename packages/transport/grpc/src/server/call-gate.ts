@@ -13,7 +13,7 @@ import {
   type Priority,
   type WorkScheduler,
 } from '@tidemark/async';
-import { TidemarkError } from '@tidemark/core';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
 import { CLIENT_ID_HEADER } from '../client/index.ts';
 import { nodeClock } from '../client/node-clock.ts';
@@ -120,13 +120,14 @@ function gatedMethod(
   { path, requestStream, responseStream }: ServiceDefinition[string],
   hasUrgentRequests: boolean,
   isForwarded: boolean,
+  clock: Clock,
 ): GatedMethod {
   const isStream = requestStream || responseStream;
   if (hasUrgentRequests && !isStream) return { priority: 'urgent', hasUrgentRequests };
   if (isForwarded) return { priority: 'begun', hasUrgentRequests };
   if (!isPublicPath(path)) return { priority: 'new', hasUrgentRequests };
   if (isStream) return { priority: 'opening', hasUrgentRequests };
-  return { priority: 'new', hasUrgentRequests, limits: new ConcurrencyLimits(nodeClock) };
+  return { priority: 'new', hasUrgentRequests, limits: new ConcurrencyLimits(clock) };
 }
 
 export class CallGate {
@@ -138,12 +139,17 @@ export class CallGate {
   #connectionCount = 0;
   #refusalCount = 0;
 
-  constructor(scheduling: CallScheduling, services: readonly ServiceDefinition[], held: HeldConnections) {
+  constructor(
+    scheduling: CallScheduling,
+    services: readonly ServiceDefinition[],
+    held: HeldConnections,
+    clock: Clock = nodeClock,
+  ) {
     this.#held = held;
     this.scheduler = scheduling.scheduler;
     this.#scheduling = scheduling;
     for (const [name, method] of services.flatMap((each) => Object.entries(each)))
-      this.#methods.set(method.path, gatedMethod(method, scheduling.isUrgent(name), this.isForwarded));
+      this.#methods.set(method.path, gatedMethod(method, scheduling.isUrgent(name), this.isForwarded, clock));
   }
 
   get isForwarded(): boolean {

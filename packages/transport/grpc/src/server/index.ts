@@ -1,4 +1,4 @@
-export type { CallScheduling } from './call-gate.ts';
+export { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
 export * from './call-server.ts';
 export * from './cluster-service.ts';
 export * from './grpc-status.ts';
@@ -6,6 +6,7 @@ export * from './fetch-codec.ts';
 export * from './forward-codec.ts';
 export * from './grpc-listener.ts';
 export * from './health.ts';
+export { HeldConnections, type HeldSession } from './held-connections.ts';
 export * from './listener-memory.ts';
 export * from './log-service.ts';
 export {

@@ -48,8 +48,10 @@ export const checkerNames = [
   'memory-exceeded',
   /** A memory account has outlived its client. */
   'memory-leak',
-  /** Clients that hold much memory have kept a small one from making progress. */
+  /** Clients that take much memory or time have kept a small one from making progress. */
   'starved-client',
+  /** An overloaded broker has done little useful work, or has accepted calls that then expired. */
+  'overload-collapse',
   /** A replica that may become leader contains records or keys whose deletion was acknowledged. */
   'deleted-record-back',
   /**

@@ -16,7 +16,8 @@ const MAX_STAGGER_MS = 10;
 /** Time in which a wrong suspicion would take effect. */
 const AFTERMATH_MS = 500;
 
-export async function runBusyTrial(world: SimWorld, prng: SimPrng): Promise<void> {
+/** Returns a function that lets time pass, in which no broker may be fenced and the controller must stay. */
+export function watchAccusations(world: SimWorld): (load: string, forMs: number) => Promise<void> {
   const { clock, hosts, violations } = world;
   const controller = world.leader();
   const term = controller?.node?.status.term;
@@ -26,13 +27,18 @@ export async function runBusyTrial(world: SimWorld, prng: SimPrng): Promise<void
     else if (world.leader() !== controller || controller?.node?.status.term !== term)
       violations.report('busy-node-accused', `${load} ended the term of controller ${controller?.id}`);
   };
-  const watch = async (load: string, forMs: number): Promise<void> => {
+  return async (load, forMs) => {
     for (let ms = 0; ms < forMs && violations.first === undefined; ms += MAX_STAGGER_MS) {
       await clock.advance(MAX_STAGGER_MS);
       check(load);
     }
   };
+}
 
+export async function runBusyTrial(world: SimWorld, prng: SimPrng): Promise<void> {
+  const { clock, hosts } = world;
+  const controller = world.leader();
+  const watch = watchAccusations(world);
   const busy = hosts.filter((host) => host === controller || prng.chance(2));
   for (const host of busy) keepBusy(world, host, prng, clock.monotonicMs() + BUSY_MS);
   await watch('long turns of the event loop', BUSY_MS + AFTERMATH_MS);

@@ -16,6 +16,8 @@ import { drawApplication, drawRouting, type Workloads } from './workloads.ts';
  * - `records`: protocol clients that call the replica manager and the group coordinator.
  * - `kafka`: clients of the Kafka listener.
  * - `clients`: production clients.
+ * - `overload`: like `clients`, but requests take time, calls are refused, and a client floods the brokers.
+ * - `memory`: `clients` with only the job `memory`.
  * - `outages`: compacted topics, and outages that outlast every retention and expiry time.
  * - `kafka-racks`, `clients-racks`: like `kafka` and `clients`, with consumers that read from followers.
  * - `tiering`: tiered topics whose settings change, and a small `records` workload on a tiered topic.
@@ -30,6 +32,8 @@ export const profiles = [
   'records',
   'kafka',
   'clients',
+  'overload',
+  'memory',
   'outages',
   'kafka-racks',
   'clients-racks',
@@ -63,6 +67,8 @@ const ROTATION: readonly Profile[] = [
   'tiered-clients',
   'tiering',
   'tiered-kafka',
+  'overload',
+  'memory',
 ];
 
 const UNTIERED: Partial<Record<Profile, Profile>> = {

@@ -4,6 +4,7 @@
 import type { ApplicationLoadOptions } from '../../clients/application-load.ts';
 import type { ClientLoadOptions } from '../../clients/client-load.ts';
 import type { CopyLoadOptions } from '../../clients/copy-load.ts';
+import type { OverloadOptions } from '../../clients/overload-load.ts';
 import type { QueueLoadOptions } from '../../clients/queue-load.ts';
 import type { RoutingLoadOptions } from '../../clients/routing-load.ts';
 import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
@@ -159,6 +160,10 @@ function drawGroups(prng: SimPrng): GroupLoadOptions {
     pauseMs: 10 + prng.below(40),
     link: { trouble: [0, 0, 8, 30][prng.below(4)]!, timeoutMs: 200 + prng.below(400) },
   };
+}
+
+export function drawOverload(prng: SimPrng): OverloadOptions {
+  return { ...drawApplication(prng), factor: prng.pick([2, 5]), refusalOneIn: prng.pick([4, 10, 50]) };
 }
 
 function drawCopies(prng: SimPrng): CopyLoadOptions {
