@@ -34,12 +34,14 @@ export async function checkReachability(
       .filter(({ id, fenced }) => !fenced && brokerIds.includes(id))
       .map((each) => [each.id, each]),
   );
-  const failed = await callAllBrokers(connections, [...brokers.values()], async (channel, brokerId) => {
+  const errors = await callAllBrokers(connections, [...brokers.values()], async (channel, brokerId) => {
     const { clusterId, nodeId } = await identify(channel);
     if (clusterId !== cluster.clusterId)
       throw new TidemarkError('BROKER_NOT_AVAILABLE', `a node of the cluster ${clusterId} listens there`);
     if (nodeId !== brokerId) throw new TidemarkError('BROKER_NOT_AVAILABLE', `node ${nodeId} listens there`);
   });
+  // A broker that refuses the call is overloaded, but its address works.
+  const failed = errors.filter(({ error }) => error.error !== 'THROTTLING_QUOTA_EXCEEDED');
   const isShared = new Set([...brokers.values()].map(brokerAddress)).size === 1;
   if (failed.length > 0 && (failed.length === brokers.size || isShared)) {
     const entry =

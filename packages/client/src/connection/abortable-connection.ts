@@ -1,9 +1,11 @@
 // A connection whose calls can be failed from outside. A host that loses power closes no connection, so its
 // calls would otherwise wait for their timeouts.
 //
-// Contract: to a caller, `abort` looks like a broken connection. The outcome of its requests is unknown.
+// Contract: to a caller, `abort` looks like a broken connection. The outcome of its requests is unknown. A
+// unary call that an overloaded broker refuses is repeated after the broker's pushback, within its timeout.
+import { sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
-import type { CallDefinition, CallOptions } from '@tidemark/grpc';
+import { retryPushbackMs, type CallDefinition, type CallOptions } from '@tidemark/grpc';
 import type { CallStream, Connection } from './transport.ts';
 
 export interface ConnectionObserver {
@@ -24,6 +26,8 @@ export class AbortableConnection implements Connection {
   readonly #connect: () => Connection;
   readonly #observer: ConnectionObserver;
   readonly #calls = new Set<FailCall>();
+  /** Each of these ends the wait of a refused call. */
+  readonly #pushbacks = new Set<AbortController>();
   #connection: Connection;
   #heardMs = 0;
 
@@ -50,15 +54,41 @@ export class AbortableConnection implements Connection {
     options?: CallOptions,
   ): Promise<Response> {
     return new Promise((resolve, reject) => {
+      const deadlineMs = this.#observer.clock.monotonicMs() + (options?.timeoutMs ?? 0);
       const sent = this.#connection.unary(method, request, options);
       const remove = (): void => this.#remove(reject);
       sent.then(() => {
         this.#heard();
         remove();
       }, remove);
-      sent.then(resolve, reject);
+      sent.then(resolve, (error: unknown) => {
+        const pushbackMs = retryPushbackMs(error) ?? Infinity;
+        const timeoutMs = Math.floor(deadlineMs - this.#observer.clock.monotonicMs() - pushbackMs);
+        // A refusal is more useful than a hurried attempt that times out, because its outcome is known.
+        if (timeoutMs < pushbackMs) sent.catch(reject);
+        else
+          resolve(
+            this.#wait(pushbackMs, options?.signal).then(() =>
+              this.unary(method, request, { ...options, timeoutMs }),
+            ),
+          );
+      });
       this.#add(reject);
     });
+  }
+
+  async #wait(pushbackMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const closing = new AbortController();
+    this.#pushbacks.add(closing);
+    try {
+      await sleep(
+        this.#observer.clock,
+        pushbackMs,
+        signal === undefined ? closing.signal : AbortSignal.any([closing.signal, signal]),
+      );
+    } finally {
+      this.#pushbacks.delete(closing);
+    }
   }
 
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
@@ -124,6 +154,8 @@ export class AbortableConnection implements Connection {
 
   close(): void {
     for (const call of this.#calls) this.#remove(call);
+    for (const each of this.#pushbacks)
+      each.abort(new TidemarkError('NETWORK_EXCEPTION', 'the client is closed'));
     this.#connection.close();
   }
 

@@ -81,6 +81,14 @@ export function grpcStatusOf(error: unknown): keyof typeof status | undefined {
   return error instanceof TidemarkError ? grpcStatusOf(error.cause) : undefined;
 }
 
+/** Returns how long to wait before a call is repeated, if an overloaded node has refused to start it. */
+export function retryPushbackMs(error: unknown): number | undefined {
+  const cause = error instanceof TidemarkError ? error.cause : undefined;
+  if (!isStatusLike(cause) || cause.code !== RESOURCE_EXHAUSTED) return undefined;
+  const pushbackMs = Number(cause.metadata?.get('grpc-retry-pushback-ms')[0]);
+  return pushbackMs > 0 ? pushbackMs : undefined;
+}
+
 type ReportedError = Omit<ErrorDetailOutput, 'controller'> | null | undefined;
 
 /** Returns undefined if the response contains no error. For an unknown code, keeps the server's message. */
