@@ -225,4 +225,41 @@ describe('a cluster whose memory for stored state is full @extended', () => {
       expect(await failureOf(commit(cluster.fixture, nameOf(count)))).to.include('state.max.bytes');
     }, SMALL);
   });
+
+  const LESS = { ...SMALL, brokerSettings: memory(MIB / 4) };
+
+  it('leaves restored groups unloaded until the brokers have enough memory', async () => {
+    let count = 0;
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      await cluster.createTopics(['orders']);
+      count = await fill((index) => commit(cluster.fixture, nameOf(index)));
+      await cluster.backUp();
+    }, SMALL);
+    await lost.successor(async (cluster) => {
+      const { fixture } = cluster;
+      expect((await cluster.restore()).result).to.equal('restored');
+      await fixture.until(async () => (await problems(fixture)).includes('unloaded-partitions'));
+      fixture.useBrokerSettings(memory(MIB));
+      await fixture.restartBrokers();
+      await expectGroups(fixture, count);
+    }, LESS);
+  });
+
+  it('restores no topic until the brokers have enough memory for all', async () => {
+    let count = 0;
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      count = await fill((index) => cluster.admin.topics.create({ name: `t${index}`, partitions: 4 }));
+      await cluster.backUp();
+    }, SMALL);
+    await lost.successor(async (cluster) => {
+      const { admin, fixture } = cluster;
+      expect(await failureOf(cluster.restore())).to.match(REMEDY);
+      expect(await admin.topics.listNames()).to.deep.equal([]);
+      fixture.useBrokerSettings(memory(MIB));
+      await fixture.restartBrokers();
+      await fixture.pause(5_000);
+      expect((await cluster.restore()).result).to.equal('restored');
+      expect(await admin.topics.listNames()).to.have.length(count);
+    }, LESS);
+  });
 });
