@@ -110,7 +110,7 @@ export class NodeMemory implements AccountRoot {
       if (heavy === undefined) return false;
       const { usedBytes } = limit;
       if (usedBytes + bytes <= limit.maxBytes) return true;
-      const largest = this.#largestCall(heavy, limit.kind);
+      const largest = takeLargest(this.#weigh([heavy], limit));
       if (largest === undefined) return false;
       this.#end(largest, limit);
       if (limit.usedBytes + bytes <= limit.maxBytes) return true;
@@ -121,7 +121,7 @@ export class NodeMemory implements AccountRoot {
 
   /**
    * Returns the owner, or else the connection or call of the same owner, that is much larger than the one in
-   * `path`.
+   * `path`. This is cheap, because it runs for every refusal.
    */
   #findHeavier(
     path: readonly MemoryAccount[],
@@ -130,41 +130,43 @@ export class NodeMemory implements AccountRoot {
   ): MemoryAccount | undefined {
     let level: Iterable<MemoryAccount> = this.#owners.values();
     for (const own of path) {
-      const largest = this.#largest(level, kind, own === path[0]);
-      if (
-        largest !== undefined &&
-        largest.sumOf(kind) >= Math.max(2 * (own.sumOf(kind) + bytes), maxBytes * HEAVY_PART, MIN_HEAVY_BYTES)
-      )
-        return largest;
+      let heaviest: MemoryAccount | undefined;
+      let minBytes = Math.max(2 * (own.sumOf(kind) + bytes), maxBytes * HEAVY_PART, MIN_HEAVY_BYTES);
+      for (const other of level) {
+        if (other.sumOf(kind) < minBytes || !this.#canGiveWay(other)) continue;
+        heaviest = other;
+        minBytes = other.sumOf(kind) + 1;
+      }
+      if (heaviest !== undefined) return heaviest;
       level = own.children;
     }
     return undefined;
   }
 
-  /** A connection is chosen itself if it uses more than all its calls. */
-  #largestCall(account: MemoryAccount, kind: MemoryKind): MemoryAccount | undefined {
-    const call = this.#largest(account.children, kind, false);
-    let callBytes = 0;
-    for (const child of account.children) if (child.end !== undefined) callBytes += child.sumOf(kind);
-    if (account.end !== undefined && 2 * callBytes < account.sumOf(kind)) return account;
-    return call && this.#largestCall(call, kind);
+  /** An owner without connections or calls, such as stored state, is not a client and cannot give way. */
+  #canGiveWay(account: MemoryAccount): boolean {
+    if (account.isClosed || this.#ended.has(account)) return false;
+    if (account.end !== undefined) return true;
+    for (const child of account.children) if (this.#canGiveWay(child)) return true;
+    return false;
   }
 
-  #largest(
+  /** `wanted` has the bytes for which accounts wait. They count as if they were charged. */
+  #weigh(
     accounts: Iterable<MemoryAccount>,
-    kind: MemoryKind,
-    areOwners: boolean,
-  ): MemoryAccount | undefined {
-    let largest: MemoryAccount | undefined;
-    let mostBytes = 0;
-    for (const account of accounts) {
-      const bytes = account.sumOf(kind);
-      if (bytes <= mostBytes) continue;
-      if (areOwners && !hasCalls(account)) continue;
-      if (!areOwners && (account.end === undefined || account.isClosed || this.#ended.has(account))) continue;
-      [largest, mostBytes] = [account, bytes];
-    }
-    return largest;
+    limit: MemoryLimit,
+    wanted?: ReadonlyMap<MemoryAccount, number>,
+  ): readonly Weight[] {
+    const weigh = (account: MemoryAccount, isAboveEnding: boolean, canEndAbove: boolean): Weight => {
+      const isEnding = isAboveEnding || account.isClosed || this.#ended.has(account);
+      const canEnd = !isEnding && (canEndAbove || account.end !== undefined);
+      const below = [...account.children].map((child) => weigh(child, isEnding, canEnd));
+      const ownBytes = account.shares.includes(limit.share)
+        ? limit.of(account) + (wanted?.get(account) ?? 0)
+        : 0;
+      return weightOf(account, ownBytes, canEnd, below);
+    };
+    return [...accounts].map((account) => weigh(account, false, false));
   }
 
   /** For `MemoryAccount`. */
@@ -221,16 +223,7 @@ export class NodeMemory implements AccountRoot {
     const wanted = new Map<MemoryAccount, number>();
     for (const waiter of isPatient ? [] : limit.waiters)
       wanted.set(waiter.account, (wanted.get(waiter.account) ?? 0) + limit.of(waiter));
-    const weigh = (account: MemoryAccount, isAboveEnding: boolean, canEndAbove: boolean): Weight => {
-      const isEnding = isAboveEnding || account.isClosed || this.#ended.has(account);
-      const canEnd = !isEnding && (canEndAbove || account.end !== undefined);
-      const below = [...account.children].map((child) => weigh(child, isEnding, canEnd));
-      const ownBytes = account.shares.includes(limit.share)
-        ? limit.of(account) + (wanted.get(account) ?? 0)
-        : 0;
-      return weightOf(account, ownBytes, canEnd, below);
-    };
-    const owners = [...this.#owners.values()].map((owner) => weigh(owner, false, false));
+    const owners = this.#weigh(this.#owners.values(), limit, wanted);
     const ending: MemoryAccount[] = [];
     const earlier = this.#endedSince(this.#clock.monotonicMs() - RELEASE_WAIT_MS, this.#owners.values());
     const earlierBytes = earlier.reduce((sum, account) => sum + chargedTo(account, limit), 0);
@@ -345,12 +338,6 @@ function takeLargest(owners: readonly Weight[]): MemoryAccount | undefined {
     each.endableBytes -= endableBytes;
   }
   return account;
-}
-
-/** An owner without connections or calls, such as stored state, is not a client and cannot give way. */
-function hasCalls(account: MemoryAccount): boolean {
-  for (const child of account.children) if (child.end !== undefined || hasCalls(child)) return true;
-  return false;
 }
 
 function chargedTo(account: MemoryAccount, limit: MemoryLimit): number {
