@@ -10,7 +10,6 @@ const LONGER_MS: Readonly<Record<string, number>> = { 'half-open-streams': 3_000
 /** As in the compose files: docs/operations/memory.md. */
 const SMALL = {
   'socket.request.max.bytes': '16777216',
-  'queued.max.request.bytes': '33554432',
   'client.buffer.max.bytes': '134217728',
   'fetch.max.bytes': '8388608',
   'max.inflated.batch.bytes': '33554432',

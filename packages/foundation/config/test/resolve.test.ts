@@ -203,13 +203,10 @@ describe('invalid settings', () => {
     expect(broker({ file: 'default.replication.factor=5' }).get('min.insync.replicas')).to.equal(2);
   });
 
-  it('are rejected: a batch larger than a request, or a request larger than the queue', () => {
+  it('are rejected: a batch larger than a request', () => {
     expect(
       rejections({ file: 'message.max.bytes=200000000\nmax.inflated.batch.bytes=200000000' })[0],
     ).to.contain('socket.request.max.bytes');
-    expect(rejections({ file: 'queued.max.request.bytes=1024' })[0]).to.contain(
-      'the queue must be able to hold one request',
-    );
   });
 
   it('are rejected if the largest request does not fit into the memory for clients', () => {

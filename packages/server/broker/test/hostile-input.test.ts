@@ -180,7 +180,6 @@ describe('a broker that receives hostile input', () => {
   it('counts plain records and jobs by their size, and not like a request with many objects @extended', async () => {
     const small = await TestBroker.start({
       'socket.request.max.bytes': '2000000',
-      'queued.max.request.bytes': '4000000',
     });
     try {
       await small.createTopic('t');

@@ -75,7 +75,7 @@ describe('defaults that follow the memory', () => {
     );
   });
 
-  for (const limitMib of [1024, 2048, 3072]) {
+  for (const limitMib of [1024, 2048, 2560]) {
     it(`use most of ${limitMib} MiB, but not all`, () => {
       const neededMib = memoryNeededBytes(fitted(limitMib), (limitMib / 2) * MIB) / MIB;
       expect(neededMib).to.be.within(limitMib - 128, limitMib - 64);
@@ -88,8 +88,6 @@ describe('defaults that follow the memory', () => {
       ['socket.request.max.bytes', 90],
       ['fetch.max.bytes', 50],
       ['log.tail.bytes', 200],
-      ['queued.max.request.bytes', 8],
-      ['queued.max.request.bytes', 32],
     ] as const) {
       const config = fitted(256, { [name]: String(mib * MIB) });
       expect(config.get(name)).to.equal(mib * MIB);

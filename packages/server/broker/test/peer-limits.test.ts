@@ -13,7 +13,6 @@ const MIB = 1024 * 1024;
 const settings = {
   'a small limit for client requests': {
     'socket.request.max.bytes': 2 * MIB,
-    'queued.max.request.bytes': 2 * MIB,
   },
   'a large limit for replication': { 'replica.fetch.response.max.bytes': 80 * MIB },
   'large batches': { 'message.max.bytes': 90 * MIB, 'max.inflated.batch.bytes': 90 * MIB },

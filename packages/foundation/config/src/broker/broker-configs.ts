@@ -390,12 +390,6 @@ const networkSpecs = {
     own: true,
     doc: 'The memory outside the heap for the requests and responses of all clients. A shortage is resolved as for client.heap.max.bytes. The default is lower if the node has little memory.',
   }),
-  'queued.max.request.bytes': long(128 * MIB, {
-    min: 1024,
-    unit: 'bytes',
-    own: true,
-    doc: 'The maximum total size of the messages from other nodes that are still being received. When it is exceeded, the connection that uses the most is closed. For clients, see client.buffer.max.bytes. The default is lower if the node has little memory.',
-  }),
   'fetch.max.bytes': int(55 * MIB, {
     min: 1024,
     unit: 'bytes',

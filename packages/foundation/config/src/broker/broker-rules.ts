@@ -82,20 +82,9 @@ const rules: readonly ConfigRule<BrokerSpecs>[] = [
       'message.max.bytes',
       'a batch must still fit after decompression',
     ),
-  (config) =>
-    atLeast(
-      config,
-      'queued.max.request.bytes',
-      'socket.request.max.bytes',
-      'the queue must be able to hold one request',
-    ),
 ];
 
-type SizeKey =
-  | 'socket.request.max.bytes'
-  | 'max.inflated.batch.bytes'
-  | 'queued.max.request.bytes'
-  | 'message.max.bytes';
+type SizeKey = 'socket.request.max.bytes' | 'max.inflated.batch.bytes' | 'message.max.bytes';
 
 function atLeast(
   config: BrokerConfig,
@@ -117,20 +106,6 @@ const defaultOrSize =
   (config: BrokerConfig): number =>
     Math.max(brokerSpecs[limit].default as number, config.get(size));
 
-/**
- * Derives the default of the message size `size`. If the operator has set a smaller `queue` limit, the
- * default shrinks to that limit, but not below `message.max.bytes`.
- */
-const withinQueue =
-  (size: SizeKey, queue: SizeKey) =>
-  (config: BrokerConfig): number => {
-    const queueBytes = config.isSet(queue) ? config.get(queue) : Infinity;
-    return Math.min(
-      brokerSpecs[size].default as number,
-      Math.max(queueBytes, config.get('message.max.bytes')),
-    );
-  };
-
 /** A request takes memory twice: as it has arrived, and while its records are appended. */
 const REQUEST_COPIES = 2;
 
@@ -150,7 +125,7 @@ function defaultRequestBytes(config: BrokerConfig): number {
     ? config.get('client.buffer.max.bytes')
     : Infinity;
   return Math.min(
-    withinQueue('socket.request.max.bytes', 'queued.max.request.bytes')(config),
+    brokerSpecs['socket.request.max.bytes'].default as number,
     Math.max(Math.floor(bufferBytes / REQUEST_COPIES), config.get('message.max.bytes')),
   );
 }
@@ -197,7 +172,6 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),
     'socket.request.max.bytes': defaultRequestBytes,
     'client.buffer.max.bytes': defaultBufferBytes,
-    'queued.max.request.bytes': defaultOrSize('queued.max.request.bytes', 'socket.request.max.bytes'),
     'producer.ids.max.bytes': partOfState('producer.ids.max.bytes', 1 / 6),
     'job.ids.max.bytes': partOfState('job.ids.max.bytes', 1 / 2),
     'offsets.topic.replication.factor': oneIfAlone(3),

@@ -25,8 +25,6 @@ function tolerates({ name, value }: RawSetting, config: BrokerConfig): string | 
   const isUsed = (feature: (protocol: SecurityProtocol) => boolean): boolean =>
     brokerListeners(config).some((listener) => feature(listenerProtocol(config, listener.name)));
   switch (`${name}=${formatConfigValue(value).trim()}`) {
-    case 'queued.max.request.bytes=-1':
-      return 'Memory for requests is always limited; the default applies.';
     case 'group.coordinator.append.linger.ms=-1':
       return 'The default applies, which delays writes only while others are in progress.';
     case 'sasl.enabled.mechanisms=GSSAPI':

@@ -90,6 +90,7 @@ const namesByReason = {
     socket.listen.backlog.size socket.receive.buffer.bytes socket.send.buffer.bytes
     transaction.abort.timed.out.transaction.cleanup.interval.ms transaction.state.log.load.buffer.size
     unclean.leader.election.interval.ms`,
+  'client.buffer.max.bytes limits the memory for requests.': 'queued.max.request.bytes',
   'Kafka 4 no longer has it.': `
     auto.include.jmx.reporter broker.id.generation.enable group.coordinator.new.enable group.share.enable
     inter.broker.protocol.version log.message.downconversion.enable log.message.format.version offsets.commit.required.acks

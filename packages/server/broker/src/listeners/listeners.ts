@@ -103,14 +103,12 @@ function clientLimits(config: BrokerConfig): GrpcLimits {
   };
 }
 
-/** The memory for PEER listeners holds at least one message of the maximum size. */
+/** The memory for PEER listeners holds one message of the maximum size. */
 export function createListenerMemoryPools(config: BrokerConfig, memory: NodeMemory): ListenerMemoryPools {
-  const limitBytes = config.get('queued.max.request.bytes');
-  const peerBytes = Math.max(limitBytes, largestPeerMessageBytes(config));
   const buffers = new BufferPool();
   return {
     CLIENT: new ListenerMemory(memory, buffers),
-    PEER: new ReceiveMemory(peerBytes, buffers),
+    PEER: new ReceiveMemory(largestPeerMessageBytes(config), buffers),
   };
 }
 

@@ -41,11 +41,6 @@ const buffers = {
     minMib: 16,
     holds: (config) => 2 * config.get('message.max.bytes'),
   },
-  'queued.max.request.bytes': {
-    smallMib: 22,
-    minMib: 16,
-    holds: (config) => config.get('socket.request.max.bytes'),
-  },
   'max.inflated.batch.bytes': {
     smallMib: 16,
     minMib: 16,

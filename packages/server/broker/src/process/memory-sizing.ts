@@ -23,7 +23,6 @@ const OTHER_BROKERS = 2;
  * limit must be added here.
  */
 export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readonly<Record<string, number>> {
-  const requests = config.get('queued.max.request.bytes');
   const { maxCallBytes, maxServedBytes } = defaultPeerRequestLimits;
   return {
     'the heap (--max-old-space-size)': heapBytes,
@@ -32,10 +31,7 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     'record.ids.max.bytes': config.get('record.ids.max.bytes'),
     'log.index.cache.bytes': config.get('log.index.cache.bytes'),
     'log.search.cache.bytes': config.get('log.search.cache.bytes'),
-    'messages arriving from nodes': Math.max(
-      requests,
-      peerMessageBytes(config, config.get('socket.request.max.bytes')),
-    ),
+    'messages arriving from nodes': peerMessageBytes(config, config.get('socket.request.max.bytes')),
     'client.buffer.max.bytes': config.get('client.buffer.max.bytes'),
     // zlib's output and the buffer into which it is joined. Node decompresses one batch at a time.
     '2 x max.inflated.batch.bytes': 2 * config.get('max.inflated.batch.bytes'),
