@@ -36,6 +36,7 @@ import { at, batch, codecs, ReplicaNode, SELF } from '../../replica/test/replica
 import { readerMemory } from '../../replica/test/reader-memory.ts';
 
 export const WRITE_TIMEOUT_MS = 5_000;
+const CAPACITY_BYTES = 2 ** 32;
 
 export class ShareNode extends ReplicaNode {
   readonly memory = readerMemory();
@@ -59,6 +60,7 @@ export class ShareNode extends ReplicaNode {
   readonly retentionWarnings: string[] = [];
   readonly policy = new TestPolicy();
   #partitions: SharePartitions | undefined;
+  #stateMemory: StateMemory | undefined;
   #activator: ShareActivator | undefined;
   #states: ShareStateClient | undefined;
   #coordinator: ShareStateCoordinator | undefined;
@@ -99,18 +101,15 @@ export class ShareNode extends ReplicaNode {
     const onFatal = (cause: unknown): unknown => this.bugs.push(cause);
     const { clock } = this;
     const shared = { self: SELF, clock, image: () => this.replicas.image, onError, onFatal };
+    const stateMemory = new StateMemory({ ...shared, capacityBytes: CAPACITY_BYTES });
+    this.#stateMemory = stateMemory;
     this.#coordinator = new ShareStateCoordinator({
       ...shared,
       codecs: {} as Codecs,
       rateLimit: () => this.settings.rateLimit,
       maxActive: () => this.settings.maxActive,
       limits: defaultCoordinatorLimits,
-      memory: new StateMemory({
-        self: SELF,
-        clock: this.clock,
-        image: () => this.replicas.image,
-        capacityBytes: Infinity,
-      }),
+      memory: stateMemory,
       pageBatches: 256,
       currentImage: () => Promise.resolve(this.replicas.image),
       cleaningMs: 600_000,
@@ -140,7 +139,7 @@ export class ShareNode extends ReplicaNode {
       coordinator: this.#coordinator,
     });
     this.#partitions = new SharePartitions({
-      freeStateBytes: () => Infinity,
+      stateMemory,
       listening: new ListeningClock(this.clock),
       ...shared,
       replicas: this.replicas,
@@ -187,6 +186,13 @@ export class ShareNode extends ReplicaNode {
   initialize(startOffset = 0, stateEpoch = 1): Promise<unknown> {
     const id = { groupId: 'g', topicId: this.topicId, partition: 0 as PartitionIndex };
     return this.clock.settle(this.states.initialize({ ...id, startOffset, stateEpoch }));
+  }
+
+  /** Takes all memory for stored state that is still free. */
+  fillStoredState(): void {
+    const held = this.#stateMemory!.hold({ topicId: this.topicId, partition: 1 as PartitionIndex });
+    held.loaded();
+    held.resize(this.#stateMemory!.freeBytes);
   }
 
   /** Whether changes of the share state are stored. Otherwise they wait for replica 2. */

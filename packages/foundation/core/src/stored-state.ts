@@ -11,14 +11,15 @@ import { failure, type Failure } from './errors.ts';
  * - `new`: a client creates something, such as a topic, a group or a transactional ID.
  * - `existing`: a client extends something, for example by joining a group.
  * - `required`: the cluster continues work that it has accepted, such as a rebalance.
- * - `decided`: a transaction ends. This is never refused, because its pending entries bound the growth.
+ * - `decided`: a transaction ends, or a share group stores its progress. This is never refused. Pending
+ *   entries bound the first, and `StateMemory.isFull` the second.
  */
 export type StateGrowth = 'new' | 'existing' | 'required' | 'decided';
 
 const FILLED_PART: Readonly<Record<StateGrowth, number>> = {
   new: 0.85,
   existing: 0.95,
-  required: 1,
+  required: 0.98,
   decided: Infinity,
 };
 

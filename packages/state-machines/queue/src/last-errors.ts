@@ -1,7 +1,7 @@
 // Remembers the latest error of each unfinished record, so that operators can see why a job is retrying.
 //
-// The errors exist only in memory, up to `MAX_BYTES`. At that limit, the errors of finished records are
-// evicted first, and then the oldest errors. Nothing is removed when a record succeeds, so successes cost
+// The errors exist only in memory, up to `MAX_BYTES` or less. At that limit, the errors of finished records
+// are evicted first, and then the oldest errors. Nothing is removed when a record succeeds, so successes cost
 // nothing here.
 
 import { isTerminal, type RecordStates, type StateRun } from './record-states.ts';
@@ -20,12 +20,18 @@ const sizeOf = ({ member = '', message }: LastError): number =>
 
 export class LastErrors {
   readonly #states: RecordStates;
+  readonly #maxBytes: () => number;
   /** Map from offset to the record's latest error, ordered from the oldest error to the newest. */
   readonly #errors = new Map<number, LastError>();
   #sizeBytes = 0;
 
-  constructor(states: RecordStates) {
+  constructor(states: RecordStates, maxBytes = (): number => MAX_BYTES) {
     this.#states = states;
+    this.#maxBytes = maxBytes;
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
   }
 
   get(offset: number): LastError | undefined {
@@ -35,24 +41,25 @@ export class LastErrors {
   /** Replaces the latest error of each record in the run. An undefined `message` clears the error. */
   set({ first, last }: StateRun, member: string | undefined, message: string | undefined): void {
     if (message === undefined && this.#errors.size === 0) return;
+    const maxBytes = Math.min(MAX_BYTES, this.#maxBytes());
     for (let offset = first; offset <= last; offset++) {
       this.#delete(offset);
       if (message === undefined) continue;
       const error = { member, message };
       this.#errors.set(offset, error);
       this.#sizeBytes += sizeOf(error);
-      if (this.#sizeBytes > MAX_BYTES) this.#shrink();
+      if (this.#sizeBytes > maxBytes) this.#shrink(maxBytes);
     }
   }
 
-  /** Evicts errors until a quarter of `MAX_BYTES` is free, so that this full scan is rarely needed. */
-  #shrink(): void {
+  /** Evicts errors until a quarter of `maxBytes` is free, so that this full scan is rarely needed. */
+  #shrink(maxBytes: number): void {
     const states = this.#states;
     for (const offset of this.#errors.keys()) {
       if (offset < states.start || isTerminal(states.stateAt(offset))) this.#delete(offset);
     }
     for (const offset of this.#errors.keys()) {
-      if (4 * this.#sizeBytes <= 3 * MAX_BYTES) return;
+      if (4 * this.#sizeBytes <= 3 * maxBytes) return;
       this.#delete(offset);
     }
   }

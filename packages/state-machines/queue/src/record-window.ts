@@ -199,6 +199,8 @@ export class RecordWindow {
   }
 
   get #nextUnread(): number | undefined {
+    // An empty window has nothing to free, so it reads on however low the limits are.
+    if (this.#states.length === 0) return this.#states.end;
     const inspection = this.#inspection;
     // With priorities, stop reading ahead at half of the batch limit while there are records to deliver.
     // Reading on would fill the stored state, and a full state disables priorities.

@@ -66,6 +66,7 @@ export class SharePartition {
   readonly #changed: ChangedRecords;
   readonly #dead = new DeadLetters();
   readonly #outcomes = new JobOutcomes(() => this.#settings.isQueue === true);
+  readonly #errors: LastErrors;
   readonly #skipped: SkippedRecords;
   /** Records before this offset were deleted from the log. */
   #deletedTo = 0;
@@ -81,7 +82,8 @@ export class SharePartition {
   constructor(state: PagedState, settings: SharePartitionSettings, time: ShardTime) {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
-    const errors = new LastErrors(this.#states);
+    const errors = new LastErrors(this.#states, () => this.#settings.maxStateBytes / 4);
+    this.#errors = errors;
     const cancelled: OffsetRange[] = [];
     this.jobs = new JobStates(this.#states, this.#locks, errors, cancelled);
     this.backlog = new BacklogIndex(this.#states, cancelled);
@@ -202,9 +204,11 @@ export class SharePartition {
     return this.#inspection.urgency(timestampMs);
   }
 
-  /** Estimated memory of the record states and all indexes. */
+  /** Estimated memory of the record states, their errors and all indexes. */
   get sizeBytes(): number {
-    return this.window.stateBytes + this.#inspection.sizeBytes + this.backlog.sizeBytes;
+    return (
+      this.window.stateBytes + this.#inspection.sizeBytes + this.backlog.sizeBytes + this.#errors.sizeBytes
+    );
   }
 
   /**

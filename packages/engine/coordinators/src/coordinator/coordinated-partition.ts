@@ -45,6 +45,8 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   #committedTo = -1;
   #isLoaded = false;
   #state: CoordinatorState = 'loading';
+  /** Why an expired deadline may add state. */
+  protected readonly tickGrowth: StateGrowth = 'required';
   /** Requests were rejected since the last tick because the controllers were unreachable. */
   #wasIsolated = false;
   #failure: Failure | undefined;
@@ -60,6 +62,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
       parked: this.#parked,
       isActive: () => this.#state === 'active',
       tick: (time) => this.#tick(time),
+      tickGrowth: () => this.tickGrowth,
       onForeignWrite: (why) => this.#fail(why),
       onReverted: (endOffset) => this.onReverted?.(endOffset),
     });

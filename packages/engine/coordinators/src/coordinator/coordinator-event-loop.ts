@@ -35,6 +35,7 @@ export interface CoordinatorEventLoopOptions<T extends ShardTypes> extends Coord
   readonly isActive: () => boolean;
   /** Called when a deadline of the shard has expired. */
   readonly tick: (time: ShardTime) => ShardOutput<T>;
+  readonly tickGrowth: () => StateGrowth;
   /**
    * Called when another writer has appended to the partition. The state in memory no longer matches the log.
    */
@@ -147,13 +148,13 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
 
   /** One change of a topic can make the deadlines of all partitions due, so they share the time of a turn. */
   #tick(): void {
-    const { background, clock, tick } = this.#options;
+    const { background, clock, tick, tickGrowth } = this.#options;
     if (background.pause !== undefined) {
       this.#ticks.setAt(this.#time().nowMs);
       return;
     }
     const startedMs = clock.monotonicMs();
-    this.input(tick);
+    this.input(tick, undefined, tickGrowth());
     background.spend(startedMs);
   }
 

@@ -54,6 +54,8 @@ export function needsSlotCoordinator(image: MetadataImage, groupId: string): boo
 }
 
 class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> {
+  /** Ticks move batches to pages, and writes wait for that. */
+  protected override readonly tickGrowth = 'decided';
   readonly #shard: ShareStateShard;
   readonly #rateLimit: ShareStateCoordinatorOptions['rateLimit'];
   /**
@@ -110,9 +112,11 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> 
     await this.writeAll((_time, max) => this.#shard.deleteMissing(exists, max), MAX_RECORDS_PER_WRITE);
   }
 
-  /** The group of a new share partition has been accepted before. */
+  /**
+   * The group of a new share partition has been accepted before. Existing ones must be able to finish jobs.
+   */
   protected override growthOf({ type }: WithoutRequestId<ShareStateShardTypes['request']>): StateGrowth {
-    return type === 'initialize' ? 'existing' : 'required';
+    return type === 'initialize' ? 'existing' : 'decided';
   }
 
   protected override onActive(): void {

@@ -107,6 +107,8 @@ const UNKNOWN_FACTOR = 16;
 const NEGLIGIBLE_PART = 1 / 64;
 /** A broker can always add this part of the capacity between two exchanges. */
 const MIN_ALLOWANCE_PART = 1 / 512;
+/** A broker that is charged more than this part of its capacity is taken to have lost memory. */
+const MAX_OVERFILLED_PART = 9 / 8;
 /** A new leader loads job IDs only when they are needed. Their last size counts for this long, in ms. */
 const JOB_IDS_KEPT_MS = 300_000;
 
@@ -142,6 +144,19 @@ export class StateMemory {
     const { self, capacityBytes } = this.#options;
     const image = this.#options.image();
     return capacityBytes - this.#imageSize.metadataBytes(image) - replicaBytes(image, self) - this.#heldBytes;
+  }
+
+  /**
+   * Whether only `decided` growth is left on some broker. Share partitions must then keep their states small.
+   * As in `check`, another broker that was restarted with too little memory does not count.
+   */
+  get isFull(): boolean {
+    this.#currentImage();
+    return [...this.#accounts.values()].some(
+      ({ id, capacityBytes, usedBytes }) =>
+        usedBytes > stateLimitBytes(capacityBytes, 'required') &&
+        (id === this.#options.self || usedBytes <= capacityBytes * MAX_OVERFILLED_PART),
+    );
   }
 
   /** Returns the error if `addedBytes` more do not fit into the state of the partition. */

@@ -188,6 +188,7 @@ export class LeaderState {
     if (reduced === undefined) return usual;
     return {
       ...usual,
+      maxStoredBatches: Math.min(usual.maxStoredBatches, reduced.maxStoredBatches),
       maxIndexBytes: Math.min(usual.maxIndexBytes, reduced.maxIndexBytes),
       maxStateBytes: Math.min(usual.maxStateBytes, reduced.maxStateBytes),
     };

@@ -3,7 +3,7 @@
 // Contract: call `follow` before the replica manager opens its partitions.
 
 import { PeriodicTask, type ListeningClock } from '@tidemark/async';
-import type { ShareStateClient } from '@tidemark/coordinators';
+import type { ShareStateClient, StateMemory } from '@tidemark/coordinators';
 import {
   failure,
   isFailure,
@@ -54,6 +54,7 @@ import {
   type ShareGroupSettings,
   reducedMemoryLimits,
   type ShareMemoryLimits,
+  unpaidBytes,
 } from './share-settings.ts';
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
@@ -80,8 +81,7 @@ export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onR
   readonly subscribe: Subscribe;
   /** Timeout for reading or persisting a share state (`share.coordinator.write.timeout.ms`). */
   readonly writeTimeoutMs: number;
-  /** See `StateMemory.freeBytes`. */
-  readonly freeStateBytes: () => number;
+  readonly stateMemory: Pick<StateMemory, 'freeBytes' | 'isFull'>;
   /** Maximum number of waiting requests. */
   readonly maxWaitingFetches: number;
   readonly onError: (cause: unknown, doing: string) => void;
@@ -110,7 +110,7 @@ const NOT_STARTED: RecordProgress = {
 const IDLE_MS = 300_000;
 const LOADING = failure('LEADER_NOT_AVAILABLE', 'the state of the share group is being loaded');
 /** How often the memory of all partitions is added up, in ms. */
-const MEMORY_CHECK_MS = 1_000;
+const MEMORY_CHECK_MS = 250;
 /** Maximum number of groups in the per-group record metrics. Further groups are not counted. */
 const MAX_COUNTED_GROUPS = 1_000;
 const COUNTS = ['droppedCount', 'deletedCount', 'filteredCount'] as const;
@@ -377,6 +377,11 @@ export class SharePartitions implements LeadershipListener {
     return isFailure(leader) ? leader : leader.controls.observe(deadlineMs);
   }
 
+  /** The memory that the partitions use beyond their prices in the stored state. */
+  get workingBytes(): number {
+    return unpaidBytes(this.#leaders().map(({ sizeBytes }) => sizeBytes));
+  }
+
   /** The share partitions whose state is in memory. */
   *served(): Generator<{ readonly groupId: string; readonly address: PartitionAddress }> {
     for (const [{ topic, topicId, index }, { groups }] of this.#led) {
@@ -580,7 +585,7 @@ export class SharePartitions implements LeadershipListener {
     if (nowMs - this.#memory.checkedAtMs >= MEMORY_CHECK_MS) {
       const sizes = this.#leaders().map(({ sizeBytes }) => sizeBytes);
       this.#memory = {
-        limits: reducedMemoryLimits(sizes, this.#options.freeStateBytes()),
+        limits: reducedMemoryLimits(sizes, this.#options.stateMemory),
         checkedAtMs: nowMs,
       };
     }

@@ -7,6 +7,7 @@ import {
   type GroupConfig,
   type OverflowPolicy,
 } from '@tidemark/config';
+import type { StateMemory } from '@tidemark/coordinators';
 import { type IsolationLevel, type TopicId, type TopicName, totalBytes } from '@tidemark/core';
 import { parseSelector, parseTags } from '@tidemark/filter';
 import type { BacklogSize, RateLimit, SharePartitionSettings } from '@tidemark/queue';
@@ -68,31 +69,42 @@ const MAX_STORED_BATCHES = 2_000_000;
  */
 const MEMORY_LIMITS = { maxIndexBytes: 64 * MIB, maxStateBytes: 128 * MIB };
 
-export type ShareMemoryLimits = typeof MEMORY_LIMITS;
+export type ShareMemoryLimits = typeof MEMORY_LIMITS & { readonly maxStoredBatches: number };
 
-const MAX_TOTAL_BYTES = 512 * MIB;
-/**
- * A share partition always gets this much, so that it can lock `share.partition.max.record.locks` records.
- */
-const MIN_PARTITION_BYTES = 3 * MIB;
+/** The share partitions of a broker may use what stored state leaves free, within these bounds. */
+const TOTAL_BYTES = { min: 16 * MIB, max: 1024 * MIB };
+/** The price of a share partition in the stored state includes this much. */
+const MIN_PARTITION_BYTES = 48 * 1024;
 const MAX_REDUCED_BYTES = 24 * MIB;
+/** A state with this many ranges takes about 5 KB in its pages. */
+const MAX_BATCHES_IF_FULL = 1_024;
 
 /**
- * Returns reduced limits for each share partition, if those of a broker together use too much memory. They
- * may use half of what stored state leaves free. `sizes` has the bytes of each.
+ * Returns reduced limits for each share partition of a broker, if memory is short. `sizes` has the bytes of
+ * each. Above half of their total, they divide what is left of it, so the limits fall as the total fills.
  */
 export function reducedMemoryLimits(
   sizes: readonly number[],
-  freeStateBytes: number,
+  { freeBytes, isFull }: Pick<StateMemory, 'freeBytes' | 'isFull'>,
 ): ShareMemoryLimits | undefined {
-  const maxBytes = Math.min(MAX_TOTAL_BYTES, freeStateBytes / 2);
-  if (totalBytes(sizes, (bytes) => bytes) <= maxBytes) return undefined;
+  const maxBytes = Math.min(TOTAL_BYTES.max, Math.max(TOTAL_BYTES.min, freeBytes));
+  const leftBytes = maxBytes - unpaidBytes(sizes);
+  if (2 * leftBytes >= maxBytes && !isFull) return undefined;
+  const busyCount = sizes.filter((bytes) => 3 * bytes >= MIN_PARTITION_BYTES).length;
   const bytes = Math.min(
     MAX_REDUCED_BYTES,
-    Math.max(MIN_PARTITION_BYTES, maxBytes / Math.max(1, sizes.length)),
+    Math.max(MIN_PARTITION_BYTES, leftBytes / Math.max(1, busyCount)),
   );
-  return { maxIndexBytes: Math.floor(bytes / 3), maxStateBytes: Math.floor((2 * bytes) / 3) };
+  return {
+    maxIndexBytes: Math.floor(bytes / 3),
+    maxStateBytes: Math.floor((2 * bytes) / 3),
+    maxStoredBatches: isFull ? MAX_BATCHES_IF_FULL : MAX_STORED_BATCHES,
+  };
 }
+
+/** Returns the memory that share partitions of these sizes use beyond their prices. */
+export const unpaidBytes = (sizes: readonly number[]): number =>
+  totalBytes(sizes, (bytes) => Math.max(0, bytes - MIN_PARTITION_BYTES));
 
 const NO_RULES: InspectionRules = {
   inspection: '',

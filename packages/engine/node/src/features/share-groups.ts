@@ -154,7 +154,7 @@ export function openShareGroups(
   const subscribe = shareSubscriptions({ ...calls, groups, ensureTopic });
   const shared = { codecs, replicas, states: shareStates, subscribe, settings, onError, onFatal };
   const sharePartitions = new SharePartitions({
-    freeStateBytes: () => context.stateMemory.freeBytes,
+    stateMemory: context.stateMemory,
     listening: metadata.listening,
     ...shares,
     ...shared,

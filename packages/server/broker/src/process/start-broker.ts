@@ -309,6 +309,10 @@ function followConnectionLimits(
 
 function shareHeapOf({ context }: RequestServer): () => void {
   const stateBytes = (): number =>
-    isBrokerContext(context) ? context.config.get('state.max.bytes') - context.stateMemory.freeBytes : 0;
+    isBrokerContext(context)
+      ? context.config.get('state.max.bytes') -
+        context.stateMemory.freeBytes +
+        context.sharePartitions.workingBytes
+      : 0;
   return shareHeap({ ...context, heapBytes: oldSpaceLimitBytes(), stateBytes });
 }
