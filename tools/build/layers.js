@@ -170,7 +170,7 @@ export const layers = {
     ],
     libraries: [],
   },
-  net: { kind: 'edge', imports: ['core', 'config'], libraries: [] },
+  net: { kind: 'edge', imports: ['core', 'config', 'async'], libraries: [] },
   'object-store': {
     kind: 'edge',
     imports: ['core', 'config', 'async'],

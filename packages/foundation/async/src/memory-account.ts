@@ -113,6 +113,7 @@ export interface AccountRoot {
   readonly total: MemoryShare;
   readonly requests: MemoryShare;
   readonly handlers: MemoryShare;
+  readonly tlsWrites: MemoryShare;
   admits(path: readonly MemoryAccount[], limit: MemoryLimit, bytes: number): boolean;
   ownerAccount(owner: string): MemoryAccount;
   forgetOwner(account: MemoryAccount): void;
@@ -275,8 +276,13 @@ export class MemoryAccount implements MemoryBytes {
    * Returns the THROTTLING_QUOTA_EXCEEDED for a charge that has failed, and counts it for metrics and health.
    */
   shortageError(heapBytes: number, bufferBytes = 0): TidemarkError {
+    const { heap, buffers } = this.node.total;
+    // A charge that fits has failed because of a reserved part, in the kind that is fuller.
+    const isHeapFuller =
+      (heap.usedBytes + heapBytes) / heap.maxBytes >= (buffers.usedBytes + bufferBytes) / buffers.maxBytes;
     const limit =
-      this.shortage(heapBytes, bufferBytes) ?? this.node.total[heapBytes > 0 ? 'heap' : 'buffers'];
+      this.shortage(heapBytes, bufferBytes) ??
+      (heapBytes > 0 && (bufferBytes === 0 || isHeapFuller) ? heap : buffers);
     return this.node.refuse(limit, limit.of({ heapBytes, bufferBytes }));
   }
 

@@ -28,6 +28,7 @@ const RELEASE_WAIT_MS = 5000;
  * other.
  */
 const REQUEST_PART = 3 / 8;
+const TLS_WRITE_PART = 1 / 4;
 /**
  * No call is ended for a `demand` unless its client has this part of the total, so that newcomers do not
  * displace ordinary clients.
@@ -44,6 +45,8 @@ export class NodeMemory implements AccountRoot {
   readonly requests: MemoryShare;
   /** The prices of the handlers of large requests and responses. */
   readonly handlers: MemoryShare;
+  /** The buffers that TLS connections keep in order to write faster. */
+  readonly tlsWrites: MemoryShare;
   /** The number of charges that were refused since the start. */
   readonly refusedCounts: Record<MemoryKind, number> = { heap: 0, buffers: 0 };
   /** The number of calls and connections that were ended to make room. */
@@ -66,6 +69,10 @@ export class NodeMemory implements AccountRoot {
     const part = { heapBytes: Math.floor(limits.heapBytes * REQUEST_PART), bufferBytes: Infinity };
     this.requests = new MemoryShare('decoded requests', part);
     this.handlers = new MemoryShare('the handling of large requests', part);
+    this.tlsWrites = new MemoryShare('the writes of TLS', {
+      heapBytes: Infinity,
+      bufferBytes: limits.bufferBytes * TLS_WRITE_PART,
+    });
     this.#shares = [this.total];
   }
 

@@ -28,6 +28,18 @@ const LARGE_REQUEST_BYTES = 64 * 1024;
 export const reservedForRequests = (bytes: number): number =>
   bytes > LARGE_REQUEST_BYTES ? RESERVED_PARTS.largeRequest : 0;
 
+/** Charges memory that a connection cannot do without. Ends the account and returns false if that fails. */
+export function demandOrEnd(
+  account: MemoryAccount,
+  heapBytes: number,
+  bufferBytes: number,
+  reservedPart = 0,
+): boolean {
+  if (account.demand(heapBytes, bufferBytes, reservedPart)) return true;
+  if (!account.isClosed) account.end?.(account.shortageError(heapBytes, bufferBytes));
+  return false;
+}
+
 /**
  * Opens the account for the objects of a decoded request, which take `heapBytes`. Returns undefined if
  * `SMALL_MESSAGE` covers them. The caller charges the account. Throws INVALID_REQUEST if they can never fit.

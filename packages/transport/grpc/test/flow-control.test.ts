@@ -71,11 +71,11 @@ describe('flow control of uploads', () => {
     const upload = Buffer.concat(Array.from({ length: 60 }, () => MESSAGE));
     const paused = Array.from({ length: 6 }, () => openPaused().end(upload));
     await until(() => windowBytes() === MIN_WINDOW_BYTES);
-    expect(memory.bufferBytes).to.be.above(8 * MIN_WINDOW_BYTES);
+    expect(memory.messageBytes).to.be.above(8 * MIN_WINDOW_BYTES);
     for (const call of calls) call.resume();
     await Promise.all([busy.end(upload), ...paused].map((stream) => once(stream, 'response')));
     expect([received - sent, memory.shortageCount]).to.deep.equal([7 * 60, 0]);
-    await until(() => memory.bufferBytes === 0);
+    await until(() => memory.messageBytes === 0);
   });
 
   it('ends paused calls whose unread data exceeds the memory', async () => {
@@ -85,7 +85,7 @@ describe('flow control of uploads', () => {
     ];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
     await disconnect();
-    await until(() => memory.bufferBytes === 0);
+    await until(() => memory.messageBytes === 0);
   });
 
   it('counts the objects of tiny frames', async () => {

@@ -212,12 +212,12 @@ describe('listener limits', () => {
     const declared = (length: number): Buffer =>
       Buffer.from([0, 0, length >> 16, (length >> 8) & 255, length & 255]);
     modest!.write(Buffer.concat([declared(200_000), Buffer.alloc(100_000)]));
-    while (received.bufferBytes < 100_000) await new Promise(setImmediate);
+    while (received.messageBytes < 100_000) await new Promise(setImmediate);
     greedy!.write(Buffer.concat([declared(0xff_ffff), Buffer.alloc(1_040_000)]));
     const [headers] = (await once(greedy!, 'response')) as [Record<string, string>];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
     expect(received.shortageCount).to.equal(1);
-    expect(received.bufferBytes).to.be.within(100_000, 203_000);
+    expect(received.messageBytes).to.be.within(100_000, 203_000);
     expect(modest!.closed).to.equal(false);
     // A complete message gets its response in the meantime and releases its memory.
     const whole = send(sessions[1]!);
@@ -225,7 +225,7 @@ describe('listener limits', () => {
     const [response] = (await once(whole, 'response')) as [Record<string, string>];
     expect(response[':status']).to.equal(200);
     for (const session of sessions) session.destroy();
-    while (received.bufferBytes > 0) await new Promise(setImmediate);
+    while (received.messageBytes > 0) await new Promise(setImmediate);
   });
 
   it('do not tell a call whose handler has begun that nothing was done', async () => {
@@ -300,11 +300,11 @@ describe('listener limits', () => {
     message.set([0xfa, 0x01, 0xdb, 0xd4, 0x03], 5);
     // The whole message without END_STREAM, so the server cannot respond yet.
     stream.write(message);
-    while (received.bufferBytes < 60_000) await new Promise(setImmediate);
+    while (received.messageBytes < 60_000) await new Promise(setImmediate);
     const [headers] = await responded;
     expect(Number(headers['grpc-status'])).to.equal(status.DEADLINE_EXCEEDED);
     session.destroy();
-    while (received.bufferBytes > 0) await new Promise(setImmediate);
+    while (received.messageBytes > 0) await new Promise(setImmediate);
   });
 
   it('count the decompressed size of messages @extended', async () => {
@@ -324,7 +324,7 @@ describe('listener limits', () => {
     stream.end(Buffer.concat([head, bomb]));
     const [headers] = (await once(stream, 'response')) as [Record<string, string>];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
-    expect([received.shortageCount, received.bufferBytes]).to.deep.equal([1, 0]);
+    expect([received.shortageCount, received.messageBytes]).to.deep.equal([1, 0]);
     session.destroy();
   });
 
@@ -356,7 +356,7 @@ describe('listener limits', () => {
       expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
       await counted.idle();
       expect(counted.bytes()).to.be.below(limitBytes + 100_000);
-      expect(received.bufferBytes).to.equal(0);
+      expect(received.messageBytes).to.equal(0);
     } finally {
       counted.stop();
       session.destroy();

@@ -85,7 +85,7 @@ describe('pooled gRPC messages', () => {
       }
       await halfClosed;
       expect(areIntact(got)).to.equal(true);
-      expect([pool.usedCount, memory.bufferBytes]).to.deep.equal([0, SMALL_MESSAGE.bufferBytes]);
+      expect([pool.usedCount, memory.messageBytes]).to.deep.equal([0, SMALL_MESSAGE.bufferBytes]);
       expect(pool.idleBytes).to.be.above(300_000);
     });
   }
@@ -100,11 +100,11 @@ describe('pooled gRPC messages', () => {
     const { requests } = directCallOf(call);
     requests.onMessage(() => requests.pause(), true);
     stream.write(Buffer.concat([3_000, 3_000, 3_000, 50_000].map((size) => framed(Buffer.alloc(size)))));
-    await until(() => memory.bufferBytes > 6_000);
+    await until(() => memory.messageBytes > 6_000);
     expect(pool.usedCount).to.equal(3);
     stream.close(constants.NGHTTP2_CANCEL);
     await once(call, 'cancelled');
-    await until(() => memory.bufferBytes === 0);
+    await until(() => memory.messageBytes === 0);
     expect(pool.usedCount).to.equal(0);
   });
 
@@ -112,7 +112,7 @@ describe('pooled gRPC messages', () => {
     directCallOf(call).requests.onMessage(() => undefined, true);
     stream.write(framed(Buffer.alloc(3_000_000)));
     await once(call, 'cancelled');
-    expect([memory.shortageCount, pool.usedCount, memory.bufferBytes]).to.deep.equal([1, 0, 0]);
+    expect([memory.shortageCount, pool.usedCount, memory.messageBytes]).to.deep.equal([1, 0, 0]);
   });
 
   it('reuses the frame of a response after it was written', async () => {
@@ -136,7 +136,7 @@ describe('pooled gRPC messages', () => {
   it('charges responses until they are written, and ends a call whose responses do not fit', async () => {
     const send = (): void => directCallOf(call).sendMessage(Buffer.alloc(700_000), () => undefined);
     send();
-    expect(memory.bufferBytes).to.be.above(700_000);
+    expect(memory.messageBytes).to.be.above(700_000);
     for (let count = 0; count < 3; count++) send();
     expect(memory.shortageCount).to.equal(1);
     await until(() => pool.usedCount === 0);

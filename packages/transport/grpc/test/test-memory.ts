@@ -3,6 +3,7 @@
 import { NodeMemory } from '@tidemark/async';
 import type { BufferPool, Clock } from '@tidemark/core';
 import { ListenerMemory } from '@tidemark/grpc';
+import { NATIVE_BYTES } from '../src/server/connection-memory.ts';
 
 const clock: Clock = {
   wallMs: () => Date.now(),
@@ -24,6 +25,18 @@ export class TestMemory extends ListenerMemory {
 
   get bufferBytes(): number {
     return this.node.total.buffers.usedBytes;
+  }
+
+  /** The buffers without the native memory of sessions and streams. */
+  get messageBytes(): number {
+    let bytes = this.bufferBytes;
+    for (const owner of this.node.owners.values()) {
+      for (const connection of owner.children) {
+        bytes -= Math.min(connection.bufferBytes, NATIVE_BYTES.session);
+        for (const call of connection.children) bytes -= Math.min(call.bufferBytes, NATIVE_BYTES.stream);
+      }
+    }
+    return bytes;
   }
 
   /** The number of connections and calls that were refused or ended. */

@@ -20,7 +20,7 @@ export interface ConnectionLimits {
 export type DynamicConnectionLimits = Pick<ConnectionLimits, 'maxConnections' | 'maxConnectionsPerIp'>;
 
 /** The TLS options of a listener. */
-export interface ListenerTls extends Pick<TlsAcceptorOptions, 'schedule'> {
+export interface ListenerTls extends Pick<TlsAcceptorOptions, 'schedule' | 'openAccount'> {
   readonly material: TlsMaterial;
   readonly clientAuth: ClientAuth;
   readonly onRefused: (remoteAddress: string, reason: string) => void;

@@ -17,4 +17,5 @@ export { MIN_WINDOW_BYTES, type ReceiveWindow, ReceiveWindows } from './receive-
 export { ReceiveMemory, type ReceiveAllocation } from './receive-memory.ts';
 export { entryLimits, REQUEST_HEAP_BYTES, type EntryLimits } from './request-entries.ts';
 export { secureConnection, type TlsConnectionOptions } from './security/tls-connection.ts';
+export { TlsMemory } from './security/tls-memory.ts';
 export { type ChunkReceiver, readSocket } from './socket-reader.ts';

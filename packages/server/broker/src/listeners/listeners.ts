@@ -386,19 +386,21 @@ function protocolOf(
 function tlsOptions(
   { name, kind }: Listener,
   { material }: ReloadingTls,
-  { config, clock, log, metrics, scheduler }: ListenersOptions,
+  { config, clock, log, memory, metrics, scheduler }: ListenersOptions,
 ): ListenerTls {
   const rejections = new RejectionLog(clock, log, 'a TLS connection was rejected', () => {
     metrics.rejectedHandshakes += 1;
   });
-  const schedule: ListenerTls['schedule'] = (socket, handshake) => {
-    const flow = { owner: normalizeIpAddress(socket.remoteAddress ?? ''), lane: socket };
-    scheduler.enqueue(flow, 'opening', handshake);
+  const ownerOf = (socket: Socket): string => normalizeIpAddress(socket.remoteAddress ?? '');
+  const forClients: Pick<ListenerTls, 'schedule' | 'openAccount'> = {
+    schedule: (socket, handshake) =>
+      scheduler.enqueue({ owner: ownerOf(socket), lane: socket }, 'opening', handshake),
+    openAccount: (socket, end) => memory.open(ownerOf(socket), { end }),
   };
   return {
     material,
-    // Other nodes never wait behind clients.
-    schedule: kind === 'PEER' ? undefined : schedule,
+    // Other nodes never wait behind clients, or for their memory.
+    ...(kind !== 'PEER' && forClients),
     clientAuth: listenerConfig(config, name, 'ssl.client.auth'),
     onRefused: (remoteAddress, reason) => rejections.report({ listener: name, remoteAddress, reason }),
   };

@@ -3,7 +3,7 @@
 
 import type { BrokerContext, OnDenied } from '@tidemark/api';
 import type { BufferPool, Timer } from '@tidemark/core';
-import { type PeerConnection, normalizeIpAddress } from '@tidemark/net';
+import { type PeerConnection, normalizeIpAddress, TlsMemory } from '@tidemark/net';
 import { handlers } from '../requests/index.ts';
 import type { ByteStream } from './byte-stream.ts';
 import { Connection } from './connection.ts';
@@ -115,6 +115,7 @@ export class KafkaServer {
       context.connections.remove(client);
     });
     connection.payPrice();
+    TlsMemory.charge(peer.socket, connection.memory)?.limitWrites(peer.socket!);
   }
 
   /** Stops the server's timer. Connections stay open. */

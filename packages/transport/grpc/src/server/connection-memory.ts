@@ -2,14 +2,22 @@
 // at which Node announces it until it is closed, even if its call has sent nothing or has already failed.
 
 import { constants, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
-import { RESERVED_PARTS, SMALL_MESSAGE, type MemoryAccount, type NodeMemory } from '@tidemark/async';
+import {
+  demandOrEnd,
+  RESERVED_PARTS,
+  SMALL_MESSAGE,
+  type MemoryAccount,
+  type NodeMemory,
+} from '@tidemark/async';
 import type { TidemarkError } from '@tidemark/core';
-import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
+import { normalizeIpAddress, TlsMemory, type PeerConnection } from '@tidemark/net';
 import { abortSession } from './abort-session.ts';
 import { errorStatus, trailersOnly } from './grpc-status.ts';
 
 /** The heap of a socket and its session. */
 const CONNECTION_BYTES = 12 * 1024;
+/** The native memory of a session, and that of a stream. */
+export const NATIVE_BYTES = { session: 24 * 1024, stream: 3 * 1024 };
 /** The heap of Node's stream, without its headers. */
 const STREAM_BYTES = 2560;
 /** The heap of the call that grpc-js and the `RequestReader` build on a stream. */
@@ -28,6 +36,7 @@ export class ConnectionMemory {
   readonly #session: ServerHttp2Session;
   readonly #connection: PeerConnection;
   readonly #isShared: boolean;
+  readonly #tls: TlsMemory | undefined;
   #hasOwner = false;
   #unpaidCount = 0;
 
@@ -42,10 +51,13 @@ export class ConnectionMemory {
     const address = normalizeIpAddress(connection.remoteAddress);
     this.#account = node.open(address, { end: isShared ? undefined : () => this.#abort() });
     session.once('close', () => this.#account.close());
-    if (this.#account.demand(CONNECTION_BYTES, 0, isShared ? 0 : RESERVED_PARTS.connection) || isShared)
-      return;
-    this.#account.shortageError(CONNECTION_BYTES);
-    this.#abort();
+    demandOrEnd(
+      this.#account,
+      CONNECTION_BYTES,
+      NATIVE_BYTES.session,
+      isShared ? 0 : RESERVED_PARTS.connection,
+    );
+    this.#tls = TlsMemory.charge(connection.socket, this.#account);
   }
 
   /** Returns undefined if the stream is refused. */
@@ -57,7 +69,10 @@ export class ConnectionMemory {
     }
     const call = new CallMemory(this.#account, stream);
     const bytes = STREAM_BYTES + headerBytes(rawHeaders);
-    if (call.account.demand(bytes, 0, RESERVED_PARTS.refusal)) return call;
+    if (call.account.demand(bytes, NATIVE_BYTES.stream, RESERVED_PARTS.refusal)) {
+      this.#tls?.limitWrites(stream);
+      return call;
+    }
     // Node frees a closed stream two turns of the event loop later.
     stream
       .on('error', ignore)
@@ -65,7 +80,7 @@ export class ConnectionMemory {
     stream.close(constants.NGHTTP2_REFUSED_STREAM);
     if (++this.#unpaidCount <= MAX_UNPAID_STREAMS || this.#isShared || this.#account.isClosed)
       return undefined;
-    this.#account.shortageError(bytes);
+    this.#account.shortageError(bytes, NATIVE_BYTES.stream);
     this.#abort();
     return undefined;
   }

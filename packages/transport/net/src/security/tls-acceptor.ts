@@ -8,7 +8,16 @@
 import { constants, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { demandOrEnd, RESERVED_PARTS, type MemoryAccount } from '@tidemark/async';
 import type { TlsMaterial } from './tls-material.ts';
+import { TLS_CONNECTION } from './tls-memory.ts';
+
+/** The native memory of a running handshake, in addition to that of its connection. */
+const HANDSHAKE_BYTES = 96 * 1024;
+
+/** A TLS socket has no public reference to its TCP socket, but the same addresses. */
+const addressesOf = (socket: Socket): string =>
+  `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
 
 export type ClientAuth = 'none' | 'requested' | 'required';
 
@@ -27,11 +36,15 @@ export interface TlsAcceptorOptions {
    * many at once would stall the node. Default: at once.
    */
   readonly schedule?: ((socket: Socket, handshake: () => void) => void) | undefined;
+  /** Opens the account that pays until the handshake has ended. Default: nothing is charged. */
+  readonly openAccount?: ((socket: Socket, end: () => void) => MemoryAccount) | undefined;
 }
 
 export class TlsAcceptor {
   readonly #server: Server;
   readonly #options: TlsAcceptorOptions;
+  /** Map from the addresses of a connection to the account of its handshake. */
+  readonly #accounts = new Map<string, MemoryAccount>();
 
   constructor(options: TlsAcceptorOptions) {
     this.#options = options;
@@ -54,8 +67,13 @@ export class TlsAcceptor {
 
   accept(socket: Socket): void {
     const { schedule, handshakeTimeoutMs, onRefused } = this.#options;
+    const account = this.#charge(socket);
+    const begin = (): void => {
+      if (account !== undefined) demandOrEnd(account, 0, HANDSHAKE_BYTES, RESERVED_PARTS.call);
+      if (!socket.destroyed) this.#server.emit('connection', socket);
+    };
     if (schedule === undefined) {
-      this.#server.emit('connection', socket);
+      begin();
       return;
     }
     const deadline = setTimeout(() => {
@@ -70,7 +88,7 @@ export class TlsAcceptor {
       socket.pause().unshift(chunk);
       schedule(socket, () => {
         clearTimeout(deadline);
-        if (!socket.destroyed) this.#server.emit('connection', socket);
+        begin();
       });
     });
   }
@@ -80,7 +98,24 @@ export class TlsAcceptor {
     this.#server.setSecureContext(contextOf(material));
   }
 
+  #charge(socket: Socket): MemoryAccount | undefined {
+    const key = addressesOf(socket);
+    const end = (): void => {
+      socket.destroy();
+      account!.close();
+      if (this.#accounts.get(key) === account) this.#accounts.delete(key);
+    };
+    const account = this.#options.openAccount?.(socket, end);
+    if (account === undefined) return undefined;
+    this.#accounts.set(key, account);
+    socket.once('close', end);
+    demandOrEnd(account, TLS_CONNECTION.heapBytes, TLS_CONNECTION.bufferBytes, RESERVED_PARTS.connection);
+    return account;
+  }
+
   #secured(socket: TLSSocket): void {
+    // From here on, the protocol charges the connection with `TlsMemory`.
+    this.#accounts.get(addressesOf(socket))?.close();
     const { clientAuth, onSecure, onRefused } = this.#options;
     const certificate = clientAuth === 'none' ? undefined : socket.getPeerX509Certificate();
     // Checks the result of OpenSSL again, so that the security does not depend on a single option.
