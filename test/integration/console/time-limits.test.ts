@@ -2,6 +2,7 @@
 // cluster.
 import { EventEmitter, once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
+import { NodeMemory } from '@tidemark/async';
 import { ConsoleServer } from '@tidemark/console';
 import { SimClock } from '@tidemark/simulation';
 import { expect } from 'chai';
@@ -12,14 +13,17 @@ import { ConsoleClient, expectResponse } from './console-client.ts';
 describe('the console over time', () => {
   const slowLogins = new EventEmitter();
   let clock: SimClock;
+  let memory: NodeMemory;
   let server: ConsoleServer;
   let listener: Server;
   let client: ConsoleClient;
 
   beforeEach(async () => {
     clock = new SimClock();
+    memory = new NodeMemory(clock, { heapBytes: 2 ** 28, bufferBytes: 2 ** 28 });
     server = new ConsoleServer({
       clock,
+      memory,
       nodeId: 1,
       clusterId: 'test',
       config: testConfig('unused'),
@@ -46,6 +50,7 @@ describe('the console over time', () => {
   afterEach(async () => {
     listener.close();
     await server.close();
+    await until(() => memory.owners.size === 0);
   });
 
   it('ends a session after 12 hours', async () => {
@@ -60,6 +65,13 @@ describe('the console over time', () => {
     await expectResponse(client.post('clients/close', {}), 429);
     await clock.advance(30_000);
     await until(async () => (await client.post('clients/close', {})).status === 400);
+  });
+
+  it('charges a request until it has ended', async () => {
+    await client.beginPost('clients/close', {});
+    await until(() => memory.total.heap.usedBytes > 2 ** 20);
+    await clock.advance(30_000);
+    await until(() => memory.total.heap.usedBytes < 2 ** 20);
   });
 
   it('checks four logins of an address at a time', async () => {

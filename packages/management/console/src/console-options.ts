@@ -1,6 +1,7 @@
 // What the console needs from its broker. It reaches the cluster only through `connect`, so it has no
 // permissions of its own.
 
+import type { NodeMemory } from '@tidemark/async';
 import type { ClientOptions } from '@tidemark/client';
 import type { BrokerConfig } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';
@@ -37,6 +38,7 @@ export interface ConsoleOptions {
   readonly clusterId: string;
   readonly config: BrokerConfig;
   readonly clock: Clock;
+  readonly memory: NodeMemory;
   readonly log: Readonly<Record<'info' | 'warn' | 'error', (fields: object, message: string) => void>>;
   readonly advertisedHost: string;
   readonly authentication: ConsoleAuthentication;

@@ -11,12 +11,13 @@ import { VERSION } from '@tidemark/core';
 import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
 import { audited } from './audit-log.ts';
 import { ConcurrencyLimit } from './concurrency-limit.ts';
+import { ConsoleMemory, MAX_HEADER_BYTES, MAX_LOGIN_BYTES } from './console-memory.ts';
 import type { ConsoleOptions } from './console-options.ts';
 import { methodOf, type Endpoint, type EndpointContext } from './endpoint.ts';
 import { endpoints } from './endpoints/index.ts';
 import { HttpError, isExpectedError, statusOf, toApiError } from './errors.ts';
 import { BrowserPolicy, SECURITY_HEADERS } from './http/browser-policy.ts';
-import { readBody, readQuery } from './http/request-input.ts';
+import { bodyBytes, readBody, readQuery } from './http/request-input.ts';
 import { Sessions } from './http/sessions.ts';
 import { serveFile } from './http/static-files.ts';
 import { openApiDocument } from './openapi.ts';
@@ -24,7 +25,6 @@ import { credentialsSchema, type SessionInfo } from './session-schemas.ts';
 import { UserClients } from './user-clients.ts';
 
 const API = '/api/';
-const MAX_LOGIN_BYTES = 32 * 1024;
 /** Limits concurrent logins, because passwords are hashed in the same threads that write to the disk. */
 const MAX_LOGINS = { total: 16, perCaller: 4, workName: 'logins', callerName: 'address' };
 const MAX_BODY_BYTES = 2 * 1024 * 1024;
@@ -44,6 +44,7 @@ export class ConsoleServer {
   readonly #policy: BrowserPolicy;
   readonly #sessions: Sessions;
   readonly #clients: UserClients;
+  readonly #memory: ConsoleMemory;
   readonly #logins = new ConcurrencyLimit(MAX_LOGINS);
   #document: object | undefined;
 
@@ -53,12 +54,13 @@ export class ConsoleServer {
     this.#policy = new BrowserPolicy(advertisedHost, config.get('console.allowed.hosts'));
     this.#sessions = new Sessions(clock, `${clusterId} ${nodeId}`);
     this.#clients = new UserClients(options);
+    this.#memory = new ConsoleMemory(options.memory);
     const limits = {
       headersTimeout: 10_000,
       connectionsCheckingInterval: 5_000,
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: 65_000,
-      maxHeaderSize: 64 * 1024,
+      maxHeaderSize: MAX_HEADER_BYTES,
     };
     this.#http = createServer(limits, (request, response) => {
       this.#respond(request, response).catch((error: unknown) => this.#fail(response, error));
@@ -70,6 +72,8 @@ export class ConsoleServer {
   }
 
   accept(socket: Socket, connection: PeerConnection): void {
+    this.#memory.chargeConnection(socket, normalizeIpAddress(connection.remoteAddress));
+    if (socket.destroyed) return;
     this.#connections.set(socket, connection);
     this.#http.emit('connection', socket);
     socket.resume();
@@ -106,9 +110,8 @@ export class ConsoleServer {
     const principal = this.#principalOf(request);
     if (principal === undefined) throw LOGIN_REQUIRED;
     if (path === 'openapi.json')
-      return sendJson(
+      return this.#sendResult(
         response,
-        200,
         (this.#document ??= openApiDocument(this.#endpoints, this.#sessions.cookieName)),
       );
     const endpoint = this.#endpoints.get(path);
@@ -120,12 +123,17 @@ export class ConsoleServer {
       { principal, host: this.#hostOf(request) },
       this.#signalOf(response),
       async (context) => {
+        this.#memory.chargeEndpoint(
+          response,
+          endpoint.kind === 'action' ? bodyBytes(request, MAX_BODY_BYTES) : 0,
+        );
         if (endpoint.kind === 'action')
           return sendJson(response, 200, await this.#act(path, endpoint, request, context));
         const input = readQuery(parameters, endpoint.input);
         if (endpoint.kind === 'query')
-          return sendJson(response, 200, endpoint.output.parse(await endpoint.handle(input, context)));
+          return this.#sendResult(response, endpoint.output.parse(await endpoint.handle(input, context)));
         const { fileName, bytes } = await endpoint.handle(input, context);
+        this.#memory.chargeResponse(response, bytes);
         response.setHeader(
           'content-disposition',
           `attachment; filename="${fileName.replaceAll(/[^\w.-]/g, '_')}"`,
@@ -133,6 +141,12 @@ export class ConsoleServer {
         return send(response, 200, 'application/octet-stream', bytes);
       },
     );
+  }
+
+  #sendResult(response: ServerResponse, result: unknown): Promise<void> {
+    const body = Buffer.from(JSON.stringify(result));
+    this.#memory.chargeResponse(response, body);
+    return send(response, 200, 'application/json', body);
   }
 
   async #act(

@@ -13,6 +13,10 @@ function validated<Schema extends z.ZodType>(schema: Schema, value: unknown): z.
   throw new HttpError(400, 'INVALID_REQUEST', problems.join('; ').slice(0, 1_000));
 }
 
+/** Returns the size of the buffer into which `readBody` reads. */
+export const bodyBytes = ({ headers }: IncomingMessage, maxBytes: number): number =>
+  Math.min(maxBytes, Number(headers['content-length'] ?? Infinity));
+
 /** Only JSON is accepted, which a form of another site cannot send. */
 export async function readBody<Schema extends z.ZodType>(
   request: IncomingMessage,
@@ -25,12 +29,13 @@ export async function readBody<Schema extends z.ZodType>(
       'INVALID_REQUEST',
       'Send the body with the header Content-Type: application/json.',
     );
-  const chunks: Buffer[] = [];
+  // The chunks are copied, because each takes hundreds of bytes, even if it carries only one.
+  const body = Buffer.alloc(bodyBytes(request, maxBytes));
   let sizeBytes = 0;
   // An oversized body is read to its end and discarded, so that the client is ready to receive the error
   // response.
   for await (const chunk of request as AsyncIterable<Buffer>)
-    if ((sizeBytes += chunk.length) <= maxBytes) chunks.push(chunk);
+    if ((sizeBytes += chunk.length) <= maxBytes) body.set(chunk, sizeBytes - chunk.length);
   if (sizeBytes > maxBytes)
     throw new HttpError(
       413,
@@ -38,7 +43,7 @@ export async function readBody<Schema extends z.ZodType>(
       `The request has ${sizeBytes} bytes, above the limit of ${maxBytes}. Use the command line.`,
     );
   try {
-    return validated(schema, JSON.parse(Buffer.concat(chunks).toString()));
+    return validated(schema, JSON.parse(body.toString('utf8', 0, sizeBytes)));
   } catch (error) {
     throw error instanceof SyntaxError
       ? new HttpError(400, 'INVALID_REQUEST', 'The body is not JSON.')

@@ -17,12 +17,13 @@ export async function serveConsole(
   const listener = listeners.advertised.find(({ kind }) => kind === 'CONSOLE');
   if (listener === undefined) return;
   const { ConsoleServer } = await import('@tidemark/console');
-  const { clock, closing, clusterId, config, gateway, log, metadata, self } = context;
+  const { clock, closing, clusterId, config, gateway, log, memory, metadata, self } = context;
   const { principalOf, sasl } = security.authenticationOf(listener.name);
   const server = new ConsoleServer({
     clock,
     clusterId,
     config,
+    memory,
     // The audit log must not depend on logging.level.
     log: log.isLevelEnabled('warn') ? log : log.child({}, { level: 'warn' }),
     nodeId: self,
