@@ -97,7 +97,7 @@ describe('HttpListener', () => {
       const before = process.memoryUsage().rss;
       const slow: Socket[] = [];
       for (let at = 0; at < 40; at++) slow.push(await slowReader());
-      expect(rendered).to.be.at.least(8);
+      expect(rendered).to.be.at.least(6);
       for (const path of ['healthz', 'metrics']) {
         const response = await fetch(`http://127.0.0.1:${port}/${path}`);
         expect(response.status, path).to.equal(200);
@@ -126,6 +126,13 @@ describe('HttpListener', () => {
       if (!socket.closed) await once(socket, 'close');
       expect(rendered).to.be.at.most(1);
       expect((await page()).status).to.equal(200);
+    });
+
+    it('closes a connection that pipelines health checks', async () => {
+      const socket = connect(port, '127.0.0.1').on('error', () => undefined);
+      socket.write('GET /healthz HTTP/1.1\r\nhost: x\r\n\r\n'.repeat(10));
+      await once(socket.resume(), 'close');
+      expect(socket.bytesRead).to.be.below(300);
     });
 
     it('closes a connection that reads too slowly', async () => {

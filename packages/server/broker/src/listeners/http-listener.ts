@@ -14,7 +14,14 @@ const MAX_CONNECTIONS = 256;
  * Maximum number of different metrics pages in memory, up to a few MB each. Any number of connections can
  * read the same page.
  */
-export const MAX_METRICS_PAGES = 8;
+const MAX_METRICS_PAGES = 6;
+/** The estimated size of a metrics page with a few thousand partitions. */
+const PAGE_BYTES = 2 * 1024 * 1024;
+const MAX_HEADER_BYTES = 16 * 1024;
+/** A socket and its parser, with one request. */
+const CONNECTION_BYTES = MAX_HEADER_BYTES + 8 * 1024;
+/** The listener has memory of its own, so that probes succeed while clients use all of theirs. */
+export const HTTP_LISTENER_BYTES = MAX_METRICS_PAGES * PAGE_BYTES + MAX_CONNECTIONS * CONNECTION_BYTES;
 /**
  * When `MAX_METRICS_PAGES` is reached, a new request gets the newest page if that page is younger than this.
  * Otherwise the oldest page is dropped and its readers are disconnected.
@@ -67,7 +74,12 @@ export class HttpListener {
   constructor(options: HttpListenerOptions) {
     this.#options = options;
     this.#server = createServer(
-      { requestTimeout: 10_000, headersTimeout: 5_000, keepAliveTimeout: 15_000, maxHeaderSize: 16 * 1024 },
+      {
+        requestTimeout: 10_000,
+        headersTimeout: 5_000,
+        keepAliveTimeout: 15_000,
+        maxHeaderSize: MAX_HEADER_BYTES,
+      },
       (request, response) => {
         this.#respond(request, response).catch((cause: unknown) => {
           options.onError(cause);
@@ -115,6 +127,10 @@ export class HttpListener {
   }
 
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    // A response without a socket waits behind another one. A client that pipelines requests without reading
+    // the responses would fill the memory with them.
+    if (response.socket === null) request.socket.destroy();
+    if (request.socket.destroyed) return;
     response.once('finish', () => this.#onResponse(request.socket));
     const [path = ''] = (request.url ?? '').split('?', 1);
     if (request.method !== 'GET' && request.method !== 'HEAD') {
@@ -139,11 +155,6 @@ export class HttpListener {
   }
 
   async #servePage({ socket }: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (this.#readers.has(socket)) {
-      // A client that pipelines requests without reading the responses would fill the memory with pages.
-      socket.destroy();
-      return;
-    }
     this.#readers.set(socket, undefined);
     const read = (): void => {
       const own = this.#readers.get(socket);

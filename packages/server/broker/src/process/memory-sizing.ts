@@ -5,7 +5,7 @@ import type { Logger } from 'pino';
 import type { BrokerConfig } from '@tidemark/config';
 import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
 import { defaultPeerRequestLimits } from '@tidemark/quorum';
-import { MAX_METRICS_PAGES } from '../listeners/http-listener.ts';
+import { HTTP_LISTENER_BYTES } from '../listeners/http-listener.ts';
 import { peerMessageBytes } from '../network/peer-limits.ts';
 import { heapLimitBytes } from './heap-limits.ts';
 import { memoryShareBytes } from './memory-limit.ts';
@@ -13,8 +13,6 @@ import { memoryShareBytes } from './memory-limit.ts';
 const MIB = 1024 * 1024;
 /** Memory for Node itself: code, threads, and freed buffers that have not been returned to the system yet. */
 const PROCESS_BYTES = 96 * MIB;
-/** Estimated size of a metrics page with a few thousand partitions. */
-const METRICS_PAGE_BYTES = 2 * MIB;
 /** Assumes a cluster of three brokers. Each additional broker needs two more fetch windows. */
 const OTHER_BROKERS = 2;
 
@@ -47,7 +45,7 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
           '3 x remote.log.object.bytes': 3 * config.get('remote.log.object.bytes'),
         }),
     'requests between nodes': maxCallBytes + maxServedBytes,
-    'pages of metrics': MAX_METRICS_PAGES * METRICS_PAGE_BYTES,
+    'the HTTP listener': HTTP_LISTENER_BYTES,
     'the process': PROCESS_BYTES,
   };
 }
