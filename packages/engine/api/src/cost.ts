@@ -2,7 +2,7 @@
 // take. The transport has already charged the decoded request, and a handler charges record data itself.
 // test/integration/memory/prices.test.ts compares the prices with the heap.
 
-import type { NodeMemory } from '@tidemark/async';
+import { RESERVED_PARTS, type MemoryAccount, type NodeMemory } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import type { TopicId } from '@tidemark/core';
 
@@ -10,6 +10,8 @@ import type { TopicId } from '@tidemark/core';
 export interface CostContext {
   readonly memory: NodeMemory;
   readonly metadata: { readonly image: MetadataImage };
+  /** Undefined on a node without the broker role. */
+  readonly stateMemory?: { readonly usage: { readonly kinds: Readonly<Record<string, number>> } };
 }
 
 /** Returns the heap in bytes that is charged from before a handler starts until it has settled. */
@@ -54,11 +56,26 @@ export const withResponseOf =
     perEntry(request, context) + bytes;
 
 /**
- * The price of a response that lists the state of coordinators. That state is limited in proportion to the
- * heap, and so is this price. The handler must not wait, because only a few such requests run at a time.
+ * The price of a response that lists all groups or transactional IDs. An entry takes less than a third of the
+ * smallest state that it can stand for. The longest list gets all memory for handlers, and so runs alone.
  */
-export const listingOfState: Cost = (request, context) =>
-  Math.max(perEntry(request, context), Math.floor(context.memory.handlers.heap.maxBytes / 4));
+export const listingOf =
+  (kind: 'groups' | 'transactions'): Cost =>
+  (request, context) => {
+    const requestBytes = perEntry(request, context);
+    const bytes = requestBytes + Math.ceil((context.stateMemory?.usage.kinds[kind] ?? 0) / 3);
+    return Math.max(requestBytes, Math.min(bytes, context.memory.handlers.heap.maxBytes));
+  };
+
+/**
+ * Charges the lists in one result, if their length is known only once it is built. Returns `result`, or
+ * throws THROTTLING_QUOTA_EXCEEDED. Call it before the next result is built.
+ */
+export function charged<Result extends object>(account: MemoryAccount, result: Result): Result {
+  const bytes = listBytes(result, ITEM_BYTES, ITEM_BYTES);
+  if (!account.demand(bytes, 0, RESERVED_PARTS.call)) throw account.shortageError(bytes);
+  return result;
+}
 
 /** The price of a request with records, whose handler charges them itself. */
 export const recordsCost: Cost = () => HANDLER_BYTES;

@@ -18,7 +18,7 @@ import {
   type RememberedRebalance as WireRebalance,
 } from '@tidemark/messages';
 import { onGroups } from '../../access/access-rule.ts';
-import { listingOfState } from '../../cost.ts';
+import { charged, perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
@@ -26,7 +26,7 @@ import { checkGroupIds, groupIdOf } from './group-requests.ts';
 
 export const describeGroups = defineRequest({
   name: 'DescribeGroups',
-  cost: listingOfState,
+  cost: perEntry,
   allow: onGroups('groups', 'describe'),
   async handle(
     context: BrokerContext,
@@ -41,7 +41,8 @@ export const describeGroups = defineRequest({
       const described = error ?? groups.describe(groupIdOf(groupId));
       if (described.ok) {
         const filtered = replicas.groupSelectors.isFiltered(groupId);
-        results.push(Object.assign(descriptionResponse(described.group, clock.monotonicMs()), { filtered }));
+        const description = charged(call.memory, descriptionResponse(described.group, clock.monotonicMs()));
+        results.push(Object.assign(description, { filtered }));
       } else results.push({ groupId, error: failureDetail(described) });
       // One group can have thousands of members and partitions.
       const wait = results.length === groupIds.length ? undefined : work.pause();

@@ -3,7 +3,7 @@
 import { failure } from '@tidemark/core';
 import type { ConsumerGroupState, ClassicGroupStateName } from '@tidemark/group';
 import { failureDetail, type ListGroupsRequestOutput, type ListGroupsResponse } from '@tidemark/messages';
-import { listingOfState } from '../../cost.ts';
+import { listingOf } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
@@ -19,7 +19,7 @@ const STATES: readonly (ClassicGroupStateName | ConsumerGroupState)[] = [
 
 export const listGroups = defineRequest({
   name: 'ListGroups',
-  cost: listingOfState,
+  cost: listingOf('groups'),
   allow: { kind: 'filter', response: 'groups', type: 'group', name: 'groupId', orCluster: 'describe' },
   handle({ groups }: BrokerContext, { states }: ListGroupsRequestOutput): ListGroupsResponse {
     const unknown = states.find((state) => !(STATES as readonly string[]).includes(state));

@@ -9,7 +9,7 @@ import {
 } from '@tidemark/messages';
 import { listPartitions, type TransactionalId } from '@tidemark/transaction';
 import { onTransactionalIds } from '../../access/access-rule.ts';
-import { perEntry } from '../../cost.ts';
+import { charged, perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkDuplicates } from '../duplicate-limit.ts';
@@ -22,7 +22,7 @@ export const describeTransactions = defineRequest({
   handle(
     { transactions, authorizer }: BrokerContext,
     { transactionalIds }: DescribeTransactionsRequestOutput,
-    { caller }: ApiCall,
+    { caller, memory }: ApiCall,
   ): DescribeTransactionsResponse {
     const error = checkDuplicates(transactionalIds, 'transactional IDs');
     return {
@@ -31,7 +31,7 @@ export const describeTransactions = defineRequest({
         if (!described.ok) return { transactionalId, error: failureDetail(described) };
         const { transaction } = described;
         const { state, producerId, producerEpoch, timeoutMs, startTimestampMs, partitions } = transaction;
-        return {
+        return charged(memory, {
           transactionalId,
           state,
           producerId,
@@ -42,7 +42,7 @@ export const describeTransactions = defineRequest({
           partitions: listPartitions(partitions).filter(({ topic }) =>
             authorizer.allows(caller, 'describe', 'topic', topic),
           ),
-        };
+        });
       }),
     };
   },

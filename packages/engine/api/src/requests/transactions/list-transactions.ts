@@ -7,7 +7,7 @@ import {
   type ListTransactionsResponse,
 } from '@tidemark/messages';
 import { isDecided, isOpen, transactionStates, type Transaction } from '@tidemark/transaction';
-import { listingOfState } from '../../cost.ts';
+import { listingOf } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { preparedTimestampField } from './transaction-requests.ts';
@@ -18,7 +18,7 @@ const isUnfinished = (transaction: Transaction): boolean => isOpen(transaction) 
 
 export const listTransactions = defineRequest({
   name: 'ListTransactions',
-  cost: listingOfState,
+  cost: listingOf('transactions'),
   allow: { kind: 'filter', response: 'transactions', type: 'transactional-id', name: 'transactionalId' },
   handle(
     { transactions, clock }: BrokerContext,
