@@ -1,8 +1,8 @@
 // Creates the in-process `Admin` client through which an AdminService call reaches other brokers, with the
 // permissions of its caller.
 
-import type { ApiCall } from '@tidemark/api';
-import { Admin } from '@tidemark/client/admin';
+import { PARTITION_BYTES, type ApiCall } from '@tidemark/api';
+import { Admin, type TopicDescription } from '@tidemark/client/admin';
 import { chargeClient } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
 
@@ -15,4 +15,13 @@ export function openAdmin(context: GatewayContext, call: ApiCall, timeoutMs: num
   const admin = new Admin({ ...context.gateway.connect(call.caller), clock: context.clock, config });
   call.onEnd(() => void admin.close().finally(() => memory.close()));
   return admin;
+}
+
+/**
+ * Charges a topic that the client has described, because it keeps the partitions until the call ends. Throws
+ * THROTTLING_QUOTA_EXCEEDED.
+ */
+export function chargeTopic({ memory }: ApiCall, { partitions }: TopicDescription): void {
+  const bytes = partitions.length * PARTITION_BYTES;
+  if (!memory.demand(bytes, 0)) throw memory.shortageError(bytes);
 }

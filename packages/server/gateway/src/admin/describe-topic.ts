@@ -1,7 +1,7 @@
 // Implements AdminService.DescribeTopic. A partition without a working leader gets its own error instead of
 // failing the call, because operators need the description most during an outage.
 
-import { defineAdminCall, PARTITION_BYTES, requireName } from '@tidemark/api';
+import { defineAdminCall, requireName } from '@tidemark/api';
 import type { Admin, TopicDescription } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import {
@@ -11,7 +11,7 @@ import {
   type DescribeTopicResponse,
 } from '@tidemark/messages';
 import type { GatewayContext } from '../context.ts';
-import { openAdmin } from './caller-admin.ts';
+import { chargeTopic, openAdmin } from './caller-admin.ts';
 
 const MAX_LOOKUP_MS = 5_000;
 
@@ -33,9 +33,7 @@ export const describeTopic = defineAdminCall(
     requireName('topic', topic);
     const admin = openAdmin(context, call, lookupTimeoutMs(timeoutMs));
     const description = await admin.topics.describe(topic);
-    // The client keeps what it has learned about the partitions until the call ends.
-    const keptBytes = description.partitions.length * PARTITION_BYTES;
-    if (!call.memory.demand(keptBytes, 0)) throw call.memory.shortageError(keptBytes);
+    chargeTopic(call, description);
     return { topicId: description.topicId, partitions: await describePartitions(admin, description) };
   },
 );

@@ -1,7 +1,7 @@
 // Implements the AdminService calls for consumer groups. Queues and Kafka Connect also use groups, but these
 // calls report their groups as not found, so that a reset or deletion cannot repeat or drop jobs.
 
-import { defineAdminCall, pageByName, requireName, type NodeContext } from '@tidemark/api';
+import { defineAdminCall, pageByName, requireName, type ApiCall, type NodeContext } from '@tidemark/api';
 import type { Admin, GroupInfo, GroupSeekTarget } from '@tidemark/client/admin';
 import { OFFSETS_TOPIC, partitionName, TidemarkError } from '@tidemark/core';
 import type {
@@ -17,7 +17,7 @@ import type {
   ResetConsumerGroupResponse,
 } from '@tidemark/messages';
 import type { GatewayContext } from '../context.ts';
-import { openAdmin } from './caller-admin.ts';
+import { chargeTopic, openAdmin } from './caller-admin.ts';
 import { describePartitions, lookupTimeoutMs } from './describe-topic.ts';
 
 export const listConsumerGroups = defineAdminCall(
@@ -68,7 +68,11 @@ export const describeConsumerGroup = defineAdminCall(
       clientId,
       host: clientHost,
     }));
-    return { state: toWireState(group.state), members, partitions: await describeProgress(admin, group) };
+    return {
+      state: toWireState(group.state),
+      members,
+      partitions: await describeProgress(admin, call, group),
+    };
   },
 );
 
@@ -84,7 +88,7 @@ export const resetConsumerGroup = defineAdminCall(
     const admin = openAdmin(context, call, timeoutMs);
     const [{ groupId }, targets] = [
       await findConsumerGroup(admin, request.group),
-      await seekTargets(admin, request),
+      await seekTargets(admin, call, request),
     ];
     for (const { error } of await admin.groups.seek(groupId, targets)) if (error !== undefined) throw error;
     return {};
@@ -126,7 +130,11 @@ async function findConsumerGroup(admin: Admin, name: string): Promise<GroupInfo>
   throw new TidemarkError('GROUP_ID_NOT_FOUND', text);
 }
 
-async function describeProgress(admin: Admin, { groupId, members }: GroupInfo): Promise<PartitionProgress[]> {
+async function describeProgress(
+  admin: Admin,
+  call: ApiCall,
+  { groupId, members }: GroupInfo,
+): Promise<PartitionProgress[]> {
   const known = new Map<string, PartitionProgress>();
   const add = (topic: string, partition: number, fields: PartitionProgress): void => {
     const key = partitionName(topic, partition);
@@ -142,6 +150,7 @@ async function describeProgress(admin: Admin, { groupId, members }: GroupInfo): 
   const topics = await admin.topics.describeMany(
     [...new Set([...known.values()].map(({ topic }) => topic!))].sort(),
   );
+  for (const topic of topics) chargeTopic(call, topic);
   const described = await Promise.all(topics.map((topic) => describePartitions(admin, topic)));
   return topics.flatMap(({ name }, at) =>
     described[at]!.flatMap(({ partition, startOffset = 0, endOffset, error = null }): PartitionProgress[] => {
@@ -162,9 +171,12 @@ const EDGES = {
 
 async function seekTargets(
   admin: Admin,
+  call: ApiCall,
   { topic, edge, timestampMs, offsets }: ResetConsumerGroupRequestOutput,
 ): Promise<GroupSeekTarget[]> {
-  const { partitions } = await admin.topics.describe(topic);
+  const description = await admin.topics.describe(topic);
+  chargeTopic(call, description);
+  const { partitions } = description;
   const to = timestampMs === undefined ? edge && EDGES[edge] : { timestampMs };
   const targets =
     to === undefined

@@ -15,7 +15,7 @@ import {
   type TopicGroup,
 } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
-import { perEntry } from '../../cost.ts';
+import { listingOf } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
@@ -31,7 +31,7 @@ type Reader = Omit<ListedGroup, 'state'>;
 
 export const listTopicGroups = defineRequest({
   name: 'ListTopicGroups',
-  cost: perEntry,
+  cost: listingOf('groups'),
   allow: checkedByHandler,
   async handle(
     context: BrokerContext,
