@@ -4,6 +4,7 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
+import { getHeapStatistics } from 'node:v8';
 import { requests } from '@tidemark/api';
 import { createLogger, RequestServer, startBroker } from '@tidemark/broker';
 import { brokerConfigs, resolveConfig } from '@tidemark/config';
@@ -47,7 +48,7 @@ RequestServer.prototype.serve = function (...parameters) {
  * connected.
  */
 async function measure({ isClosed, isThorough }) {
-  const { heap } = context.memory.total;
+  const { heap, buffers } = context.memory.total;
   if (isClosed) while (clientCount > 0) await delay(1);
   const untilMs = performance.now() + 3000;
   for (let calmCount = 0, last; calmCount < 2;) {
@@ -65,7 +66,14 @@ async function measure({ isClosed, isThorough }) {
     await delay(20);
     globalThis.gc();
   }
-  return { heapBytes: process.memoryUsage().heapUsed, chargedBytes: heap.usedBytes, startedCount };
+  const { heapUsed, rss } = process.memoryUsage();
+  return {
+    heapBytes: heapUsed,
+    chargedBytes: heap.usedBytes,
+    stateBytes: context.stateMemory.usage.usedBytes,
+    nativeBytes: rss - getHeapStatistics().total_physical_size,
+    chargedBufferBytes: buffers.usedBytes,
+  };
 }
 
 const commands = {

@@ -1,20 +1,24 @@
 // The limit on the memory of clients holds only if every price is an upper bound. For every RPC and Kafka
 // API, this test keeps many requests open, first in their handlers and then without reading the responses.
-// The heap that is freed when they end must be at most the charge that is released.
+// The heap that is freed when they end must be at most the charge that is released. A rejected request
+// would pass trivially, so the test also requires that the node accepts one of the loads.
 //
 // With PRICES=show in the environment, the test prints the heap and the charge of each load.
 
-import { fork, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { rmSync } from 'node:fs';
-import { connect as connectHttp2 } from 'node:http2';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { expect } from 'chai';
-import { adminService, Channel, methodSchemas, publicAdminService, type MethodSchema } from '@tidemark/grpc';
+import { methodSchemas, type MethodSchema } from '@tidemark/grpc';
+import { kafkaApis } from '@tidemark/kafka';
 import { temporaryFolder } from '../../../packages/server/broker/test/harness.ts';
 import { handlers } from '../../../packages/server/kafka/src/requests/index.ts';
 import { encoded } from '../../../packages/server/kafka/test/raw-client.ts';
 import { grpcRequest, kafkaRequest, PARTITION_COUNT, QUEUE, TOPIC, type Filling } from './filled-requests.ts';
+import { MeasuredProcess, type Measurement } from './measured-process.ts';
+import { ACCEPTED, ignore, openGrpcCalls, openKafkaCalls, type OpenCalls } from './open-calls.ts';
+import { methodOf, Scene } from './scene.ts';
+import { VALID_GRPC_REQUESTS, type ValidRequest } from './valid-grpc-requests.ts';
+import { VALID_KAFKA_REQUESTS } from './valid-kafka-requests.ts';
 
 /** What the heap of an idle node changes between two measurements, for example by compiling code. */
 const NOISE_BYTES = 400 * 1024;
@@ -31,6 +35,10 @@ const LOADS: Readonly<Record<string, Load>> = {
   existing: { callCount: 20, entryCount: PARTITION_COUNT, isNested: true, namesTopic: true },
   small: { callCount: 100, entryCount: 1, isNested: false, namesTopic: true },
 };
+
+const VALID_CALL_COUNT = 20;
+/** Only a listener that requires a login serves these. */
+const LOGINS = /Authentication$|^Sasl/;
 
 /** These would destroy what the later loads need. They name only missing resources. */
 const DESTRUCTIVE = /^(Delete(Topic|Queue|Records)|Remove|(Create|Add)Partitions$|AlterQueue|UpdateQueue)/;
@@ -60,230 +68,203 @@ const OPENINGS: Readonly<Record<string, (filling: Filling, at: number) => object
   }),
 };
 
-interface Measurement {
-  readonly heapBytes: number;
-  readonly chargedBytes: number;
-  readonly startedCount: number;
+interface Calls {
+  /** Runs before each measurement, because a request may succeed only once. */
+  readonly requests: () => Promise<readonly object[]> | readonly object[];
+  readonly open: (requests: readonly object[]) => Promise<OpenCalls>;
+  readonly mustBeAccepted?: boolean;
+  readonly minChargedBytes?: number;
 }
 
-/** Opens calls, and returns the function that closes their connections. */
-type Open = () => Promise<() => void>;
+const times = <T>(length: number, create: (at: number) => T): T[] =>
+  Array.from({ length }, (_, at) => create(at));
 
 describe('the prices of calls @extended', () => {
   const folder = temporaryFolder();
-  let child: ChildProcess;
-  let ports: Record<string, number>;
-  let topicId: string;
-
-  const pending = new Map<number, (result: never) => void>();
-
-  function command<Result>(name: string, argument?: unknown): Promise<Result> {
-    const id = pending.size;
-    child.send([id, name, argument]);
-    return new Promise((resolve) => void pending.set(id, resolve));
-  }
+  let node: MeasuredProcess;
+  let scene: Scene;
 
   before(async () => {
-    const settings = {
+    node = await MeasuredProcess.start('SASL_PLAINTEXT', {
       'log.dirs': folder,
-      listeners: 'CLIENT://127.0.0.1:0,KAFKA://127.0.0.1:0,PEER://127.0.0.1:0',
+      'authorizer.class.name': 'StandardAuthorizer',
+      'allow.everyone.if.no.acl.found': 'true',
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
       'share.coordinator.state.topic.num.partitions': '1',
       'schedules.topic.num.partitions': '1',
       'group.initial.rebalance.delay.ms': '0',
-    };
-    child = fork(new URL('measured-node.js', import.meta.url), [JSON.stringify(settings)], {
-      execArgv: ['--expose-gc', '--no-flush-bytecode', '--single-threaded-gc'],
     });
-    child.on('exit', () => child.emit('error', new Error('the node has exited')));
-    [ports] = (await once(child, 'message')) as [Record<string, number>];
-    child.on('message', ([id, result]: [number, never]) => pending.get(id)!(result));
-    const channel = new Channel(`127.0.0.1:${ports['CLIENT']}`);
-    const topics = [{ name: TOPIC, partitionCount: PARTITION_COUNT, replicationFactor: 1 }];
-    const { results } = await channel.unary(
-      adminService.CreateTopics,
-      { topics, timeoutMs: 60_000 },
-      { timeoutMs: 60_000 },
-    );
-    topicId = results[0]!.topicId;
-    await channel.unary(publicAdminService.DeclareQueue, { queue: QUEUE });
-    channel.close();
+    scene = new Scene(node.ports, folder);
+    await scene.prepare();
   });
 
   after(async () => {
-    child.removeAllListeners('exit').kill('SIGKILL');
-    await once(child, 'exit');
+    await node.stop();
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** The client announces a window of 0, so the node cannot send it any response. */
-  function overGrpc(
-    method: MethodSchema,
-    callCount: number,
-    request: (at: number) => object,
-    connectionCount = 1,
-  ): Open {
-    const frameOf = (at: number): Buffer => {
-      const frame = Buffer.concat([Buffer.alloc(5), method.requestSerialize(request(at))]);
-      frame.writeUInt32BE(frame.length - 5, 1);
-      return frame;
-    };
-    const first = frameOf(0);
-    return async () => {
-      const sessions = Array.from({ length: connectionCount }, () =>
-        connectHttp2(`http://127.0.0.1:${ports['CLIENT']}`, { settings: { initialWindowSize: 0 } }).on(
-          'error',
-          ignore,
-        ),
-      );
-      const written = Array.from({ length: callCount }, (_, at) => {
-        const headers = { ':method': 'POST', ':path': method.path, 'content-type': 'application/grpc' };
-        const stream = sessions[at % connectionCount]!.request(headers).on('error', ignore);
-        const frame = first.length > 1000 ? first : frameOf(at);
-        return new Promise((resolve) => {
-          stream.on('response', resolve).on('close', resolve).write(frame, resolve);
-          if (!method.requestStream) stream.end();
-        });
-      });
-      await Promise.all(written);
-      await Promise.all(sessions.map((session) => new Promise((resolve) => session.ping(resolve))));
-      return () => sessions.forEach((session) => session.destroy());
-    };
-  }
+  afterEach(() => scene.disconnect());
 
-  function overKafka(frame: Buffer, callCount: number): Open {
-    return async () => {
-      const sockets = Array.from({ length: callCount }, () =>
-        connect(ports['KAFKA']!, '127.0.0.1').on('error', ignore),
+  const socketsTo = (listener: string, count: number): readonly Socket[] =>
+    times(count, () => connect(node.ports[listener]!, '127.0.0.1').setNoDelay().on('error', ignore));
+
+  const overGrpc =
+    (method: MethodSchema, connectionCount = 1): Calls['open'] =>
+    (requests) =>
+      openGrpcCalls(
+        socketsTo(LOGINS.test(method.path) ? 'CLIENT_SECURE' : 'CLIENT', connectionCount),
+        method,
+        requests,
       );
-      await Promise.all(sockets.map((socket) => new Promise((resolve) => socket.write(frame, resolve))));
-      return () => sockets.forEach((socket) => socket.destroy());
-    };
-  }
 
   /**
    * Returns the heap and the charge of the calls while their handlers run, and while their responses are
    * unread.
    */
-  async function measure(open: Open, isThorough: boolean): Promise<readonly Measurement[]> {
-    await command('closeGate');
-    const close = await open();
-    const running = await command<Measurement>('measure', { isThorough });
-    await command('openGate');
-    const unread = await command<Measurement>('measure', { isThorough });
-    close();
-    const rest = await command<Measurement>('measure', { isClosed: true, isThorough });
-    return [running, unread].map(({ heapBytes, chargedBytes, startedCount }) => ({
+  async function measure({ requests, open, mustBeAccepted }: Calls, isThorough: boolean) {
+    const prepared = await requests();
+    await node.command('closeGate');
+    const calls = await open(prepared);
+    const running = await node.command<Measurement>('measure', { isThorough });
+    await node.command('openGate');
+    const unread = await node.command<Measurement>('measure', { isThorough });
+    const outcome = mustBeAccepted === true ? await calls.readOutcome() : ACCEPTED;
+    calls.close();
+    scene.disconnect();
+    const rest = await node.command<Measurement>('measure', { isClosed: true, isThorough });
+    const phases = [running, unread].map(({ heapBytes, chargedBytes, stateBytes }) => ({
       heapBytes: heapBytes - rest.heapBytes,
-      chargedBytes: chargedBytes - rest.chargedBytes,
-      startedCount,
+      // A request that deletes something also frees the heap of stored state.
+      chargedBytes: chargedBytes - rest.chargedBytes + Math.max(0, stateBytes - rest.stateBytes),
     }));
+    return { phases, outcome };
   }
 
   /**
-   * Returns the phases in which the heap exceeds the charge. Background work can disturb one attempt, but not
-   * all.
+   * Returns the phases in which the heap exceeds the charge, and an unexpected rejection. Background work can
+   * disturb one attempt, but not all.
    */
-  async function findExcess(label: string, open: Open, minChargedBytes = 0): Promise<readonly string[]> {
-    let excess: string[] = [];
+  async function findFaults(label: string, calls: Calls): Promise<readonly string[]> {
+    const { minChargedBytes = -Infinity } = calls;
+    let faults: string[] = [];
     for (let attempt = 0; attempt < 3; attempt++) {
-      const phases = await measure(open, attempt > 0);
+      const { phases, outcome } = await measure(calls, attempt > 0);
       const texts = phases.map(
         ({ heapBytes, chargedBytes }, at) =>
           `${label}, ${at === 0 ? 'running' : 'unread'}: ${heapBytes >> 10} KiB of heap, ${chargedBytes >> 10} KiB charged`,
       );
       if (process.env['PRICES'] === 'show') process.stdout.write(`${texts.join('\n')}\n`);
-      excess = texts.filter((_, at) => {
+      faults = texts.filter((_, at) => {
         const { heapBytes, chargedBytes } = phases[at]!;
         return heapBytes > chargedBytes + NOISE_BYTES || (at === 1 && chargedBytes < minChargedBytes);
       });
-      if (excess.length === 0) break;
+      if (outcome !== ACCEPTED) faults.push(`${label} is rejected: ${outcome}`);
+      if (faults.length === 0) break;
     }
-    return excess;
+    return faults;
   }
 
-  async function checkLoads(
-    name: string,
-    openOf: (filling: Filling, callCount: number) => Open,
-    hasEntries: boolean,
-  ): Promise<void> {
-    const excess: string[] = [];
-    for (const [label, load] of Object.entries(LOADS)) {
-      if (!hasEntries && load.entryCount > 1) continue;
-      // Each entry of this request asks every partition, which takes long.
-      const entryCount =
-        name === 'FindJobs' && load.namesTopic ? Math.min(10, load.entryCount) : load.entryCount;
-      const filling = {
-        ...load,
-        entryCount,
-        topicId: load.namesTopic && !DESTRUCTIVE.test(name) ? topicId : undefined,
-      };
-      // A stream that has stayed open is charged more than a bare call.
-      const minChargedBytes = name in OPENINGS && load.namesTopic ? load.callCount * 20 * 1024 : 0;
-      excess.push(
-        ...(await findExcess(`${name}, ${label}`, openOf(filling, load.callCount), minChargedBytes)),
-      );
-    }
-    expect(excess).to.deep.equal([]);
-  }
-
-  const methodOf = (name: string): MethodSchema =>
-    methodSchemas().find(({ path }) => path.endsWith(`/${name}`))!;
   const LARGE: Filling = { entryCount: 100, isNested: true, topicId: undefined };
   const SMALL: Filling = { ...LARGE, entryCount: 2 };
 
+  /** Without a `valid` request, the node must accept the longest filled one that names the topic. */
+  function itCovers(
+    title: string,
+    name: string,
+    open: Calls['open'],
+    filled: (filling: Filling, at: number) => object,
+    valid: ValidRequest | undefined,
+  ): void {
+    const hasEntries = JSON.stringify(filled(LARGE, 0)) !== JSON.stringify(filled(SMALL, 0));
+    const loads = Object.entries(LOADS).filter(([, { entryCount }]) => hasEntries || entryCount === 1);
+    const accepted = valid === undefined ? loads.find(([, { namesTopic }]) => namesTopic) : undefined;
+    const callsOf = (load: Load): Calls => {
+      // Each entry of this request asks every partition, which takes long.
+      const entryCount =
+        name === 'FindJobs' && load.namesTopic ? Math.min(10, load.entryCount) : load.entryCount;
+      const topicId = load.namesTopic && !DESTRUCTIVE.test(name) ? scene.topicId : undefined;
+      const filling = { ...load, entryCount, topicId };
+      const first = filled(filling, 0);
+      return {
+        open,
+        requests: () => times(load.callCount, (at) => (name in OPENINGS ? filled(filling, at) : first)),
+        // A stream that has stayed open is charged more than a bare call.
+        ...(name in OPENINGS && load.namesTopic && { minChargedBytes: load.callCount * 20 * 1024 }),
+      };
+    };
+    const others = loads.filter((load) => load !== accepted);
+    if (others.length > 0) {
+      it(`cover filled requests to ${title}`, async () => {
+        const faults: string[] = [];
+        for (const [label, load] of others)
+          faults.push(...(await findFaults(`${name}, ${label}`, callsOf(load))));
+        expect(faults).to.deep.equal([]);
+      });
+    }
+    if (typeof valid === 'string') return;
+    it(`cover accepted requests to ${title}`, async () => {
+      const calls =
+        valid === undefined
+          ? callsOf(accepted![1])
+          : { open, requests: () => Promise.all(times(VALID_CALL_COUNT, async () => valid(scene))) };
+      expect(await findFaults(name, { ...calls, mustBeAccepted: true })).to.deep.equal([]);
+    });
+  }
+
   it('are found to be too low if a charge is missing', async () => {
     const method = methodOf('ListOffsets');
-    const open = overGrpc(method, 2, () => grpcRequest(method.request, { ...LARGE, entryCount: 16_000 }));
-    await command('makeFree', 'ListOffsets');
-    let running: Measurement | undefined;
+    const requests = () => times(2, () => grpcRequest(method.request, { ...LARGE, entryCount: 16_000 }));
+    await node.command('makeFree', 'ListOffsets');
+    let running: Pick<Measurement, 'heapBytes' | 'chargedBytes'> | undefined;
     // A node that has just started may refuse the calls because it is busy.
     for (let attempt = 0; attempt < 10 && (running?.chargedBytes ?? 0) < 1_000_000; attempt++)
-      [running] = await measure(open, true);
-    await command('makeFree', '');
+      [running] = (await measure({ open: overGrpc(method), requests }, true)).phases;
+    await node.command('makeFree', '');
     expect(running!.chargedBytes).to.be.within(1_000_000, running!.heapBytes - NOISE_BYTES);
+  });
+
+  it('are not confirmed by requests that the node rejects', async () => {
+    const calls = {
+      open: overGrpc(methodOf('Heartbeat')),
+      requests: () => [{ groupId: 'missing', memberId: 'any' }],
+      mustBeAccepted: true,
+    };
+    expect((await findFaults('Heartbeat', calls)).join()).to.match(/is rejected.*UNKNOWN_MEMBER_ID/);
   });
 
   it('cover idle connections and calls', async () => {
     const watch = methodOf('Watch');
+    const overKafka = () =>
+      openKafkaCalls(
+        socketsTo('KAFKA', 300),
+        kafkaApis.apiVersions as never,
+        times(300, () => Buffer.alloc(1)),
+      );
     expect([
-      ...(await findExcess(
-        'gRPC calls',
-        overGrpc(watch, 900, () => ({})),
-      )),
-      ...(await findExcess(
-        'gRPC connections',
-        overGrpc(watch, 300, () => ({}), 300),
-      )),
-      ...(await findExcess('Kafka connections', overKafka(Buffer.alloc(1), 300))),
+      ...(await findFaults('gRPC calls', { open: overGrpc(watch), requests: () => times(900, () => ({})) })),
+      ...(await findFaults('gRPC connections', {
+        open: overGrpc(watch, 300),
+        requests: () => times(300, () => ({})),
+      })),
+      ...(await findFaults('Kafka connections', { open: overKafka, requests: () => [] })),
     ]).to.deep.equal([]);
   });
 
   for (const method of methodSchemas()) {
-    it(`cover ${method.path}`, async () => {
-      const name = method.path.slice(method.path.lastIndexOf('/') + 1);
-      const requestOf = (filling: Filling, at = 0): object =>
-        OPENINGS[name]?.(filling, at) ?? grpcRequest(method.request, filling);
-      const hasEntries = JSON.stringify(requestOf(LARGE)) !== JSON.stringify(requestOf(SMALL));
-      await checkLoads(
-        name,
-        (filling, count) => overGrpc(method, count, (at) => requestOf(filling, at)),
-        hasEntries,
-      );
-    });
+    const name = method.path.slice(method.path.lastIndexOf('/') + 1);
+    const filled = OPENINGS[name] ?? ((filling) => grpcRequest(method.request, filling));
+    itCovers(method.path, name, overGrpc(method), filled, VALID_GRPC_REQUESTS[name]);
   }
 
   for (const { api } of handlers.values()) {
-    it(`cover Kafka's ${api.name}`, async () => {
-      const frameOf = (filling: Filling): Buffer =>
-        encoded(api, api.versions[1], kafkaRequest(api.request.field, filling) as never);
-      const hasEntries = frameOf(LARGE).length > frameOf(SMALL).length;
-      await checkLoads(api.name, (filling, count) => overKafka(frameOf(filling), count), hasEntries);
-    });
+    const open: Calls['open'] = (requests) =>
+      openKafkaCalls(
+        socketsTo(LOGINS.test(api.name) ? 'KAFKA_SECURE' : 'KAFKA', requests.length),
+        api,
+        requests.map((request) => encoded(api, api.versions[1], request as never)),
+      );
+    const filled = (filling: Filling): object => kafkaRequest(api.request.field, filling) as object;
+    itCovers(`Kafka's ${api.name}`, api.name, open, filled, VALID_KAFKA_REQUESTS[api.name]);
   }
 });
-
-function ignore(): void {
-  // The node may end any call of this test.
-}
