@@ -34,8 +34,8 @@ import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offse
 import { endsReading, fetchFailure, keepsFetchPriority } from './partition-read.ts';
 import type { RackAwareReader } from './rack-aware-reader.ts';
 
-/** The heap of a partition in a session, or of an error for one. */
-const ENTRY_BYTES = 1024;
+/** The heap of a partition in a session with its result in a push, or of an error for one. */
+const ENTRY_BYTES = 1536;
 
 export interface SessionPartition extends FetchPartition {
   /** Returned with every push for this position. */
