@@ -1,7 +1,7 @@
 // A listener whose scheduler runs on a clock and in turns that the test controls.
 
 import { once } from 'node:events';
-import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
+import { connect, type ClientHttp2Session, type Http2Session, type IncomingHttpHeaders } from 'node:http2';
 import { status, type sendUnaryData, type ServerDuplexStream, type ServerUnaryCall } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { TURN_MS, WorkScheduler } from '@tidemark/async';
@@ -9,6 +9,7 @@ import type { Clock } from '@tidemark/core';
 import { defaultGrpcLimits, GrpcListener, takeRequest, type CallScheduling } from '@tidemark/grpc';
 import { until } from '../../../../test/eventually.ts';
 import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
+import { baseCallOfHandler } from '../src/grpc-internals/server-call.ts';
 
 const same = (bytes: Buffer): Buffer => bytes;
 const method = (name: string, isStream: boolean) => ({
@@ -33,6 +34,7 @@ describe('a listener whose node is busy', () => {
   let scheduler: WorkScheduler;
   let listener: GrpcListener;
   let session: ClientHttp2Session;
+  let serverSession: Http2Session;
   let seen: string[];
   let timeoutsMs: number[];
 
@@ -49,6 +51,7 @@ describe('a listener whose node is busy', () => {
     listener = new GrpcListener({ ...defaultGrpcLimits, scheduling });
     const port = await listener.listen('127.0.0.1', 0);
     const Single = (call: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>): void => {
+      serverSession = baseCallOfHandler(call).stream.session!;
       timeoutsMs.push(Number(call.getDeadline()) - Date.now());
       work(takeRequest(call));
       respond(null, Buffer.alloc(0));
@@ -197,6 +200,21 @@ describe('a listener whose node is busy', () => {
       for (const stream of streams) stream.destroy(new Error('cancelled'));
     }
     expect(await send('Single', ['a'])).to.include({ 'grpc-status': '0' });
+  });
+
+  it('keeps a connection whose calls were already on their way each time that it was held', async () => {
+    await start();
+    await send('Single', ['first']);
+    await turn();
+    for (let round = 0; round < 4; round++) {
+      const sent = Array.from({ length: 300 }, () => send('Single', ['refused']));
+      serverSession.settings({ maxConcurrentStreams: 0 });
+      await Promise.allSettled(sent);
+      serverSession.settings({ maxConcurrentStreams: 1_000 });
+      await until(() => session.remoteSettings.maxConcurrentStreams !== 0);
+    }
+    await send('Single', ['last']);
+    expect(seen).to.deep.equal(['first', 'last']);
   });
 
   it('serves a call without a deadline if its timeout is beyond 24 days', async () => {

@@ -60,6 +60,11 @@ const PREFACE_BYTES = 24;
  * expire. Node 20 ignores these options.
  */
 const RESET_LIMITS = { streamResetBurst: 5_000, streamResetRate: 1_000 };
+/**
+ * Node also closes a connection after this many invalid frames in its whole life, by default 1,000. Each call
+ * that is already on its way when `HeldConnections` holds the connection counts as one.
+ */
+const MAX_INVALID_FRAMES = 100_000;
 
 export type ServiceRegistration = readonly [ServiceDefinition, UntypedServiceImplementation];
 
@@ -107,7 +112,7 @@ export class CallServer {
       interceptors: [interceptor],
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);
-    setHttp2Options(this.#server, RESET_LIMITS);
+    setHttp2Options(this.#server, { ...RESET_LIMITS, maxSessionInvalidFrames: MAX_INVALID_FRAMES });
     this.#injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
     this.#gateCalls(
       memory,
