@@ -85,9 +85,13 @@ export class TlsAcceptor {
     }, handshakeTimeoutMs);
     socket.once('close', () => clearTimeout(deadline));
     socket.once('data', (chunk: Buffer) => {
-      socket.pause().unshift(chunk);
+      // The chunk is put back only later, because a socket with unread data does not notice that its client
+      // has given up.
+      socket.pause();
       schedule(socket, () => {
         clearTimeout(deadline);
+        if (!socket.readable) return;
+        socket.unshift(chunk);
         begin();
       });
     });
