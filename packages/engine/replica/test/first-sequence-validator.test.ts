@@ -68,6 +68,18 @@ describe('the first batches of a producer', () => {
     expect([await sent(0), await sent(1)]).deep.equal(['ok', 'ok']);
   });
 
+  it('are reported as stored if max.message.bytes is lowered before their retry', async () => {
+    await create();
+    const large = { valueBytes: 500 };
+    expect(await sent(0, large)).equal('ok');
+    node.change({ type: 'topicConfig', topicId, name: 'max.message.bytes', value: '200' });
+    expect(await sent(0, large)).equal('DUPLICATE_SEQUENCE_NUMBER');
+    expect(await sent(1, large)).equal('MESSAGE_TOO_LARGE');
+    expect(await sent(0, { ...large, producerEpoch: 1 })).equal('MESSAGE_TOO_LARGE');
+    const partlyStored = Buffer.concat([sequenced(0, large), sequenced(1)]);
+    expect((await node.produce('t', partlyStored)).failure?.error).equal('MESSAGE_TOO_LARGE');
+  });
+
   const resent = async (sequence: number, resendAgeMs: number): Promise<string> => {
     const partitions = [{ address: at('t'), currentLeaderEpoch: undefined, bytes: sequenced(sequence) }];
     const { outcomes } = node.producePath.produce({ acks: 'all', timeoutMs: 1_000, partitions, resendAgeMs });

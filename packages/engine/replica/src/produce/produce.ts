@@ -123,7 +123,7 @@ export class ProducePath {
   #reject(append: Append, failed: Failure): void {
     const { production, at, entry, partition } = append;
     this.#options.firstSequences.rejected(entry, partition);
-    production.rejected(at, outcomeOf(partition, findStoredPrefix(append) ?? failed));
+    production.rejected(at, outcomeOf(partition, findStoredPrefix(append, failed) ?? failed));
   }
 
   #append(append: Append): void {

@@ -9,6 +9,7 @@ import {
   batchProducerEpoch,
   batchProducerId,
   batchRecordCount,
+  batchSizeBytes,
 } from '@tidemark/record';
 import type { AppendCheck, PendingAppend } from './pending-append.ts';
 
@@ -45,16 +46,24 @@ export const resendCheck: AppendCheck = ({ request, entry, partition }) => {
 /**
  * Returns the error that replaces any rejection of the batch if its first record is in the log. A stored
  * record must not be reported as refused, for example because `max.message.bytes` was lowered after the first
- * attempt.
+ * attempt. Without `resendAgeMs`, this applies only to a batch that is too large and completely stored. Its
+ * producer would otherwise split it, and store the parts again.
  */
-export function findStoredPrefix({ request, entry, partition }: PendingAppend): StoredPrefix | undefined {
+export function findStoredPrefix(
+  { request, entry, partition }: PendingAppend,
+  failed: Failure,
+): StoredPrefix | undefined {
   const { bytes, currentLeaderEpoch } = entry;
-  if (request.resendAgeMs === undefined || bytes.length < BATCH_HEADER_BYTES) return undefined;
+  const mayOverlap = request.resendAgeMs !== undefined;
+  if (!mayOverlap && failed.error !== 'MESSAGE_TOO_LARGE') return undefined;
+  if (bytes.length < BATCH_HEADER_BYTES) return undefined;
   if (partition.checkLeader(currentLeaderEpoch) !== undefined) return undefined;
   const last = partition.log.producers.get(batchProducerId(bytes))?.batches.at(-1);
   if (last?.epoch !== batchProducerEpoch(bytes)) return undefined;
   const distance = sequenceDistance(batchBaseSequence(bytes), last.lastSequence);
   if (distance >= MAX_DISTANCE) return undefined;
+  const isComplete = distance + 1 >= batchRecordCount(bytes) && batchSizeBytes(bytes) === bytes.length;
+  if (!mayOverlap && !isComplete) return undefined;
   if (last.lastOffset >= partition.highWatermark) {
     return failure('NOT_ENOUGH_REPLICAS_AFTER_APPEND', 'the leader has the records, but too few replicas do');
   }
