@@ -83,6 +83,8 @@ export class ProducerBatch implements BatchPosition {
   lastError: TidemarkError | undefined;
   #identity: BatchIdentity | undefined;
   #bytes: Uint8Array | undefined;
+  /** The producer fields that `#bytes` contains. */
+  #sealedWith: BatchIdentity | undefined;
   #thunks: RecordCallback[] | undefined;
   #traceParent = '';
   #settled = false;
@@ -208,7 +210,7 @@ export class ProducerBatch implements BatchPosition {
     const { producerId, producerEpoch, baseSequence } = identity;
     if (this.#bytes === undefined) {
       this.#bytes = this.builder.build({ producerId, producerEpoch, baseSequence, ...options });
-    } else if (this.#identity === undefined) {
+    } else if (this.#sealedWith !== identity) {
       rewriteProducerState(
         this.#bytes,
         0,
@@ -217,7 +219,7 @@ export class ProducerBatch implements BatchPosition {
         baseSequence,
       );
     }
-    this.#identity = identity;
+    this.#identity = this.#sealedWith = identity;
   }
 
   /** Assigns sequence numbers before the batch is sealed. */

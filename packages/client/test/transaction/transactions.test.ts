@@ -276,6 +276,25 @@ describe('a transactional producer', () => {
     expect(batches.every((batch) => batchProducerEpoch(batch) === 0)).to.equal(true);
   });
 
+  it('keeps the producer ID in the parts of a batch that fit into a request only when compressed', async () => {
+    fixture.cluster.onProduce = ({ recordCount }) => (recordCount > 1 ? 'MESSAGE_TOO_LARGE' : 'store');
+    const values = numbered(3, 'x'.repeat(20_000));
+    const writer = producer({
+      'compression.type': 'zstd',
+      'batch.size': 100_000,
+      'max.request.size': 10_000,
+    });
+    await writer.transaction(write(...values));
+    expect(writer.metrics.batchesSplit).to.be.above(0);
+    expect(
+      fixture.cluster
+        .partition('orders')
+        .batches.slice(0, 3)
+        .map((batch) => batchBaseSequence(batch)),
+    ).to.deep.equal([0, 1, 2]);
+    expect(committed()).to.deep.equal(values);
+  });
+
   it('retries a batch after a lost connection with its sequence number', async () => {
     let cuts = 1;
     fixture.cluster.onProduce = () => (cuts-- > 0 ? 'store-and-cut' : 'store');
