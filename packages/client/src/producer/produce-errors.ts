@@ -30,6 +30,13 @@ const RESETS: ReadonlySet<ErrorName> = new Set<ErrorName>([
 export const isTransientRejection = (error: ErrorName): boolean =>
   error === 'NOT_ENOUGH_REPLICAS' || error === 'THROTTLING_QUOTA_EXCEEDED';
 
+/** Whether the error means that this attempt has certainly appended none of the partition's batches. */
+export const isRejection = (error: ErrorName): boolean =>
+  isTransientRejection(error) || isTooLarge(error) || error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
+
+const isTooLarge = (error: ErrorName): boolean =>
+  error === 'MESSAGE_TOO_LARGE' || error === 'RECORD_LIST_TOO_LARGE';
+
 /**
  * `retriable` is the broker's classification, for errors unknown to this version. `isFirst` means that all
  * earlier batches were stored, so a sequence gap is permanent. Otherwise, an earlier batch will be resent and
@@ -57,9 +64,7 @@ export function classifyProduceError(
     if (error === 'UNKNOWN_PRODUCER_ID') return 'retry-reset';
     if (error === 'INVALID_PRODUCER_EPOCH') return 'retry-new-id';
   }
-  if ((error === 'MESSAGE_TOO_LARGE' || error === 'RECORD_LIST_TOO_LARGE') && batch.recordCount > 1) {
-    return 'split';
-  }
+  if (isTooLarge(error) && batch.recordCount > 1) return 'split';
   if (error === 'UNKNOWN_SERVER_ERROR') return batch.retriable ? 'retry' : 'fail';
   return errorTable[error].retriable ? 'retry' : 'fail';
 }

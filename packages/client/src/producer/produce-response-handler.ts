@@ -16,7 +16,12 @@ import { isMissingTopicError } from './outdated-batches.ts';
 import { shareSequence } from './batch-splitter.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import type { ProduceResponse } from './produce-connection.ts';
-import { classifyProduceError, isTransientRejection, type ProduceErrorAction } from './produce-errors.ts';
+import {
+  classifyProduceError,
+  isRejection,
+  isTransientRejection,
+  type ProduceErrorAction,
+} from './produce-errors.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
@@ -166,6 +171,7 @@ export class ProduceResponseHandler {
     shareSequence(batch, [rest]);
     rest.attempts = batch.attempts;
     rest.rejections = batch.rejections + 1;
+    for (const each of later) each.rejections += 1;
     queue.replace(batch, [rest]);
     for (const each of later) queue.reenqueue(each);
     onSettled(rejected, undefined, TidemarkError.from(failed));
@@ -228,12 +234,14 @@ export class ProduceResponseHandler {
     retriable: boolean,
     atOnce = false,
   ): void {
+    for (const batch of batches) {
+      batch.lastError = error;
+      if (isRejection(error.error)) batch.rejections += 1;
+      else if (isMissingTopicError(error.error)) batch.misses += 1;
+    }
     if (batches.length > 1 && !retriable && this.#options.identity?.hasFailed !== true) {
       // Retry the batches one by one to find the one that failed.
-      for (const batch of batches) {
-        batch.lastError = error;
-        queue.reenqueue(batch);
-      }
+      for (const batch of batches) queue.reenqueue(batch);
       this.#options.onGivenBack(queue);
       return;
     }
@@ -254,12 +262,8 @@ export class ProduceResponseHandler {
     const { queue, batch } = entry;
     const { metadata, identity, metrics } = this.#options;
     if (isStaleMetadataError(error.error)) metadata.refreshSoon();
-    batch.lastError = error;
-    const isRejected = isTransientRejection(error.error);
     const isBehindGap = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
-    if (isRejected || isBehindGap) batch.rejections += 1;
-    else if (isMissingTopicError(error.error)) batch.misses += 1;
-    if (!isBehindGap) queue.rejectedBy = isRejected ? error : undefined;
+    if (!isBehindGap) queue.rejectedBy = isTransientRejection(error.error) ? error : undefined;
     const verdict = this.#verdict(entry, error.error, retriable);
     if (verdict === 'stored') {
       this.#succeed(entry, { ...WRITTEN, duplicate: true });

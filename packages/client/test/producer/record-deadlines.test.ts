@@ -78,6 +78,26 @@ describe('records with their own deadlines', () => {
     });
   }
 
+  for (const fault of ['OUT_OF_ORDER_SEQUENCE_NUMBER', 'MESSAGE_TOO_LARGE'] as const) {
+    it(`expire without the others, if a request with several batches gets ${fault}`, async () => {
+      const { cluster, clock } = fixture;
+      cluster.holdResponses = true;
+      cluster.onProduce = ({ attempt }) => (attempt === 2 ? fault : 'store');
+      const values = ['a', 'b'.repeat(100_000)];
+      const expired = rejection(send('expired', SHORT_MS));
+      const sent = values.map((value) => send(value, LONG_MS));
+      await until(() => cluster.heldResponses.length === 1);
+      expect(cluster.attempts).to.have.length(3);
+      clock.advance(SHORT_MS + 1);
+      await expired;
+      cluster.holdResponses = false;
+      clock.hurryMs = 2 * BACKOFF_MS;
+      cluster.releaseResponses();
+      await Promise.all(sent);
+      expect(stored()).to.deep.equal(values);
+    });
+  }
+
   it('fail together if their batch may be stored, so that none is sent late or stored twice', async () => {
     const errors = [rejection(send('a', SHORT_MS)), rejection(send('b', LONG_MS))];
     await failOnce('REQUEST_TIMED_OUT');
