@@ -90,6 +90,8 @@ export class ProducerBatch implements BatchPosition {
   #settled = false;
   /** The earliest deadline of the records. */
   #deadlineMs = Infinity;
+  /** The records of one call share a signal, so there are often far fewer signals than records. */
+  #signals: AbortSignal[] | undefined;
   #hasCancelled = false;
 
   constructor(init: BatchPosition & { readonly builder: BatchBuilder; readonly reservedBytes: number }) {
@@ -138,7 +140,7 @@ export class ProducerBatch implements BatchPosition {
     key: Uint8Array | null,
     value: Uint8Array | null,
     headers: readonly RecordHeader[],
-    callback: DeliveryCallback | undefined,
+    callback: CancellableCallback | undefined,
     deadlineMs = Infinity,
   ): void {
     this.builder.append(timestampMs, key, value, headers);
@@ -150,11 +152,13 @@ export class ProducerBatch implements BatchPosition {
     if (callback === undefined) return;
     this.#thunks ??= [];
     this.#thunks.push({ index: this.builder.recordCount - 1, timestampMs, deadlineMs, callback });
+    const { signal } = callback;
+    if (signal !== undefined && signal !== this.#signals?.at(-1)) (this.#signals ??= []).push(signal);
   }
 
   /** Looks at the signals of the records. Until then, `isOverdue` ignores a cancellation. */
   findCancelled(): void {
-    this.#hasCancelled ||= this.#thunks?.some(({ callback }) => isCancelled(callback)) === true;
+    this.#hasCancelled ||= this.#signals?.some(({ aborted }) => aborted) === true;
   }
 
   /**
