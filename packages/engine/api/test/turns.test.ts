@@ -81,13 +81,17 @@ describe('the turns of the event loop', () => {
       log: { isLevelEnabled: () => false },
     } as unknown as BrokerContext;
     const memory = new NodeMemory(loop.clock, { heapBytes: Infinity, bufferBytes: Infinity }).open('');
-    const committed = deferred<object>();
-    const definition = { ...requests.describeCluster, cost: () => 0, handle: () => committed.promise };
+    const committed = deferred();
+    const definition = {
+      ...requests.describeCluster,
+      cost: () => 0,
+      handle: () => committed.promise.then(() => ({})),
+    };
     const calls = Array.from({ length: STREAM_COUNT }, async () => {
       await runRequest(context, definition as never, {}, { memory, caller: ANONYMOUS_CALLER } as ApiCall);
       loop.work(STREAM_MS);
     });
-    expect(await loop.longestTurnMs(() => committed.resolve({}))).to.be.below(TURN_MS + 10);
+    expect(await loop.longestTurnMs(() => committed.resolve())).to.be.below(TURN_MS + 10);
     await Promise.all(calls);
   });
 

@@ -169,9 +169,9 @@ export class WorkScheduler {
   }
 
   /**
-   * Returns true if a finished call may send its response now. Otherwise it must wait with `later`. One event,
-   * such as the commit of a batch, can finish thousands of calls. Their promises all settle before the first
-   * response is sent, so this counts them instead of their time.
+   * Returns true if a finished call may send its response now. Otherwise it must wait with `later`. One
+   * event, such as the commit of a batch, can finish thousands of calls. Their promises all settle before the
+   * first response is sent, so this counts them instead of their time.
    */
   mayRespond(): boolean {
     return ++this.#responseCount <= RESPONSES_PER_TURN;

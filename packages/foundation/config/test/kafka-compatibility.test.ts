@@ -75,10 +75,7 @@ describe('the settings of Kafka', () => {
 
   it('are accepted at their defaults', () => {
     const lines = [...defaultsOf(kafka.broker)].map(([name, value]) => `${name}=${value}`);
-    const { ignored } = accepted([
-      ...lines.filter((line) => !line.startsWith('node.id=')),
-      ...COMBINED,
-    ]);
+    const { ignored } = accepted([...lines.filter((line) => !line.startsWith('node.id=')), ...COMBINED]);
     expect(ignored).include.members(['num.io.threads', 'queued.max.request.bytes', 'ssl.keystore.type']);
     expect(checkTopicOverrides(defaultsOf(kafka.topic))).deep.equal([]);
     expect(checkGroupOverrides(defaultsOf(kafka.group))).deep.equal([]);

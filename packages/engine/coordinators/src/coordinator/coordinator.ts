@@ -113,7 +113,8 @@ export class Coordinator<
 
   /**
    * Returns an error if a partition with a replica on this broker has no leader, or if this broker leads it
-   * but has not opened it. No broker then lists its entries, so a list without the error would make them look deleted.
+   * but has not opened it. No broker then lists its entries, so a list without the error would make them look
+   * deleted.
    */
   offlineFailure(): Failure | undefined {
     const { topic, image, self } = this.#config;

@@ -13,7 +13,9 @@ function http2ServerOf(server: Server): Http2Server {
   return http2Servers.keys().next().value!;
 }
 
-/** Sets options of Node's HTTP/2 server for which grpc-js has none. Call it before the injector is created. */
+/**
+ * Sets options of Node's HTTP/2 server for which grpc-js has none. Call it before the injector is created.
+ */
 export function setHttp2Options(server: Server, options: object): void {
   const { commonServerOptions } = server as unknown as { readonly commonServerOptions?: object };
   requireInternal(commonServerOptions !== undefined, 'Server.commonServerOptions');
