@@ -11,6 +11,7 @@ import {
   MAX_URGENT_BYTES,
   type Flow,
   type Priority,
+  type RefusableCall,
   type WorkScheduler,
 } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
@@ -95,13 +96,7 @@ export class CallTurns {
     refuse: (status: CallStatus) => void,
   ): void {
     const gate = this.#gate;
-    if (gate.isForwarded) this.wait(priority, start);
-    else
-      gate.scheduler.admit(this.flow, priority, {
-        timeoutMs,
-        start,
-        refuse: () => refuse(gate.nextRefusal().status),
-      });
+    gate.admit(this.flow, priority, { timeoutMs, start, refuse: () => refuse(gate.nextRefusal().status) });
   }
 }
 
@@ -186,9 +181,15 @@ export class CallGate {
     if (priority === 'urgent') this.#held.onUrgent(stream.session!);
     const isStale = timeoutMs < Infinity && priority !== 'urgent' && this.#held.sendsBacklog(stream.session!);
     if (isStale || limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
-    else if (!this.isForwarded) this.scheduler.admit(flow, priority, { timeoutMs, start, refuse });
-    else if (turns.mayStart(priority)) start(0);
-    else this.scheduler.enqueue(flow, priority, start);
+    else this.admit(flow, priority, { timeoutMs, start, refuse });
+  }
+
+  /** Starts a call or its request now or later. It may be refused, unless another node has forwarded it. */
+  admit(flow: Flow, priority: Priority, call: RefusableCall): void {
+    const { scheduler } = this;
+    if (!this.isForwarded) scheduler.admit(flow, priority, call);
+    else if (scheduler.mayStart(flow, priority)) call.start(0);
+    else scheduler.enqueue(flow, priority, (waitedMs) => call.start(waitedMs));
   }
 
   nextRefusal(): (typeof REFUSALS)[number] {
