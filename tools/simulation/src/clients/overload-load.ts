@@ -16,7 +16,7 @@ import { checkAccountsEnd } from './memory-checks.ts';
 export interface OverloadOptions extends ApplicationLoadOptions {
   /** The offered load, as a multiple of what a broker can do. */
   readonly factor: number;
-  /** While there are faults, one in so many calls is refused. */
+  /** While there are faults, one in this number of calls is refused. */
   readonly refusalOneIn: number;
 }
 

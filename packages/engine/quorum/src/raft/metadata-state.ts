@@ -229,7 +229,7 @@ export class MetadataState {
 
   async #write(sync: boolean): Promise<void> {
     const { store, votersAsOf } = this.#options;
-    // Applying so many records has already taken this turn.
+    // Applying these records has already taken this turn.
     if (this.#isFarAhead) await sleep(this.#options.clock, 1);
     const next = this.#applied;
     if (next === this.#saved && !sync) return;
