@@ -53,6 +53,11 @@ export class NodeMemory implements AccountRoot {
   readonly endedCounts: Record<MemoryKind, number> = { heap: 0, buffers: 0 };
   /** When a charge was last refused or a call was ended, in ms on the monotonic clock. */
   lastShortageMs = -Infinity;
+  /**
+   * Measures how long charges wait. Before it serves calls, a node sets its `ListeningClock`, so that it ends
+   * none of them for a pause of its own.
+   */
+  waitClock: Clock;
   readonly #clock: Clock;
   readonly #shares: readonly MemoryShare[];
   readonly #owners = new Map<string, MemoryAccount>();
@@ -65,6 +70,7 @@ export class NodeMemory implements AccountRoot {
 
   constructor(clock: Clock, limits: MemoryBytes) {
     this.#clock = clock;
+    this.waitClock = clock;
     this.total = new MemoryShare('clients', limits);
     const part = { heapBytes: Math.floor(limits.heapBytes * REQUEST_PART), bufferBytes: Infinity };
     this.requests = new MemoryShare('decoded requests', part);
@@ -184,14 +190,14 @@ export class NodeMemory implements AccountRoot {
 
   /** For `MemoryAccount`. */
   watch(waiter: MemoryWaiter): void {
-    waiter.dueMs = this.#clock.monotonicMs() + MEMORY_WAIT_MS;
+    waiter.dueMs = this.waitClock.monotonicMs() + MEMORY_WAIT_MS;
     this.#waiters.add(waiter);
-    this.#timer ??= this.#clock.setTimer(MEMORY_WAIT_MS, () => this.#onTimer());
+    this.#timer ??= this.waitClock.setTimer(MEMORY_WAIT_MS, () => this.#onTimer());
   }
 
   /** For `MemoryAccount`. */
   unwatch(waiter: MemoryWaiter, isGranted: boolean): void {
-    if (isGranted) waiter.limit.servedMs = this.#clock.monotonicMs();
+    if (isGranted) waiter.limit.servedMs = this.waitClock.monotonicMs();
     this.#waiters.delete(waiter);
     if (this.#waiters.size > 0) return;
     this.#timer?.cancel();
@@ -209,7 +215,7 @@ export class NodeMemory implements AccountRoot {
   }
 
   #onTimer(): void {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.waitClock.monotonicMs();
     const due = [...this.#waiters].filter(({ dueMs }) => dueMs <= nowMs);
     for (const limit of new Set(due.map((waiter) => waiter.limit))) {
       const waiters = due.filter((waiter) => waiter.limit === limit);
@@ -220,7 +226,7 @@ export class NodeMemory implements AccountRoot {
     this.#timer?.cancel();
     const [next] = this.#waiters;
     this.#timer =
-      next && this.#clock.setTimer(Math.max(MIN_ROUND_MS, next.dueMs - nowMs), () => this.#onTimer());
+      next && this.waitClock.setTimer(Math.max(MIN_ROUND_MS, next.dueMs - nowMs), () => this.#onTimer());
   }
 
   /** Ends calls until the memory that they will release is enough for the `due` waiters. */
@@ -232,7 +238,7 @@ export class NodeMemory implements AccountRoot {
       wanted.set(waiter.account, (wanted.get(waiter.account) ?? 0) + limit.of(waiter));
     const owners = this.#weigh(this.#owners.values(), limit, wanted);
     const ending: MemoryAccount[] = [];
-    const earlier = this.#endedSince(this.#clock.monotonicMs() - RELEASE_WAIT_MS, this.#owners.values());
+    const earlier = this.#endedSince(this.waitClock.monotonicMs() - RELEASE_WAIT_MS, this.#owners.values());
     const earlierBytes = earlier.reduce((sum, account) => sum + chargedTo(account, limit), 0);
     let endedCount = 0;
     let neededBytes = 0;
@@ -275,7 +281,7 @@ export class NodeMemory implements AccountRoot {
   }
 
   #end(account: MemoryAccount, limit: MemoryLimit): void {
-    this.#ended.set(account, this.#clock.monotonicMs());
+    this.#ended.set(account, this.waitClock.monotonicMs());
     this.endedCounts[limit.kind] += 1;
     account.end!(this.#shortageError(limit, 'this call is the largest of the client that uses the most'));
     account.cancelWaits();

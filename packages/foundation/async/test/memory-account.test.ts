@@ -65,6 +65,17 @@ describe('MemoryAccount', () => {
     expect([node.total.heap.usedBytes, node.owners.size]).to.deep.equal([0, 0]);
   });
 
+  it('ends no call for the time in which the node did not listen', async () => {
+    const { clock, node, events, open } = scene();
+    const listening = (node.waitClock = new ManualClock());
+    open('ann', 'large', 9);
+    open('bob', 'small').wait(2);
+    await clock.advance(10 * MEMORY_WAIT_MS);
+    expect(events).to.deep.equal([]);
+    await listening.advance(MEMORY_WAIT_MS);
+    expect(events).to.deep.equal(['large ended', 'small granted']);
+  });
+
   it('moves to another owner with its charges', () => {
     const { node, open } = scene();
     open('10.0.0.1', 'connection', 1).account.assignTo('ann');

@@ -170,6 +170,7 @@ function contextOf(
       quotas.changed();
   });
   const memory = process.memory ?? clientMemory(config, clock);
+  memory.waitClock = metadata.listening;
   const memoryShares = new MemoryShares(
     memory,
     (caller) => namespaceOfCaller(metadata.image.access, caller) ?? undefined,

@@ -153,7 +153,12 @@ export class LeaderRouter {
         `the leader, broker ${leader}, is fenced or has no PEER listener`,
       );
     }
-    link = new LeaderLink(this.#context.clock, address, this.#open(address), this.#maxRequestBytes);
+    link = new LeaderLink(
+      this.#context.metadata.listening,
+      address,
+      this.#open(address),
+      this.#maxRequestBytes,
+    );
     this.#links.set(leader, link);
     return link;
   }
