@@ -16,7 +16,7 @@ import { changePartition, type PartitionRules, type RequestedPartitionChange } f
 import { TopicRules } from './topic-rules.ts';
 
 /** Maximum number of partitions changed by one of the controller's own commands. */
-export const MAX_RECONCILED_PARTITIONS = 500;
+export const MAX_RECONCILED_PARTITIONS = 1000;
 
 export type BrokerDataLoss = 'disk' | { readonly flushPolicy: 'ack' | 'os' };
 
