@@ -52,7 +52,8 @@ export const VALID_GRPC_REQUESTS: Readonly<Record<string, ValidRequest>> = {
         fetch: {
           ...(await scene.shareMember()),
           partitions: PARTITIONS,
-          maxWaitMs: 1000,
+          // The response must be ready when the unread responses are measured.
+          maxWaitMs: 0,
           maxBytes: 100_000,
           maxRecords: 100,
         },

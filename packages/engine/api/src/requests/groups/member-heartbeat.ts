@@ -5,6 +5,7 @@ import { failure, type Failure, type PartitionIndex } from '@tidemark/core';
 import { parsePartitionKey, type ConsumerHeartbeatRequest, type PartitionSet } from '@tidemark/group';
 import { failureDetail, type ConsumerGroupHeartbeatResponse } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
+import { ITEM_BYTES } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { ApiCall } from '../../request.ts';
 import { callGroupCoordinator, groupIdOf, topicIdOf } from './group-requests.ts';
@@ -42,6 +43,9 @@ export async function memberHeartbeat(
   const response = await result;
   if (!response.ok) return { error: failureDetail(response), memberEpoch: 0 };
   const { memberEpoch, heartbeatIntervalMs, assignment } = response;
+  // The price of the request cannot include a new assignment, whose size is known only now.
+  const bytes = ITEM_BYTES * (assignment?.size ?? 0);
+  if (bytes > 0 && !call.memory.demand(bytes, 0) && !call.isClosed) throw call.memory.shortageError(bytes);
   return {
     memberEpoch,
     heartbeatIntervalMs,

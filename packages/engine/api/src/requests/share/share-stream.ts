@@ -11,7 +11,7 @@ import {
   type ShareStreamResponseData,
   type ShareStreamRequestOutput,
 } from '@tidemark/messages';
-import { HANDLER_BYTES } from '../../cost.ts';
+import { HANDLER_BYTES, ITEM_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { runRequest, type OnDenied } from '../../run-request.ts';
@@ -97,7 +97,10 @@ class ShareStream implements StreamHandler {
     const running = calls.map((request) => {
       const call = new StreamedCall(this.#stream, request.correlationId);
       this.#calls.add(call);
-      if (!call.memory.demand(STREAMED_CALL_BYTES, 0)) throw call.memory.shortageError(STREAMED_CALL_BYTES);
+      // The call refers to its partitions and their results until the client has read the response.
+      const bytes =
+        STREAMED_CALL_BYTES + ITEM_BYTES * (request.fetch ?? request.acknowledge!).partitions.length;
+      if (!call.memory.demand(bytes, 0)) throw call.memory.shortageError(bytes);
       return this.#run(request, call).catch((thrown: unknown) => this.#stream.fail(thrown));
     });
     if (endsWaits) for (const call of this.#calls) call.endWait();
