@@ -98,9 +98,7 @@ export class RequestServer {
   constructor(node: ServingNode, process: ServingProcess, verifyToken?: TokenVerifier) {
     setMaxListeners(0, this.#closing.signal);
     this.#peerCalls = process.peerCalls;
-    this.#peers = new PeerMonitor(process.clock, node.metadata, (address) =>
-      this.#peerCalls?.reconnect(address),
-    );
+    this.#peers = new PeerMonitor(process, node.metadata, (address) => this.#peerCalls?.reconnect(address));
     const gateway = {
       connect: (caller: Caller) => this.#connect(caller),
       brokerCount: () => node.metadata.image.brokers().length,

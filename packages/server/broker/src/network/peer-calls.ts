@@ -9,7 +9,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
-import { IN_PROCESS_ENDPOINT, isUrgent, type Caller } from '@tidemark/api';
+import { IN_PROCESS_ENDPOINT, isUrgent, ownerOf, type Caller } from '@tidemark/api';
 import type { WorkScheduler } from '@tidemark/async';
 import type { CallStream, Connection, Transport } from '@tidemark/client/internal';
 import { hostAndPort, type BrokerConfig } from '@tidemark/config';
@@ -28,6 +28,7 @@ import {
 import type { MetadataNode } from '@tidemark/quorum';
 import type { Listeners } from '../listeners/listeners.ts';
 import { callerHeaders, forwardedFlow } from '../security/forwarded-caller.ts';
+import { withFailuresInTurns } from './failures-in-turns.ts';
 import { peerTlsOf } from './peer-network.ts';
 
 /**
@@ -113,7 +114,11 @@ export class PeerCalls {
 
   #transport(caller: Caller): Transport {
     const headers = callerHeaders(caller);
-    return (address) => new SharedConnection(address, this.#channelsTo(this.#route(address)), headers);
+    const flow = { owner: ownerOf(caller), lane: caller.clientId };
+    return (address) => {
+      const connection = new SharedConnection(address, this.#channelsTo(this.#route(address)), headers);
+      return withFailuresInTurns(connection, this.#options.scheduler, flow);
+    };
   }
 
   /**

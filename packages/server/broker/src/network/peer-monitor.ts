@@ -2,6 +2,7 @@
 // client has to watch other brokers for that, whereas this node has the metadata itself.
 
 import { clientEndpoint } from '@tidemark/api';
+import type { WorkScheduler } from '@tidemark/async';
 import {
   AbortableConnection,
   fencedAddresses,
@@ -19,16 +20,18 @@ const fencedPeers = (image: MetadataImage): ReadonlySet<string> =>
 
 export class PeerMonitor implements ConnectionObserver {
   readonly clock: Clock;
+  readonly #scheduler: WorkScheduler;
   readonly #busy = new Set<AbortableConnection>();
   #fenced: ReadonlySet<string>;
 
   /** `reconnect` replaces the connection to an address that the clients share. */
   constructor(
-    clock: Clock,
+    { clock, scheduler }: { readonly clock: Clock; readonly scheduler: WorkScheduler },
     metadata: Pick<MetadataNode, 'image' | 'onImage'>,
     reconnect: (address: string) => void,
   ) {
     this.clock = clock;
+    this.#scheduler = scheduler;
     this.#fenced = fencedPeers(metadata.image);
     metadata.onImage((image, previous) => {
       if (image.parts.brokers === previous.parts.brokers) return;
@@ -57,9 +60,11 @@ export class PeerMonitor implements ConnectionObserver {
 
   /**
    * Aborts the connection's calls if its broker is fenced. The abort is deferred, so that the rest of the
-   * node applies the new metadata image before the failed callers look for new leaders.
+   * node applies the new metadata image before the failed callers look for new leaders. It takes a
+   * turn, because thousands of connections can lead to one broker.
    */
   #abortIfFenced(connection: AbortableConnection): void {
-    if (this.#fenced.has(connection.address)) this.clock.setTimer(0, () => connection.abort());
+    if (this.#fenced.has(connection.address))
+      this.#scheduler.enqueue({ owner: '', lane: this }, 'begun', () => connection.abort());
   }
 }
