@@ -28,6 +28,7 @@ import type { BrokerConfig } from '@tidemark/config';
 import { invariant, VERSION, type Clock } from '@tidemark/core';
 import {
   CommitPacer,
+  PeerOutages,
   QueueGateway,
   SendRounds,
   SharedFetches,
@@ -105,6 +106,7 @@ export class RequestServer {
       rounds: new SendRounds(process.clock, (work) => process.scheduler.enqueue(SEND_ROUNDS, 'begun', work)),
       fetches: new SharedFetches(),
       commits: new CommitPacer(process.clock),
+      outages: new PeerOutages(node.metadata.listening),
     };
     this.context = {
       ...contextOf(node, process, gateway, this.#closing.signal),

@@ -5,6 +5,7 @@ import type { NodeMemory } from '@tidemark/async';
 import type { Transport } from '@tidemark/client/internal';
 import type { Clock } from '@tidemark/core';
 import type { CommitPacer } from './records/commit-pacer.ts';
+import type { PeerOutages } from './records/peer-outages.ts';
 import type { SendRounds } from './records/send-rounds.ts';
 import type { SharedFetches } from './records/shared-fetches.ts';
 
@@ -32,5 +33,6 @@ export interface GatewayContext {
     readonly rounds: SendRounds;
     readonly fetches: SharedFetches;
     readonly commits: CommitPacer;
+    readonly outages: PeerOutages;
   };
 }

@@ -1,9 +1,8 @@
 // Manages the connections from one record stream to the brokers. Metadata requests are always answered by the
-// local broker. The connections also detect when this broker cannot reach a peer that the controller still
-// considers alive.
+// local broker. The connections report the outcomes of their calls to `PeerOutages`.
 
 import type { CallStream, Connection } from '@tidemark/client/internal';
-import { TidemarkError, type Clock } from '@tidemark/core';
+import { TidemarkError } from '@tidemark/core';
 import {
   clusterService,
   groupService,
@@ -13,6 +12,7 @@ import {
 } from '@tidemark/grpc';
 import type { ClusterAccess } from '../context.ts';
 import { SplitConnection } from '../split-connection.ts';
+import { UNREACHABLE_MS, type PeerOutages } from './peer-outages.ts';
 import type { SharingFetchStream } from './sharing-fetch-stream.ts';
 
 const LOCAL_PATHS: ReadonlySet<string> = new Set([
@@ -21,22 +21,14 @@ const LOCAL_PATHS: ReadonlySet<string> = new Set([
   groupService.FindCoordinator.path,
 ]);
 
-/**
- * How long requests to a broker must keep failing before it is reported as unreachable. The controller fences
- * a crashed broker well within this time, so longer failures point to the network between the two brokers.
- */
-const UNREACHABLE_MS = 10_000;
-/**
- * Failures that are further apart than this count as separate outages. A time limit is needed because an idle
- * fetch stream receives no response that would show a recovery.
- */
-const SAME_OUTAGE_MS = 30_000;
-const MIN_FAILURES = 3;
+/** Every other error comes from the peer. */
+const SILENCE: ReadonlySet<string> = new Set(['NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT']);
 
 export class BrokerLinks {
   readonly access: ClusterAccess & {
-    /** Measures how long a broker is unreachable. */
-    readonly clock: Clock;
+    readonly outages: PeerOutages;
+    /** Returns the current metadata of the broker with this address. */
+    readonly brokerAt: (address: string) => { readonly fenced: boolean } | undefined;
     readonly openFetchStream: (connection: Connection) => SharingFetchStream;
   };
   /**
@@ -58,14 +50,6 @@ export class BrokerLinks {
     return address === own ? link : new SplitConnection(link, this.connect(own), LOCAL_PATHS);
   }
 
-  /**
-   * Forgets the failed requests to a broker that the controller has fenced. That broker was down, so the
-   * failures do not indicate a network problem of the local broker.
-   */
-  onFenced(address: string): void {
-    this.#links.get(address)?.forgetFailures();
-  }
-
   close(): void {
     for (const link of this.#links.values()) link.close();
   }
@@ -81,7 +65,7 @@ class BrokerLink implements Connection {
    * opens at most one stream to a broker at a time.
    */
   #fetchStream: SharingFetchStream | undefined;
-  #outage: { readonly sinceMs: number; lastMs: number; failures: number } | undefined;
+  #isClosed = false;
 
   constructor(links: BrokerLinks, address: string) {
     this.#links = links;
@@ -96,11 +80,11 @@ class BrokerLink implements Connection {
   ): Promise<Response> {
     return this.#connection.unary(method, request, options).then(
       (response) => {
-        this.#outage = undefined;
+        this.#onResponse();
         return response;
       },
       (thrown: unknown) => {
-        if (thrown instanceof TidemarkError) this.#onFailure();
+        if (thrown instanceof TidemarkError && options?.signal?.aborted !== true) this.#onError(thrown);
         throw thrown;
       },
     );
@@ -109,8 +93,8 @@ class BrokerLink implements Connection {
   stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
     const stream = this.#open(method);
     let isCancelled = false;
-    stream.on('data', () => (this.#outage = undefined));
-    stream.on('error', () => isCancelled || this.#onFailure());
+    stream.on('data', () => this.#onResponse());
+    stream.on('error', (error) => isCancelled || this.#onError(error));
     return {
       on: stream.on.bind(stream),
       write: (message, taken) => stream.write(message, taken),
@@ -122,11 +106,8 @@ class BrokerLink implements Connection {
     };
   }
 
-  forgetFailures(): void {
-    this.#outage = undefined;
-  }
-
   close(): void {
+    this.#isClosed = true;
     this.#fetchStream?.cancel();
     this.#connection.close();
   }
@@ -137,12 +118,18 @@ class BrokerLink implements Connection {
     return this.#fetchStream as CallStream<Request, Response>;
   }
 
-  #onFailure(): void {
-    const nowMs = this.#links.access.clock.monotonicMs();
-    if (this.#outage === undefined || nowMs > this.#outage.lastMs + SAME_OUTAGE_MS)
-      this.#outage = { sinceMs: nowMs, lastMs: nowMs, failures: 0 };
-    this.#outage.lastMs = nowMs;
-    if (++this.#outage.failures < MIN_FAILURES || nowMs < this.#outage.sinceMs + UNREACHABLE_MS) return;
+  #onResponse(): void {
+    this.#links.access.outages.onResponse(this.address);
+  }
+
+  #onError(error: unknown): void {
+    const { brokers, outages, brokerAt } = this.#links.access;
+    if (this.#isClosed || this.address === brokers[0]) return;
+    if (error instanceof TidemarkError && !SILENCE.has(error.error)) {
+      this.#onResponse();
+      return;
+    }
+    if (!outages.onFailure(this.address, brokerAt(this.address))) return;
     const text = `this broker has not reached the broker at ${this.address} for ${UNREACHABLE_MS} ms; resume on another one`;
     this.#links.onUnreachable(new TidemarkError('NETWORK_EXCEPTION', text));
   }

@@ -113,8 +113,9 @@ export class ReadingClient {
     const policy = sharingPolicy(context, caller);
     const openFetchStream = (leader: Connection) =>
       new SharingFetchStream(context.gateway.fetches, policy, leader);
-    const { listening } = context.publicCalls;
-    this.#links = new BrokerLinks({ ...connection, clock: listening, openFetchStream }, (error) =>
+    const { outages } = context.gateway;
+    const brokerAt = (address: string) => this.#brokerAt(address);
+    this.#links = new BrokerLinks({ ...connection, outages, brokerAt, openFetchStream }, (error) =>
       this.fail(error),
     );
     const transport = (address: string) => this.#links.connect(address);
@@ -238,16 +239,20 @@ export class ReadingClient {
     this.memory.close();
   }
 
+  #brokerAt(address: string): { readonly fenced: boolean } | undefined {
+    const { metadata } = this.wiring;
+    const broker = metadata.brokers.find(({ id }) => metadata.address(id) === address);
+    return broker && this.context.metadata.image.broker(broker.id);
+  }
+
   #onImage(): void {
     const [before, { image }] = [this.#image, this.context.metadata];
     const { metadata } = this.wiring;
     if (this.signal.aborted || before === image) return;
     this.#image = image;
-    for (const { id } of metadata.brokers) {
-      if (image.broker(id)?.fenced === false || before.broker(id)?.fenced !== false) continue;
-      this.#links.onFenced(metadata.address(id)!);
-      metadata.refreshSoon();
-    }
+    const isNewlyFenced = ({ id }: { readonly id: number }): boolean =>
+      before.broker(id)?.fenced === false && image.broker(id)?.fenced !== false;
+    if (metadata.brokers.some(isNewlyFenced)) metadata.refreshSoon();
     if (this.#watch === undefined) return;
     const { topics, onChange } = this.#watch;
     this.#authorize(topics);

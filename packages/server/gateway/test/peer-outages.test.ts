@@ -1,0 +1,51 @@
+import { expect } from 'chai';
+import { PeerOutages, UNREACHABLE_MS } from '../src/records/peer-outages.ts';
+
+const ADDRESS = 'broker-2:9291';
+
+describe('the outages of peers', () => {
+  let nowMs: number;
+  let outages: PeerOutages;
+  const alive = { fenced: false };
+
+  beforeEach(() => {
+    nowMs = 0;
+    outages = new PeerOutages({ monotonicMs: () => nowMs });
+  });
+
+  /** Lets one request fail in each second. Returns true if the peer counted as unreachable. */
+  function failFor(durationMs: number, peer: { readonly fenced: boolean } | undefined): boolean {
+    let isUnreachable = false;
+    for (const endMs = nowMs + durationMs; nowMs < endMs; nowMs += 1_000)
+      isUnreachable = outages.onFailure(ADDRESS, peer) || isUnreachable;
+    return isUnreachable;
+  }
+
+  it('begin when all requests to a live peer have failed for a while', () => {
+    expect(failFor(UNREACHABLE_MS, alive)).to.equal(false);
+    expect(failFor(1_000, alive)).to.equal(true);
+    expect(outages.onFailure('broker-3:9291', alive)).to.equal(false);
+  });
+
+  it('do not include a busy peer that responds to some requests', () => {
+    for (let round = 0; round < 5; round++) {
+      expect(failFor(UNREACHABLE_MS, alive)).to.equal(false);
+      outages.onResponse(ADDRESS);
+    }
+  });
+
+  it('do not count the time in which a peer was fenced or unknown', () => {
+    expect(failFor(2 * UNREACHABLE_MS, { fenced: true })).to.equal(false);
+    expect(failFor(2 * UNREACHABLE_MS, undefined)).to.equal(false);
+    expect(failFor(UNREACHABLE_MS, alive)).to.equal(false);
+  });
+
+  it('start again when a peer has restarted between two failures', () => {
+    expect(failFor(UNREACHABLE_MS, alive)).to.equal(false);
+    expect(failFor(UNREACHABLE_MS, { fenced: false })).to.equal(false);
+  });
+
+  it('do not join failures that are far apart', () => {
+    for (let round = 0; round < 5; round++, nowMs += 60_000) expect(failFor(2_000, alive)).to.equal(false);
+  });
+});
