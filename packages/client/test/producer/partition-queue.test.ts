@@ -211,6 +211,15 @@ describe('PartitionQueue', () => {
     { weight: 1, arbitrary: fc.constant('break, answers lost' as const) },
   );
 
+  /** Later batches overtake a stored one whose response was lost, until the leader would forget that one. */
+  const OVERTAKING = [
+    ...(['send', 'store and answer', 'send', 'break, answers lost'] as const),
+    ...Array<'send'>(5).fill('send'),
+    'lose one',
+    ...Array<'store and answer'>(4).fill('store and answer'),
+    ...(['send', 'send', 'lose one'] as const),
+  ] as const;
+
   it('stores every record once and in order despite lost requests and responses', () => {
     fc.assert(
       fc.property(fc.array(event, { maxLength: 120 }), (events) => {
@@ -239,7 +248,7 @@ describe('PartitionQueue', () => {
         const step = (what: (typeof events)[number]): void => {
           switch (what) {
             case 'send':
-              if (queue.next !== undefined && queue.inFlight < 5) flying.push(take(queue));
+              if (queue.next !== undefined && queue.windowUsed < 5) flying.push(take(queue));
               return;
             case 'store and answer':
               if (flying.length > 0) respond(flying[0]!);
@@ -279,6 +288,7 @@ describe('PartitionQueue', () => {
         }
         expect(leader.values()).to.deep.equal(Array.from({ length: count }, (_, ordinal) => `v${ordinal}`));
       }),
+      { examples: [[[...OVERTAKING]]] },
     );
   });
 });
