@@ -11,4 +11,8 @@ process.on('unhandledRejection', (reason) => {
 
 // By default, fast-check generates about ten elements at most, even if a test asks for `maxLength: 120`.
 // Property tests would then never see the long sequences of events that they were written for.
-fc.configureGlobal({ defaultSizeToMaxWhenMaxSpecified: true });
+// The seed is fixed, so that a commit passes or fails in every run. PROPERTY_SEED chooses other cases.
+fc.configureGlobal({
+  defaultSizeToMaxWhenMaxSpecified: true,
+  seed: Number(process.env['PROPERTY_SEED'] ?? 1),
+});

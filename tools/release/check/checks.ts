@@ -33,6 +33,7 @@ const testAll = (major: number): Check => ({
   },
   async run(context) {
     const version = await useNode(major, context);
+    context.environment['PROPERTY_SEED'] = `${Number.parseInt(context.commit.slice(0, 7), 16) + major}`;
     return `${testFigures(await context.run('make', 'test-all'))}; Node ${version}`;
   },
 });
