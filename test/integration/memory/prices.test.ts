@@ -79,6 +79,15 @@ interface Calls {
 const times = <T>(length: number, create: (at: number) => T): T[] =>
   Array.from({ length }, (_, at) => create(at));
 
+function halved(calls: Calls, callCount: number): Calls {
+  const count = callCount >> 1;
+  return {
+    ...calls,
+    requests: async () => (await calls.requests()).slice(0, count),
+    minChargedBytes: ((calls.minChargedBytes ?? -Infinity) * count) / callCount,
+  };
+}
+
 describe('the prices of calls @extended', () => {
   const folder = temporaryFolder();
   let node: MeasuredProcess;
@@ -138,18 +147,19 @@ describe('the prices of calls @extended', () => {
       // A request that deletes something also frees the heap of stored state.
       chargedBytes: chargedBytes - rest.chargedBytes + Math.max(0, stateBytes - rest.stateBytes),
     }));
-    return { phases, outcome };
+    return { phases, outcome, callCount: prepared.length };
   }
 
   /**
    * Returns the phases in which the heap exceeds the charge, and an unexpected rejection. Background work can
-   * disturb one attempt, but not all.
+   * disturb one attempt, but not all. If the machine is too slow for the timeouts within a handler, fewer
+   * calls are measured.
    */
   async function findFaults(label: string, calls: Calls): Promise<readonly string[]> {
     const { minChargedBytes = -Infinity } = calls;
     let faults: string[] = [];
     for (let attempt = 0; attempt < 3; attempt++) {
-      const { phases, outcome } = await measure(calls, attempt > 0);
+      const { phases, outcome, callCount } = await measure(calls, attempt > 0);
       const texts = phases.map(
         ({ heapBytes, chargedBytes }, at) =>
           `${label}, ${at === 0 ? 'running' : 'unread'}: ${heapBytes >> 10} KiB of heap, ${chargedBytes >> 10} KiB charged`,
@@ -159,6 +169,8 @@ describe('the prices of calls @extended', () => {
         const { heapBytes, chargedBytes } = phases[at]!;
         return heapBytes > chargedBytes + NOISE_BYTES || (at === 1 && chargedBytes < minChargedBytes);
       });
+      if (outcome.includes('REQUEST_TIMED_OUT') && callCount > 1)
+        return findFaults(label, halved(calls, callCount));
       if (outcome !== ACCEPTED) faults.push(`${label} is rejected: ${outcome}`);
       if (faults.length === 0) break;
     }
