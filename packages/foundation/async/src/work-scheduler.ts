@@ -8,6 +8,7 @@
 import type { Clock } from '@tidemark/core';
 import { FairQueue } from './fair-queue.ts';
 import { LoadHistory, type RecentLoad } from './load-history.ts';
+import { PauseAllowance } from './pause-allowance.ts';
 
 /**
  * For how long a turn of the event loop starts work. The whole turn is a few times longer, because it also
@@ -111,6 +112,7 @@ export class WorkScheduler {
   readonly #clock: Clock;
   readonly #loop: EventLoop;
   readonly #history = new LoadHistory();
+  readonly #allowance = new PauseAllowance();
   /** The tree's levels are the group, the owner, the priority and the lane. */
   readonly #waiting = new FairQueue<Work>();
   readonly #waitingCounts: Record<Priority, number> = { urgent: 0, begun: 0, new: 0, opening: 0 };
@@ -129,6 +131,7 @@ export class WorkScheduler {
   #runningOwner = '';
   #runningSinceMs = 0;
   #runningWaitedMs = 0;
+  #runningPrepaidMs = 0;
   #refusedCount = 0;
   #startedCount = 0;
   #waitedMs = 0;
@@ -164,7 +167,8 @@ export class WorkScheduler {
     const nowMs = this.#clock.monotonicMs();
     // Work that has just got its turn often has a next step at once, such as the request after the headers.
     const running = this.#running;
-    if (running !== undefined && running.key === lane && nowMs - this.#runningSinceMs < RUN_MS) return true;
+    const usedMs = nowMs - this.#runningSinceMs + this.#runningPrepaidMs;
+    if (running !== undefined && running.key === lane && usedMs < RUN_MS) return true;
     return this.#waitingCounts[priority] === 0 && this.#hasTime(nowMs);
   }
 
@@ -224,7 +228,7 @@ export class WorkScheduler {
   prepay(ms: number): void {
     this.#hasTime(this.#clock.monotonicMs());
     this.#turnStartMs! -= (ms * this.#turnMs) / BUSY_TURN_MS;
-    this.#runningSinceMs -= ms;
+    this.#runningPrepaidMs += ms;
   }
 
   /** Refuses a call, and counts that for the metrics and the health check. */
@@ -290,6 +294,7 @@ export class WorkScheduler {
     this.#runningOwner = owner;
     this.#running = lane;
     this.#runningSinceMs = nowMs;
+    this.#runningPrepaidMs = 0;
     this.#runningWaitedMs = nowMs - sinceMs;
     start(this.#runningWaitedMs);
     this.#loop.afterMicrotasks(this.#step);
@@ -300,9 +305,9 @@ export class WorkScheduler {
     if (lane === undefined) return;
     this.#running = undefined;
     const usedMs = Math.max(MIN_WORK_MS, nowMs - this.#runningSinceMs);
-    lane.charge(usedMs);
+    lane.charge(this.#allowance.owedMs(this.#runningOwner, usedMs, nowMs) + this.#runningPrepaidMs);
     this.#startedCount += 1;
     this.#waitedMs += this.#runningWaitedMs;
-    this.#history.addWork(nowMs, this.#runningOwner, this.#runningWaitedMs, usedMs);
+    this.#history.addWork(nowMs, this.#runningOwner, this.#runningWaitedMs, usedMs + this.#runningPrepaidMs);
   }
 }

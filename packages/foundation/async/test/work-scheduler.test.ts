@@ -10,10 +10,13 @@ import {
   type Priority,
 } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
+import { FREE_PART, MAX_FREE_MS } from '../src/pause-allowance.ts';
 import { ManualLoop } from './manual-loop.ts';
 
 const flow = (owner: string, lane: unknown = owner): Flow => ({ owner, lane });
 const [HEAVY, LIGHT] = [flow('heavy'), flow('light')];
+/** The time that an owner with long work gets for free in ten seconds, because it looks like pauses. */
+const FREE_MS = MAX_FREE_MS + 10_000 * FREE_PART;
 
 describe('the work scheduler', () => {
   let nowMs: number;
@@ -102,6 +105,19 @@ describe('the work scheduler', () => {
     expect(started.indexOf('next')).to.be.below(5);
   });
 
+  it('does not delay a light owner or the opening of streams for a pause during their work', () => {
+    const PAUSE_MS = 200;
+    for (let lane = 0; lane < 50; lane++) keepBusy(flow('heavy', lane), 'new', 0.5);
+    for (const priority of ['new', 'opening'] as const) {
+      for (const untilMs = nowMs + 10_000; nowMs < untilMs;) turn();
+      started = [];
+      scheduler.enqueue(LIGHT, priority, work('paused', PAUSE_MS));
+      scheduler.enqueue(LIGHT, priority, work('next', 0.5));
+      while (!started.includes('next')) turn();
+      expect(started.indexOf('next') - started.indexOf('paused'), priority).to.be.below(PAUSE_MS / 2);
+    }
+  });
+
   it('counts the time of the microtasks of a piece of work', () => {
     for (let at = 0; at < 3; at++) scheduler.enqueue(HEAVY, 'new', () => ticks.push(work('a', TURN_MS)));
     turn();
@@ -118,7 +134,7 @@ describe('the work scheduler', () => {
     for (let lane = 0; lane < 50; lane++) keepBusy(flow('heavy', lane), 'new', 20);
     for (let at = 0; at < 20; at++) keepBusy(LIGHT, 'new', 0.5);
     while (nowMs < 10_000) turn();
-    expect(count(started, 'light') * 0.5).to.be.closeTo(5_000, 100);
+    expect(count(started, 'light') * 0.5).to.be.closeTo((10_000 - FREE_MS) / 2, 100);
   });
 
   it('gives the connections of one owner equal time', () => {
@@ -223,7 +239,7 @@ describe('the work scheduler', () => {
       turn();
     }
     expect(Math.max(...waits)).to.be.below(50);
-    expect(count(started, 'opening') * 20).to.be.closeTo(10_000 / 9, 50);
+    expect(count(started, 'opening') * 20).to.be.within(10_000 / 9 - 50, 10_000 / 9 + FREE_MS / 2);
   });
 
   it('counts prepaid time against the turn', () => {
