@@ -3,6 +3,12 @@
 import { LongWork, type Flow, type WorkScheduler } from '@tidemark/async';
 import { ownerOf, type Caller } from './access/caller.ts';
 
+/**
+ * A stream's message with this many partitions takes a separate turn for each of its steps, such as decoding,
+ * appending, reading and encoding.
+ */
+export const MIN_LONG_PARTITIONS = 1_000;
+
 /** Requests and streams that keep or finish what a client holds, by their names in either protocol. */
 const URGENT = new Set([
   'CommitOffsets',

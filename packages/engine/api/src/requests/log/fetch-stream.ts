@@ -23,7 +23,7 @@ import { DataMemory } from '../../memory/data-memory.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
-import { longWork } from '../../scheduling.ts';
+import { longWork, MIN_LONG_PARTITIONS } from '../../scheduling.ts';
 import { checkPartitionAddress } from '../partition-validation.ts';
 import { toFetchPartitionResponse } from './fetch-responses.ts';
 import { checkFetchPartition } from './fetch.ts';
@@ -32,9 +32,6 @@ import { readerFilterOf } from './reader-filter.ts';
 import { readerLocationOf } from './reader-location.ts';
 
 const DEFAULT_PUSH_BYTES = 1024 * 1024;
-
-/** A push with this many partitions is read and encoded in separate turns. */
-const MIN_LONG_PARTITIONS = 1_000;
 
 interface Push {
   readonly results: readonly FetchPartitionResponse[];

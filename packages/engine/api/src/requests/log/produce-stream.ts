@@ -15,7 +15,7 @@ import { HANDLER_BYTES } from '../../cost.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
-import { longWork } from '../../scheduling.ts';
+import { longWork, MIN_LONG_PARTITIONS } from '../../scheduling.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import {
   recordBytes,
@@ -51,9 +51,6 @@ const MIN_EARLIER_MS = 50;
 /** The heap of a request in flight, and of each of its partitions with its result. */
 const REQUEST_BYTES = 2 * 1024;
 const PARTITION_BYTES = 1024;
-
-/** A request with this many partitions is decoded, appended and answered in separate turns. */
-const MIN_LONG_PARTITIONS = 1_000;
 
 type Stream = MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseData>;
 
