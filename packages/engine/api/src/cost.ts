@@ -73,7 +73,7 @@ export const listingOf =
  */
 export function charged<Result extends object>(account: MemoryAccount, result: Result): Result {
   const bytes = listBytes(result, ITEM_BYTES, ITEM_BYTES);
-  if (!account.demand(bytes, 0, RESERVED_PARTS.call)) throw account.shortageError(bytes);
+  account.demandOrThrow(bytes, 0, RESERVED_PARTS.call);
   return result;
 }
 

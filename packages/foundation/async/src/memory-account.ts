@@ -237,6 +237,11 @@ export class MemoryAccount implements MemoryBytes {
     return this.#chargeAhead(heapBytes, bufferBytes);
   }
 
+  /** Like `demand`, but throws the `shortageError` if nothing was charged. */
+  demandOrThrow(heapBytes: number, bufferBytes: number, reservedPart = 0): void {
+    if (!this.demand(heapBytes, bufferBytes, reservedPart)) throw this.shortageError(heapBytes, bufferBytes);
+  }
+
   #chargeAhead(heapBytes: number, bufferBytes: number): boolean {
     // Ending another call can have closed this account.
     if (this.#state === 'closed' || this.shortage(heapBytes, bufferBytes, true) !== undefined) return false;

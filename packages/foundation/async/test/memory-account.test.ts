@@ -50,6 +50,15 @@ describe('MemoryAccount', () => {
     expect(node.refusedCounts).to.deep.equal({ heap: 0, buffers: 1 });
   });
 
+  it('throws and counts the shortage of a demand that does not fit, and charges nothing for it', () => {
+    const { node, open } = scene();
+    const { account } = open('ann', 'a');
+    account.demandOrThrow(MB, 8 * MB);
+    expect(() => account.demandOrThrow(MB, MB, 0.2)).to.throw(/THROTTLING_QUOTA_EXCEEDED.*client\.buffer/);
+    expect([account.heapBytes, account.bufferBytes]).to.deep.equal([MB, 8 * MB]);
+    expect(node.refusedCounts).to.deep.equal({ heap: 0, buffers: 1 });
+  });
+
   it('releases all descendants when it is closed, except while they are held', () => {
     const { node, open } = scene();
     const connection = open('ann', 'connection', 1).account;

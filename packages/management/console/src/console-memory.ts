@@ -52,7 +52,6 @@ export class ConsoleMemory {
     // The browser has gone, so nothing is kept for it.
     if (account === undefined || account.isClosed) return;
     response.once('close', () => account.close());
-    if (!account.demand(heapBytes, bufferBytes, RESERVED_PARTS.call))
-      throw account.shortageError(heapBytes, bufferBytes);
+    account.demandOrThrow(heapBytes, bufferBytes, RESERVED_PARTS.call);
   }
 }

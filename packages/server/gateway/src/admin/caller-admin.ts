@@ -22,6 +22,5 @@ export function openAdmin(context: GatewayContext, call: ApiCall, timeoutMs: num
  * THROTTLING_QUOTA_EXCEEDED.
  */
 export function chargeTopic({ memory }: ApiCall, { partitions }: TopicDescription): void {
-  const bytes = partitions.length * PARTITION_BYTES;
-  if (!memory.demand(bytes, 0)) throw memory.shortageError(bytes);
+  memory.demandOrThrow(partitions.length * PARTITION_BYTES, 0);
 }

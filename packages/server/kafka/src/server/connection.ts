@@ -471,8 +471,7 @@ export class Connection {
     decoded?.hold();
     decoded?.close();
     try {
-      if (keptBytes > SMALL_MESSAGE.bufferBytes && !call.memory.demand(0, keptBytes))
-        throw call.memory.shortageError(0, keptBytes);
+      if (keptBytes > SMALL_MESSAGE.bufferBytes) call.memory.demandOrThrow(0, keptBytes);
       let response: unknown;
       try {
         response = await handler.handle(this.#kafkaCall(header, call), request);

@@ -71,8 +71,7 @@ export const deleteGroups = defineRequest({
     if (error !== undefined) {
       return { results: groupIds.map((groupId) => ({ groupId, error: failureDetail(error) })) };
     }
-    const keptBytes = groupIds.length * DELETION_BYTES;
-    if (!call.memory.demand(keptBytes, 0)) throw call.memory.shortageError(keptBytes);
+    call.memory.demandOrThrow(groupIds.length * DELETION_BYTES, 0);
     const deleteGroup = async (groupId: string): Promise<DeleteGroupResult> => {
       const { image } = context.metadata;
       const retaining = retainingTopics(image, groupId);

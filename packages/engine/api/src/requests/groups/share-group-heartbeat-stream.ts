@@ -67,7 +67,7 @@ class HeartbeatStream implements StreamHandler {
       if (request === null) throw new MalformedRequest('a heartbeat needs a request');
       const call = new StreamedCall(this.#stream, correlationId);
       this.#calls.add(call);
-      if (!call.memory.demand(STREAMED_CALL_BYTES, 0)) throw call.memory.shortageError(STREAMED_CALL_BYTES);
+      call.memory.demandOrThrow(STREAMED_CALL_BYTES, 0);
       return runRequest(this.#context, shareGroupHeartbeat, request, call, this.#onDenied).then(
         (response) => this.#respond(call, { correlationId, response }),
         (thrown: unknown) => this.#stream.fail(thrown),

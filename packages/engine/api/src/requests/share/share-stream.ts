@@ -100,7 +100,7 @@ class ShareStream implements StreamHandler {
       // The call refers to its partitions and their results until the client has read the response.
       const bytes =
         STREAMED_CALL_BYTES + ITEM_BYTES * (request.fetch ?? request.acknowledge!).partitions.length;
-      if (!call.memory.demand(bytes, 0)) throw call.memory.shortageError(bytes);
+      call.memory.demandOrThrow(bytes, 0);
       return this.#run(request, call).catch((thrown: unknown) => this.#stream.fail(thrown));
     });
     if (endsWaits) for (const call of this.#calls) call.endWait();
