@@ -62,6 +62,6 @@ export { featuresOf, METADATA_FEATURE } from './requests/cluster/features.ts';
 export { configuredHeartbeatMs } from './requests/groups/member-heartbeat.ts';
 export type { AddedPartitions } from './requests/transactions/add-partitions-as-broker.ts';
 export { packRecords } from './requests/records/new-records.ts';
-export { RECORDS_PER_TURN } from './requests/records/leader-router.ts';
+export { RECORDS_PER_FLUSH } from './requests/records/leader-router.ts';
 export { ImageFollowers } from './image-followers.ts';
 export { flowOf, isUrgent, longWork } from './scheduling.ts';

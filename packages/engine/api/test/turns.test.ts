@@ -16,7 +16,7 @@ import { isFailure, type Clock } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
 import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { handlePartitionsInTurns } from '../src/requests/partition-validation.ts';
-import { LeaderRouter, RECORDS_PER_TURN } from '../src/requests/records/leader-router.ts';
+import { LeaderRouter, RECORDS_PER_FLUSH } from '../src/requests/records/leader-router.ts';
 
 /** An event loop whose clock advances only with `work`. */
 class Loop extends ManualLoop {
@@ -128,7 +128,7 @@ describe('the turns of the event loop', () => {
       expect.fail('no link is needed'),
     );
     const builder = new BatchBuilder({ capacityBytes: 64 });
-    for (let count = 0; count < RECORDS_PER_TURN / 2; count++) builder.append(0, null, null, []);
+    for (let count = 0; count < RECORDS_PER_FLUSH / 2; count++) builder.append(0, null, null, []);
     const texts = {
       principal: '',
       host: '',

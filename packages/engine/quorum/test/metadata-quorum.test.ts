@@ -8,7 +8,7 @@ import { METADATA_LOG_NAME } from '@tidemark/quorum';
 import { BatchBuilder, readBatchHeader } from '@tidemark/record';
 import { SimKeyValueStore } from '@tidemark/simulation';
 import { defaultPeerRequestLimits } from '../src/peer/peer-requests.ts';
-import { RECORDS_PER_TURN } from '../src/raft/commit-pacer.ts';
+import { METADATA_RECORDS_PER_TURN } from '../src/raft/commit-pacer.ts';
 import { QuorumGroup, TIMEOUT_MS } from './quorum-group.ts';
 
 const errorOf = (response: object): string | undefined => (response as Partial<Failure>).error;
@@ -274,6 +274,6 @@ describe('the metadata quorum', () => {
     await group.clock.settle(Promise.all(submitted));
     await group.same();
     expect(follower.image.access.acls.size).to.equal(2_000);
-    expect(Math.max(...recordsByTime.values())).to.be.at.most(RECORDS_PER_TURN);
+    expect(Math.max(...recordsByTime.values())).to.be.at.most(METADATA_RECORDS_PER_TURN);
   });
 });

@@ -1,12 +1,13 @@
 // Limits the committed records that a node applies in one turn of the event loop. A node that has fallen
-// behind receives tens of thousands at once.
+// behind receives tens of thousands at once. This does not use `LongWork`, because metadata must never wait
+// behind the work of clients.
 
 import { sleep } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
 import type { Entry } from '@tidemark/raft';
 
 /** A larger entry has a turn of its own. */
-export const RECORDS_PER_TURN = 600;
+export const METADATA_RECORDS_PER_TURN = 600;
 
 export class CommitPacer {
   /**
@@ -19,7 +20,7 @@ export class CommitPacer {
   admit(entries: readonly Entry[]): boolean {
     if (entries.length === 0) return true;
     const total = this.#recordCount + entries.at(-1)!.endOffset - entries[0]!.baseOffset;
-    if (total > RECORDS_PER_TURN && (this.#recordCount > 0 || entries.length > 1)) return false;
+    if (total > METADATA_RECORDS_PER_TURN && (this.#recordCount > 0 || entries.length > 1)) return false;
     this.#recordCount = total;
     return true;
   }

@@ -24,7 +24,7 @@ import {
   type Timer,
 } from '@tidemark/core';
 import type { InstallSnapshot, LogPosition, VoterSet } from '@tidemark/raft';
-import { RECORDS_PER_TURN } from './commit-pacer.ts';
+import { METADATA_RECORDS_PER_TURN } from './commit-pacer.ts';
 import { decodeSnapshotChunk, type StoredImageInfo, type MetadataStore } from './metadata-store.ts';
 
 export type ImageListener = (image: MetadataImage, previous: MetadataImage) => void;
@@ -151,7 +151,7 @@ export class MetadataState {
     for (const chunk of chunks) {
       for (const entry of decodedChunk(chunk)) {
         addAll(loader, [entry]);
-        if (entries.push(entry) % RECORDS_PER_TURN === 0) await sleep(this.#options.clock, 0);
+        if (entries.push(entry) % METADATA_RECORDS_PER_TURN === 0) await sleep(this.#options.clock, 0);
       }
     }
     const image = built(loader);
@@ -205,7 +205,7 @@ export class MetadataState {
 
   /** The difference to the stored image is computed in one turn, so it must not grow large. */
   get #isFarAhead(): boolean {
-    return this.position.endOffset - this.savedPosition.endOffset > RECORDS_PER_TURN;
+    return this.position.endOffset - this.savedPosition.endOffset > METADATA_RECORDS_PER_TURN;
   }
 
   #saveSoon(): void {

@@ -3,7 +3,8 @@
 // Contract: the records of a partition are sent in order, and a gap is reported before the records after it.
 // Partitions take turns, and share each message equally.
 
-import { DataMemory } from '@tidemark/api';
+import { DataMemory, longWork } from '@tidemark/api';
+import type { LongWork } from '@tidemark/async';
 import { Fetcher, newConsumerMetrics } from '@tidemark/client/internal';
 import { DeadlineTimer, type TidemarkError } from '@tidemark/core';
 import { ReceivedRecordsWriter, receivedRecordBytes } from '@tidemark/grpc';
@@ -80,8 +81,8 @@ const TURN_MS = 3_000;
  */
 const MAX_EAGER_PARTITIONS = 64;
 
-/** A message has at most this many records, and after as many the feed lets other work run. */
-const RECORDS_PER_TURN = 8_192;
+/** A message is written without a pause, so it has at most this many records. */
+const MAX_MESSAGE_RECORDS = 8_192;
 
 export class RecordFeed {
   readonly #client: ReadingClient;
@@ -93,6 +94,7 @@ export class RecordFeed {
   readonly #readAhead: ReadAhead;
   readonly #window = new FetchWindow();
   readonly #timer: DeadlineTimer;
+  readonly #work: LongWork;
   /** The partitions in round-robin order. The first partition is served next, and then moves to the end. */
   readonly #partitions = new Set<PartitionFeed>();
   #openBytes = 0;
@@ -107,8 +109,8 @@ export class RecordFeed {
    */
   #turnEndsMs = -Infinity;
   #oversized: TidemarkError | undefined;
-  /** The records that were sent since the feed last let other work run. */
-  #sentCount = 0;
+  /** The feed sends nothing until the scheduler gives it its next turn. */
+  #awaitsScheduler = false;
   #isScheduled = false;
   #awaitsRound = false;
   #isClosed = false;
@@ -122,6 +124,7 @@ export class RecordFeed {
     this.#options = options;
     this.#readAhead = new ReadAhead(new DataMemory(client.context.memoryShares, client.stream, 'read'));
     this.#timer = new DeadlineTimer(client.context.clock, wake);
+    this.#work = longWork(client.context, client.caller);
     this.#fetcher = new Fetcher({
       ...client.wiring,
       settings: READ_SETTINGS,
@@ -247,10 +250,9 @@ export class RecordFeed {
   }
 
   #room(): Room | undefined {
-    if (this.#outbox.isFull || this.#oversized !== undefined) return undefined;
-    if (this.#sentCount >= RECORDS_PER_TURN) return undefined;
+    if (this.#outbox.isFull || this.#oversized !== undefined || this.#awaitsScheduler) return undefined;
     const { records, bytes } = this.#sink.room();
-    return records > 0 && bytes > 0 ? { records: Math.min(records, RECORDS_PER_TURN), bytes } : undefined;
+    return records > 0 && bytes > 0 ? { records: Math.min(records, MAX_MESSAGE_RECORDS), bytes } : undefined;
   }
 
   /** Reports gaps, and returns the partitions that have a record for the client. */
@@ -296,13 +298,14 @@ export class RecordFeed {
       if (writer.count >= room.records || writer.sizeBytes >= bytes) break;
     }
     if (writer.count === 0) return;
-    this.#sentCount += writer.count;
     const encoded = writer.finish(this.#sink.token?.());
     this.#outbox.send({ encoded }, encoded.byteLength);
     this.#window.onSent(encoded.byteLength, this.#client.context.clock.monotonicMs());
-    if (this.#sentCount < RECORDS_PER_TURN) return;
-    this.#client.context.clock.setTimer(0, () => {
-      this.#sentCount = 0;
+    const turn = this.#work.step(writer.count);
+    if (turn === undefined) return;
+    this.#awaitsScheduler = true;
+    void turn.then(() => {
+      this.#awaitsScheduler = false;
       this.wake();
     });
   }

@@ -4,7 +4,7 @@ import {
   checkedByHandler,
   defineRequest,
   longWork,
-  RECORDS_PER_TURN,
+  RECORDS_PER_FLUSH,
   requirePermission,
   timeLeftMs,
   TransactionWrites,
@@ -84,9 +84,9 @@ async function commit(
     throw new TidemarkError('INVALID_REQUEST', 'a transaction with a sequence needs at least one record');
   const { caller } = call;
   const recordCount = request.writes.reduce((count, { records }) => count + records.length, 0);
-  if (recordCount > RECORDS_PER_TURN) await longWork(context, caller).pause();
+  if (recordCount > RECORDS_PER_FLUSH) await longWork(context, caller).pause();
   await reserveMemory(context, call, request, limits.signal);
-  if (recordCount > RECORDS_PER_TURN) await longWork(context, caller).pause();
+  if (recordCount > RECORDS_PER_FLUSH) await longWork(context, caller).pause();
   const writes = new TransactionWrites(context, call);
   const calls = new RoutedCalls(context, caller);
   const content = digestWrites(request.writes);

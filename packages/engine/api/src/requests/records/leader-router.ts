@@ -27,8 +27,9 @@ const BUSY_INTERVAL_MS = 5;
 /**
  * A flush ends after this many records, and no batch has more. A record with an ID or a delay takes about 6
  * µs to pack and append, so one call with 100,000 of them would otherwise block the event loop for 600 ms.
+ * A flush carries the records of all clients, so it cannot use `LongWork`, which charges one client.
  */
-export const RECORDS_PER_TURN = 4_096;
+export const RECORDS_PER_FLUSH = 4_096;
 /** The fixed cost of a batch, in records. */
 const BATCH_COST_RECORDS = 32;
 
@@ -134,7 +135,7 @@ export class LeaderRouter {
     this.#flushedMs = this.#context.clock.monotonicMs();
     this.#flushedRecords = 0;
     let at = 0;
-    while (at < senders.length && this.#flushedRecords < RECORDS_PER_TURN) senders[at++]!();
+    while (at < senders.length && this.#flushedRecords < RECORDS_PER_FLUSH) senders[at++]!();
     if (at < senders.length) {
       // The remaining senders stay ahead of those that were scheduled meanwhile, which have set a timer.
       if (this.#senders.length === 0) this.#context.clock.setTimer(0, this.#flush);

@@ -16,7 +16,7 @@ import { recordsCost } from '../../cost.ts';
 import { timeLeftMs } from '../../public/call-deadline.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
-import { RECORDS_PER_TURN } from './leader-router.ts';
+import { RECORDS_PER_FLUSH } from './leader-router.ts';
 import { partitionRecords, type PartitionRecords } from './new-records.ts';
 import type { PartitionWriter } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
@@ -47,7 +47,7 @@ export const produceRecords = defineRequest({
     call: ApiCall,
   ): Promise<ProduceRecordsResponse> {
     const acks = requestedAcks(request.acks);
-    if (request.records.length > RECORDS_PER_TURN) await longWork(context, call.caller).pause();
+    if (request.records.length > RECORDS_PER_FLUSH) await longWork(context, call.caller).pause();
     let topic = findWritableTopic(context, call.caller, request);
     checkWrite(request);
     topic ??= await resolveWritableTopic(context, call, request);
