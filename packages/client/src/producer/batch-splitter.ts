@@ -9,6 +9,9 @@ import type { BatchPosition, ProducerBatch } from './producer-batch.ts';
 /**
  * Splits a batch, which must contain at least two records. `newBatch` creates an empty batch.
  * `second` holds the indexes of the records for the second part, by default the second half.
+ *
+ * The parts take the sequence numbers of the batch, in order. With `second`, they also keep its attempts and
+ * rejections. Halves start without attempts, so that finding a size that fits does not use up `retries`.
  */
 export function splitBatch(
   batch: ProducerBatch,
@@ -45,12 +48,16 @@ export function splitBatch(
     index += 1;
   }
   invariant(cursor.failure === undefined && index === batch.recordCount, 'what was encoded can be decoded');
-  for (const part of parts) part.findCancelled();
+  shareSequence(batch, parts);
+  const { attempts, rejections } = batch;
+  for (const part of parts) {
+    if (second !== undefined) Object.assign(part, { attempts, rejections });
+    part.findCancelled();
+  }
   return parts;
 }
 
-/** The parts take the sequence numbers of the batch, in order. */
-export function shareSequence({ identity }: ProducerBatch, parts: readonly ProducerBatch[]): void {
+function shareSequence({ identity }: ProducerBatch, parts: readonly ProducerBatch[]): void {
   if (identity === undefined) return;
   let { baseSequence } = identity;
   for (const part of parts) {

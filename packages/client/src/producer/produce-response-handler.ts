@@ -13,7 +13,6 @@ import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { isMissingTopicError } from './outdated-batches.ts';
-import { shareSequence } from './batch-splitter.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import type { ProduceResponse } from './produce-connection.ts';
 import {
@@ -99,7 +98,6 @@ export class ProduceResponseHandler {
     if (batch.recordCount > 1) {
       metrics.batchesSplit += 1;
       const parts = split(batch);
-      shareSequence(batch, parts);
       for (const part of parts) part.chosenFor = batch.chosenFor;
       queue.replaceWaiting(batch, parts);
     } else {
@@ -164,14 +162,11 @@ export class ProduceResponseHandler {
     const [batch, ...later] = batches as [ProducerBatch, ...ProducerBatch[]];
     const invalid = new Set(indexes.filter((index) => index >= 0 && index < batch.recordCount));
     if (batch.settled || invalid.size === 0 || invalid.size === batch.recordCount) return false;
-    const [rest, rejected] = split(batch, invalid) as [ProducerBatch, ProducerBatch];
     // The remaining records keep the batch's first sequence number. An earlier attempt of the whole batch may
     // still arrive and be valid by then, and the shared sequence number ensures that only one of the two is
     // stored.
-    shareSequence(batch, [rest]);
-    rest.attempts = batch.attempts;
-    rest.rejections = batch.rejections + 1;
-    for (const each of later) each.rejections += 1;
+    const [rest, rejected] = split(batch, invalid) as [ProducerBatch, ProducerBatch];
+    for (const each of [rest, ...later]) each.rejections += 1;
     queue.replace(batch, [rest]);
     for (const each of later) queue.reenqueue(each);
     onSettled(rejected, undefined, TidemarkError.from(failed));
@@ -193,8 +188,6 @@ export class ProduceResponseHandler {
     metrics.batchesSplit += 1;
     const excess = Array.from({ length: batch.recordCount - count }, (_, at) => count + at);
     const parts = split(batch, new Set(excess));
-    shareSequence(batch, parts);
-    for (const part of parts) part.attempts = batch.attempts;
     for (const each of [...parts, ...later]) each.rejections = each.attempts;
     queue.rejectedBy = TidemarkError.from(failed);
     queue.replace(batch, parts);
@@ -276,7 +269,8 @@ export class ProduceResponseHandler {
       metrics.batchesSplit += 1;
       queue.maxBatchBytes = Math.min(queue.maxBatchBytes, batch.builder.sizeBytes / 2);
       const parts = this.#options.split(batch);
-      if (identity?.isTransactional === true) shareSequence(batch, parts);
+      // Only a transaction continues its sequence. Otherwise the halves get new sequence numbers.
+      if (identity?.isTransactional !== true) for (const part of parts) part.forgetIdentity();
       queue.replace(batch, parts);
       this.#options.onReleased(batch);
       this.#options.onGivenBack(queue);

@@ -7,7 +7,6 @@
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
 import type { TopicInfo } from '../metadata/cluster-info.ts';
-import { shareSequence } from './batch-splitter.ts';
 import { isOutdated, PartitionsChanged } from './outdated-batches.ts';
 import type { PartitionQueue } from './partition-queue.ts';
 import type { ProducerBatch } from './producer-batch.ts';
@@ -125,9 +124,8 @@ export class UndeliveredBatches {
     if (overdue === undefined) return batch;
     if (batch === queue.open) accumulator.closeOpen(queue);
     const parts = split(batch, overdue);
-    shareSequence(batch, parts);
-    const { attempts, rejections, chosenFor, lastError } = batch;
-    for (const part of parts) Object.assign(part, { attempts, rejections, chosenFor, lastError });
+    const { chosenFor, lastError } = batch;
+    for (const part of parts) Object.assign(part, { chosenFor, lastError });
     queue.replaceWaiting(batch, parts);
     onReleased(batch);
     return parts[1]!;
