@@ -90,6 +90,7 @@ describe('a cluster whose memory for stored state is full @extended', () => {
     await fixture.restartBrokers();
     await fixture.pause(5_000);
     expect(await problems(fixture)).to.include('unloaded-partitions');
+    expect((await fixture.admin.groups.listByTopic(['orders'])).incomplete).to.not.deep.equal([]);
     fixture.useBrokerSettings(memory(MIB));
     await fixture.restartBrokers();
     await expectGroups(fixture, count);
@@ -187,8 +188,9 @@ describe('a cluster whose memory for stored state is full @extended', () => {
     fixture.useBrokerSettings([...memory(MIB / 16), `producer.ids.max.bytes=${MIB / 32}`]);
     await fixture.restartBrokers();
     await fixture.pause(10_000);
-    const { incomplete } = await fixture.admin.groups.list();
-    expect(incomplete[0]?.error.message).to.match(/__consumer_offsets-\d+ has no working leader/);
+    const { groups } = fixture.admin;
+    for (const { incomplete } of [await groups.list(), await groups.listByTopic(['orders'])])
+      expect(incomplete[0]?.error.message).to.match(/__consumer_offsets-\d+ has no working leader/);
   });
 
   scenario('rejects delayed jobs, and lets jobs with IDs wait', async (fixture) => {

@@ -113,18 +113,19 @@ export class Coordinator<
 
   /**
    * Returns an error if a partition with a replica on this broker has no leader, or if this broker leads it
-   * but has not opened it. No broker then lists its entries, so a list without the error would make them look
+   * but does not serve it. No broker then lists its entries, so a list without the error would make them look
    * deleted.
    */
   offlineFailure(): Failure | undefined {
     const { topic, image, self } = this.#config;
+    const isServed = (at: number): boolean => this.#led.has(at) && this.served(at)!.rejection() === undefined;
     const index = (image().topicByName(topic)?.partitions ?? []).findIndex(({ leader, replicas }, at) =>
-      leader === self ? !this.#led.has(at) : leader === -1 && replicas.includes(self),
+      leader === self ? !isServed(at) : leader === -1 && replicas.includes(self),
     );
     if (index < 0) return undefined;
     return failure(
       'COORDINATOR_NOT_AVAILABLE',
-      `${topic}-${index} has no working leader: try again, or check the health of the cluster`,
+      `${topic}-${index} has no working leader or is not loaded yet: try again, or check the health of the cluster`,
     );
   }
 

@@ -138,16 +138,9 @@ export class ScheduleCoordinator {
    * brokers.
    */
   list(selection: ScheduleSelection): ScheduleListing & { readonly missing: Failure | undefined } {
-    const image = this.#options.image();
-    const unserved = (image.topicByName(SCHEDULES_TOPIC)?.partitions ?? []).findIndex(
-      ({ leader }, index) =>
-        leader === -1 ||
-        (leader === this.#options.self && this.#coordinator.served(index)?.shard === undefined),
-    );
-    const message = `${SCHEDULES_TOPIC}-${unserved} has no leader or is not loaded yet: try again, or check the health of the cluster`;
     return {
-      ...listSchedules(this.#coordinator.partitions, image, selection),
-      missing: unserved < 0 ? undefined : failure('COORDINATOR_NOT_AVAILABLE', message),
+      ...listSchedules(this.#coordinator.partitions, this.#options.image(), selection),
+      missing: this.#coordinator.offlineFailure(),
     };
   }
 

@@ -46,6 +46,7 @@ export const listTopicGroups = defineRequest({
         wanted.set(name, { topic, readers: retainedFor(context, topic) });
     }
     const listed = groups.list();
+    const failed = listed.failure ?? groups.offlineFailure();
     const work = longWork(context, caller);
     await work.forEach(listed.groups, (group) => {
       for (const [name, memberCount] of groups.membersByTopic(group.groupId) ?? [])
@@ -63,7 +64,7 @@ export const listTopicGroups = defineRequest({
       }
     }
     return {
-      error: listed.failure === undefined ? null : failureDetail(listed.failure),
+      error: failed === undefined ? null : failureDetail(failed),
       groups: await Promise.all(described),
     };
   },
