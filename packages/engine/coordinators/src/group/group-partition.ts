@@ -200,21 +200,51 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
 
   /**
    * Deletes share groups that have no members, no queue and no topic to read, such as that of a queue that
-   * was deleted while its workers ran.
+   * was deleted while its workers ran. Resolves with the groups for which that has failed.
    */
-  async deleteUnusedShareGroups(exists: (topicId: TopicId) => boolean): Promise<void> {
-    for (const groupId of this.#shard.groupIds()) {
-      const shared = this.#shard.sharedPartitions(groupId);
-      if (shared === undefined || this.#image().queue(groupId) !== undefined) continue;
-      const topics = [...shared.initializing, ...shared.initialized, ...shared.deleting];
+  async deleteUnusedShareGroups(
+    exists: (topicId: TopicId) => boolean,
+    groupIds = this.#shard.groupIds(),
+  ): Promise<readonly GroupId[]> {
+    const failed: GroupId[] = [];
+    for (const groupId of groupIds) {
+      const topicIds = this.#topicsOfQueuelessGroup(groupId);
+      if (topicIds === undefined) continue;
       // Call `exists` for every topic instead of stopping early with `some`, because the cleaner collects the
       // missing topics from these calls.
-      const existing = topics.filter(({ topicId }) => exists(topicId));
-      if (existing.some(({ topicId }) => !hasOnlyPlaceholder(this.#image(), topicId, groupId))) continue;
+      const existing = topicIds.filter((topicId) => exists(topicId));
+      if (existing.some((topicId) => !hasOnlyPlaceholder(this.#image(), topicId, groupId))) continue;
       const described = this.describe(groupId);
-      // After an error, the next cleaning tries again.
-      if (described.ok && described.group.members.length === 0)
-        await this.send({ type: 'deleteGroup', groupId }).response;
+      if (described.ok && described.group.members.length > 0) continue;
+      const outcome = described.ok ? await this.send({ type: 'deleteGroup', groupId }).response : described;
+      if (!outcome.ok) failed.push(groupId);
+    }
+    return failed;
+  }
+
+  /** Returns undefined unless the group is a share group that belongs to no queue. */
+  #topicsOfQueuelessGroup(groupId: GroupId): readonly TopicId[] | undefined {
+    const shared = this.#shard.sharedPartitions(groupId);
+    if (shared === undefined || this.#image().queue(groupId) !== undefined) return undefined;
+    return [...shared.initializing, ...shared.initialized, ...shared.deleting].map(({ topicId }) => topicId);
+  }
+
+  /**
+   * Deletes the groups of queues that were deleted while this partition had no working coordinator. It
+   * retries, because the coordinators of the share states are often being loaded at the same time.
+   */
+  async #deleteGroupsOfDeletedQueues(image: MetadataImage): Promise<void> {
+    let groupIds = this.#shard.groupIds();
+    // Only the loaded topics are certainly older than the image. A topic that is added later may be new.
+    const deleted = new Set(
+      groupIds
+        .flatMap((groupId) => this.#topicsOfQueuelessGroup(groupId) ?? [])
+        .filter((topicId) => image.topicById(topicId) === undefined),
+    );
+    while (this.state === 'active') {
+      groupIds = await this.deleteUnusedShareGroups((topicId) => !deleted.has(topicId), groupIds);
+      if (groupIds.length === 0) return;
+      await this.sleeper.sleep(this.options.limits.retryMs);
     }
   }
 
@@ -273,6 +303,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     this.#shard.useTopics(topicsOfImage(image, this.options.clock));
     this.#updateTopics();
     this.#shares.start();
+    this.#deleteGroupsOfDeletedQueues(image).catch(this.options.onFatal);
   }
 
   protected override onCommitted(): void {

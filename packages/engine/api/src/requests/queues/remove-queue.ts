@@ -68,7 +68,8 @@ function checkNotDenied(
 
 /**
  * Tries to delete the queue's share group and its bindings. If workers are still running, the group remains
- * but gets no records, and its coordinator deletes it and the bindings after the workers have left.
+ * but gets no records, and its coordinator deletes it and the bindings after the workers have left. A
+ * coordinator that is not available now deletes the group when it has loaded it.
  */
 async function removeGroup(context: NodeContext, { name, id }: QueueImage, call: ApiCall): Promise<void> {
   if (!isBrokerContext(context) || (await context.removeQueueGroup({ name, id })) !== undefined) return;
