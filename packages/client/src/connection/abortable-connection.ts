@@ -2,7 +2,7 @@
 // calls would otherwise wait for their timeouts.
 //
 // Contract: to a caller, `abort` looks like a broken connection. The outcome of its requests is unknown. A
-// unary call that an overloaded broker refuses is repeated after the broker's pushback, within its timeout.
+// unary call that a broker refuses to start is repeated after the broker's pushback, within its timeout.
 import { sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { retryPushbackMs, type CallDefinition, type CallOptions } from '@tidemark/grpc';

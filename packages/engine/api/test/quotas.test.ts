@@ -7,6 +7,7 @@ import {
   type QuotaEntity,
   type QuotaName,
 } from '@tidemark/controller';
+import { ThrottledError } from '@tidemark/core';
 import { SimClock } from '@tidemark/simulation';
 import {
   allowAllAuthorizer,
@@ -107,11 +108,26 @@ describe('a client quota that changes while a client is throttled', () => {
     const { clock, quotas } = quotasUnder({ clientId: 'shop', value: 1 });
     const quota = quotas.of(shop);
     quota.use('producer_byte_rate', 10_000);
-    const call = { isClosed: false };
-    const waiting = waitForQuota(quota, 'producer_byte_rate', call).catch(String);
+    const call = { caller: shop, isClosed: false };
+    const waiting = waitForQuota({ clock, quotas }, 'producer_byte_rate', call).catch(String);
     call.isClosed = true;
     await clock.advance(60_000);
     expect(await waiting).to.contain('producer_byte_rate is exceeded');
+  });
+
+  it('refuses a waiting call when other calls prolong the wait beyond its deadline', async () => {
+    const { clock, quotas } = quotasUnder({ clientId: 'shop', value: 1_000 });
+    quotas.of(shop).use('producer_byte_rate', 4_000);
+    const call = { caller: shop, isClosed: false, deadlineMs: clock.monotonicMs() + 5_000 };
+    let refusal: unknown;
+    waitForQuota({ clock, quotas }, 'producer_byte_rate', call).catch(
+      (thrown: unknown) => (refusal = thrown),
+    );
+    await clock.advance(1_500);
+    expect(refusal).to.equal(undefined);
+    quotas.of(shop).use('producer_byte_rate', 4_000);
+    await clock.advance(1_000);
+    expect(refusal).to.be.instanceOf(ThrottledError).and.include({ pushbackMs: 5_000 });
   });
 
   const changes: readonly (readonly [string, Change, Change])[] = [
@@ -209,15 +225,17 @@ describe('request_percentage quota', () => {
         return {};
       },
     };
-    const send = (clientId: string, isKeepAlive = false) => {
-      const state = { hasResponse: false };
+    const send = (clientId: string, isKeepAlive = false, deadlineMs?: number) => {
+      const state: { hasResponse: boolean; error?: unknown } = { hasResponse: false };
       const memory = new NodeMemory(clock, { heapBytes: Infinity, bufferBytes: Infinity }).open('');
       const call = {
         memory,
+        deadlineMs,
         caller: { principal: 'User:ANONYMOUS', host: '', clientId },
       } as unknown as ApiCall;
       void runRequest(context, { ...definition, isKeepAlive: () => isKeepAlive } as never, {}, call).then(
         () => (state.hasResponse = true),
+        (error: unknown) => (state.error = error),
       );
       return state;
     };
@@ -227,7 +245,11 @@ describe('request_percentage quota', () => {
     await time.advance(0);
     expect(first.hasResponse).to.equal(true);
     workMs = 0.1;
-    const second = send('greedy');
+    const hasty = send('greedy', false, clock.monotonicMs() + 1_000);
+    await time.advance(0);
+    expect(hasty.error).to.be.instanceOf(ThrottledError).and.include({ pushbackMs: 2_000 });
+    expect(workedMs, 'the handler of the refused call has not run').to.equal(300);
+    const second = send('greedy', false, clock.monotonicMs() + 3_000);
     const other = send('other');
     const heartbeats = Array.from({ length: 1_100 }, () => send('greedy', true));
     await time.advance(0);

@@ -281,6 +281,17 @@ export class TidemarkError extends Error {
   }
 }
 
+/** Refuses a call of which nothing was done. The client can repeat it after `pushbackMs`. */
+export class ThrottledError extends TidemarkError {
+  /** A whole number of ms that fits into the timers of clients. */
+  readonly pushbackMs: number;
+
+  constructor(message: string, waitMs: number) {
+    super('THROTTLING_QUOTA_EXCEEDED', message);
+    this.pushbackMs = Math.ceil(Math.min(waitMs, 2 ** 30));
+  }
+}
+
 export function isFailure(value: unknown): value is Failure {
   return typeof value === 'object' && value !== null && (value as { readonly ok?: unknown }).ok === false;
 }

@@ -1,11 +1,23 @@
 import { on } from 'node:events';
+import { status, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { adminService, clusterService, logService, securityService, CLIENT_ID_HEADER } from '@tidemark/grpc';
+import {
+  adminService,
+  clusterService,
+  logService,
+  recordService,
+  securityService,
+  CLIENT_ID_HEADER,
+  type CallDefinition,
+} from '@tidemark/grpc';
 import { THROTTLE_CORRELATION_ID, type ProduceStreamResponseOutput } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
 import { streamed } from '../../../../test/streamed-calls.ts';
 import { TestBroker, batchOf, withStoppedClock } from './harness.ts';
 import { TestCaller } from './security-harness.ts';
+
+/** No call waits this long. */
+const DEADLINE_MS = 60_000;
 
 describe('client quotas', () => {
   let broker: TestBroker;
@@ -137,6 +149,31 @@ describe('client quotas', () => {
     expect(await next()).to.deep.equal([THROTTLE_CORRELATION_ID, 0]);
     expect(await next()).to.deep.equal([2, 0]);
     stream.cancel();
+  });
+
+  it('refuse a call at once and without effect if its throttle time exceeds its deadline', async () => {
+    await broker.createTopic('hopeless');
+    await limit('hasty', 'producer_byte_rate', 1);
+    await limit('hasty', 'consumer_byte_rate', 1);
+    const hasty = caller('hasty');
+    const write = (bytes: number) => ({ topic: 'hopeless', records: [{ value: Buffer.alloc(bytes) }] });
+    const read = { partitions: [{ topic: 'hopeless', partition: 0, fetchOffset: 0 }] };
+    const expectRefusal = async <I, O>(method: CallDefinition<I, O>, request: I): Promise<void> => {
+      const { path, requestSerialize, responseDeserialize } = method;
+      const options = { deadline: Date.now() + DEADLINE_MS };
+      const error = await new Promise<ServiceError | null>((resolve) => {
+        hasty.client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, options, resolve);
+      });
+      expect(error?.code, error?.details).to.equal(status.RESOURCE_EXHAUSTED);
+      expect(Number(error!.metadata.get('grpc-retry-pushback-ms')[0])).to.be.above(DEADLINE_MS);
+    };
+    // Each of these two calls exceeds a quota by more than a day.
+    await hasty.call(recordService.ProduceRecords, write(100_000));
+    await hasty.call(streamed.Fetch, read);
+    await expectRefusal(recordService.ProduceRecords, write(1));
+    await expectRefusal(logService.SearchRecords, { topic: 'hopeless', partition: 0 });
+    const { receipts } = await broker.call(recordService.ProduceRecords, write(1));
+    expect(receipts[0]!.offset).to.equal(1);
   });
 
   it('reject topic changes above controller_mutation_rate', async () => {

@@ -2,17 +2,16 @@
 // redeliver records.
 
 import type { BrokerContext } from '../node-context.ts';
-import type { ApiCall } from '../request.ts';
 import type { CallerQuotas } from './client-quotas.ts';
-import { waitForQuota } from './throttle.ts';
+import { waitForQuota, type WaitingCall } from './throttle.ts';
 
-/** Waits until the quota allows the call. Throws THROTTLING_QUOTA_EXCEEDED if the call ends first. */
+/** Waits until the quota allows the call. Throws like `waitForQuota`. */
 export async function waitForByteQuota(
-  { quotas }: BrokerContext,
-  call: ApiCall,
+  context: BrokerContext,
+  call: WaitingCall,
   name: 'producer_byte_rate' | 'consumer_byte_rate',
 ): Promise<CallerQuotas> {
-  const quota = quotas.of(call.caller);
-  if (quota.waitMs(name) > 0) await waitForQuota(quota, name, call);
+  const quota = context.quotas.of(call.caller);
+  if (quota.waitMs(name) > 0) await waitForQuota(context, name, call);
   return quota;
 }

@@ -2,13 +2,12 @@
 // measure each message themselves.
 
 import type { QuotaName } from '@tidemark/controller';
-import { TidemarkError } from '@tidemark/core';
+import { ThrottledError, TidemarkError } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import { topicNameResolver } from '../access/topic-permission.ts';
 import { resultsResponse } from '../message-fields.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
-import type { CallerQuotas } from './client-quotas.ts';
 
 /**
  * Processing time that is not charged for a keep-alive request that runs despite an exhausted
@@ -19,7 +18,7 @@ export const FREE_KEEP_ALIVE_MS = 1;
 
 /**
  * Waits until the client may run the request. Returns the response if the request is rejected instead. Throws
- * THROTTLING_QUOTA_EXCEEDED if the call ends first.
+ * like `waitForQuota`.
  */
 export async function throttleRequest<Context extends NodeContext, Request, Response>(
   context: Context,
@@ -36,24 +35,46 @@ export async function throttleRequest<Context extends NodeContext, Request, Resp
       const results = allow.items(request, topicNames).map(({ identity }) => ({ ...identity, error: busy }));
       return resultsResponse<Response>(allow.response, results);
     }
-    quota.use('controller_mutation_rate', mutations(request, context));
+    // The mutations of a call that is about to be refused are not charged.
+    if (!missesDeadline(context, quota.waitMs('request_percentage'), call))
+      quota.use('controller_mutation_rate', mutations(request, context));
   }
-  if (quota.waitMs('request_percentage') > 0) {
-    await waitForQuota(quota, 'request_percentage', call);
-  }
+  if (quota.waitMs('request_percentage') > 0) await waitForQuota(context, 'request_percentage', call);
   return undefined;
 }
 
-/** Waits until the quota allows the call. Throws THROTTLING_QUOTA_EXCEEDED if the call ends first. */
+export type WaitingCall = Pick<ApiCall, 'caller' | 'deadlineMs' | 'isClosed'>;
+
+const missesDeadline = (
+  { clock }: Pick<NodeContext, 'clock'>,
+  waitMs: number,
+  { deadlineMs = Infinity }: WaitingCall,
+): boolean => waitMs > 0 && clock.monotonicMs() + waitMs >= deadlineMs;
+
+/**
+ * Waits until the quota allows the call. Throws THROTTLING_QUOTA_EXCEEDED if the call ends first, or as soon
+ * as the wait would outlast its deadline. That error invites a retry, so the call must have had no effect.
+ */
 export async function waitForQuota(
-  quota: CallerQuotas,
+  context: Pick<NodeContext, 'clock' | 'quotas'>,
   name: QuotaName,
-  call: Pick<ApiCall, 'isClosed'>,
+  call: WaitingCall,
 ): Promise<void> {
-  await quota.ready(name, () => call.isClosed);
+  const quota = context.quotas.of(call.caller);
+  // Other calls of the client can prolong the wait, so the deadline is checked repeatedly.
+  const isTooLate = (): boolean => missesDeadline(context, quota.waitMs(name), call);
+  await quota.ready(name, () => call.isClosed || isTooLate());
   // A client must not get past its quota by cancelling its calls.
   if (call.isClosed) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
+  if (isTooLate()) throw deadlineRefusal(`the quota ${name}`, quota.waitMs(name));
 }
+
+/** The error for a call whose throttle time, `waitMs`, ends after its deadline. */
+export const deadlineRefusal = (quota: string, waitMs: number): ThrottledError =>
+  new ThrottledError(
+    `${quota} is exceeded for another ${Math.ceil(waitMs)} ms, which is beyond the deadline of the call; try again later`,
+    waitMs,
+  );
 
 const busy = errorDetail(
   'THROTTLING_QUOTA_EXCEEDED',

@@ -81,7 +81,7 @@ export function grpcStatusOf(error: unknown): keyof typeof status | undefined {
   return error instanceof TidemarkError ? grpcStatusOf(error.cause) : undefined;
 }
 
-/** Returns how long to wait before a call is repeated, if an overloaded node has refused to start it. */
+/** Returns how long to wait before a call is repeated, if a node has refused it without any effect. */
 export function retryPushbackMs(error: unknown): number | undefined {
   const cause = error instanceof TidemarkError ? error.cause : undefined;
   if (!isStatusLike(cause) || cause.code !== RESOURCE_EXHAUSTED) return undefined;

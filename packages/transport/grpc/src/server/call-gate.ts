@@ -14,7 +14,7 @@ import {
   type RefusableCall,
   type WorkScheduler,
 } from '@tidemark/async';
-import { TidemarkError, type Clock } from '@tidemark/core';
+import { ThrottledError, type Clock } from '@tidemark/core';
 import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
 import { CLIENT_ID_HEADER } from '../client/index.ts';
 import { nodeClock } from '../client/node-clock.ts';
@@ -54,8 +54,7 @@ const OVERLOADED =
 
 /** The statuses are built once, and HTTP/2 sends a repeated header as a single byte. */
 const REFUSALS = PUSHBACKS_MS.map((pushbackMs) => {
-  const status = errorStatus(new TidemarkError('THROTTLING_QUOTA_EXCEEDED', OVERLOADED));
-  status.metadata.set('grpc-retry-pushback-ms', `${pushbackMs}`);
+  const status = errorStatus(new ThrottledError(OVERLOADED, pushbackMs));
   return { status, headers: trailersOnly(status) };
 });
 const END_STREAM = { endStream: true, sendDate: false };

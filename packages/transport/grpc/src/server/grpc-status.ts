@@ -3,7 +3,7 @@
 
 import type { OutgoingHttpHeaders } from 'node:http2';
 import { status, type StatusObject } from '@grpc/grpc-js';
-import { TidemarkError, type ErrorName } from '@tidemark/core';
+import { ThrottledError, TidemarkError, type ErrorName } from '@tidemark/core';
 import { MalformedRequest } from '@tidemark/messages';
 import { errorTrailers } from '../error-info.ts';
 
@@ -75,10 +75,13 @@ export function grpcStatus(thrown: unknown): StatusObject | undefined {
 }
 
 /** The status has the name of the error at the start of its message, and in a google.rpc.ErrorInfo. */
-export function errorStatus({ error, message, retriable }: TidemarkError): StatusObject {
+export function errorStatus(thrown: TidemarkError): StatusObject {
+  const { error, message, retriable } = thrown;
   const code = CODES.get(error) ?? (retriable ? status.UNAVAILABLE : status.FAILED_PRECONDITION);
   const details = shorten(message);
-  return { code, details, metadata: errorTrailers(code, details, error) };
+  const metadata = errorTrailers(code, details, error);
+  if (thrown instanceof ThrottledError) metadata.set('grpc-retry-pushback-ms', `${thrown.pushbackMs}`);
+  return { code, details, metadata };
 }
 
 /** Returns the HTTP/2 headers that end a stream with this status, without grpc-js. */

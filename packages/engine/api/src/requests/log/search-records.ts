@@ -15,6 +15,7 @@ import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkOffset } from '../partition-validation.ts';
 import { chargeResponse } from './fetch.ts';
@@ -35,10 +36,7 @@ export const searchRecords = defineRequest({
     call: ApiCall,
   ): Promise<SearchRecordsResponse> {
     const permission = topicPermission(context, call.caller, 'read');
-    const quota = context.quotas.of(call.caller);
-    if (quota.waitMs('consumer_byte_rate') > 0) {
-      await quota.ready('consumer_byte_rate', () => call.isClosed);
-    }
+    const quota = await waitForByteQuota(context, call, 'consumer_byte_rate');
     const [response] = await handlePartitions(
       [request],
       (wire, address) =>

@@ -77,6 +77,8 @@ export class PartitionWriter {
   #maxRecords = Infinity;
   #failing: { readonly sinceMs: number; readonly backoff: Backoff } | undefined;
   #lastCause: Failure | undefined;
+  /** While the writer sleeps because of a quota: when it tries again, and when the throttle time ends. */
+  #throttled: { readonly retryAtMs: number; readonly untilMs: number } | undefined;
   #hasSyncedMetadata = false;
   /** Once the writer is stopped, the error with which all remaining records fail. */
   #stopped: Failure | undefined;
@@ -102,6 +104,14 @@ export class PartitionWriter {
       this.#doubtSinceMs = clock.monotonicMs() - Math.abs(clock.wallMs() - notBeforeMs);
     }
     if (!this.#isActive) this.#schedule();
+    // A write that can wait for the next attempt gets that chance, because the quota may have been raised.
+    else if (
+      this.#throttled !== undefined &&
+      (write.options.deadlineMs ?? Infinity) <= this.#throttled.retryAtMs
+    ) {
+      const { untilMs } = this.#throttled;
+      this.#context.recordWriters.router.schedule(() => this.#refuseIfLate(write, untilMs));
+    }
   }
 
   /**
@@ -127,6 +137,7 @@ export class PartitionWriter {
 
   #advance(): void {
     const { topic, onIdle } = this.#options;
+    this.#throttled = undefined;
     if (this.#stopped === NOT_ATTEMPTED) {
       while (this.#queue.firstWrite !== undefined) this.#queue.refuseFirst(NOT_ATTEMPTED);
     }
@@ -209,8 +220,7 @@ export class PartitionWriter {
         this.#schedule();
         return;
       case 'throttled':
-        this.#lastCause = THROTTLED;
-        this.#sleep(Math.min(verdict.waitMs, MAX_THROTTLE_MS));
+        this.#throttle(verdict.waitMs);
         return;
       case 'split':
         this.#maxRecords = verdict.count;
@@ -262,6 +272,26 @@ export class PartitionWriter {
     this.#doubtCount = 0;
     this.#hasSyncedMetadata = false;
     await this.#createProducer();
+  }
+
+  /** Waits for the client's quota, and refuses the writes that cannot wait that long. */
+  #throttle(waitMs: number): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    this.#lastCause = THROTTLED;
+    for (const write of this.#queue.writes) this.#refuseIfLate(write, nowMs + waitMs);
+    if (this.#queue.firstWrite === undefined) {
+      this.#schedule();
+      return;
+    }
+    const sleepMs = Math.min(waitMs, MAX_THROTTLE_MS);
+    this.#throttled = { retryAtMs: nowMs + sleepMs, untilMs: nowMs + waitMs };
+    this.#sleep(sleepMs);
+  }
+
+  #refuseIfLate(write: PendingWrite, throttledUntilMs: number): void {
+    if ((write.options.deadlineMs ?? Infinity) > throttledUntilMs) return;
+    write.throttleMs = Math.max(write.throttleMs, throttledUntilMs - this.#context.clock.monotonicMs());
+    this.withdraw(write);
   }
 
   #retry(cause: Failure): void {

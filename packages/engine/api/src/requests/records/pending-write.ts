@@ -11,6 +11,8 @@ export interface PendingWriteOptions {
   readonly isResent: boolean;
   /** Lower bound for the wall-clock time at which any stream first received this write. */
   readonly notBeforeMs?: number;
+  /** When the call stops waiting for the records, on the monotonic clock. Only shared writers use it. */
+  readonly deadlineMs?: number | undefined;
   readonly traceParent: string | undefined;
   readonly connection: ClientConnection | undefined;
   /** The memory reserved for the records. It is released when all records have a receipt. */
@@ -33,6 +35,8 @@ export class PendingWrite {
    * an individual record is not an interruption.
    */
   interruption: Failure | undefined;
+  /** The longest throttle time for which records were refused, because it ends after `deadlineMs`. */
+  throttleMs = 0;
   #missing: number;
   #errorCount = 0;
   #lastFailure: Failure | undefined;

@@ -14,6 +14,7 @@ import {
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { recordsCost } from '../../cost.ts';
 import { timeLeftMs } from '../../public/call-deadline.ts';
+import { deadlineRefusal } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
 import { RECORDS_PER_FLUSH } from './leader-router.ts';
@@ -98,16 +99,20 @@ function store(
       resolve(receiptsSoFar(write, groups));
     };
     const memory = new WriteMemory(context, call, request.records, 'call');
-    const timer = clock.setTimer(timeLeftMs(clock, call, MAX_CALL_MS), giveUp);
+    const timeoutMs = timeLeftMs(clock, call, MAX_CALL_MS);
+    const timer = clock.setTimer(timeoutMs, giveUp);
     const write = new PendingWrite({
       recordCount: request.records.length,
       isResent: false,
+      deadlineMs: call.deadlineMs === undefined ? undefined : clock.monotonicMs() + timeoutMs,
       traceParent,
       connection: caller.connection,
       memory,
       onSettled: () => {
         timer.cancel();
-        resolve(write.receipts);
+        if (write.throttleMs > 0 && write.receipts.every(isThrottled))
+          reject(deadlineRefusal('a quota of the client', write.throttleMs));
+        else resolve(write.receipts);
       },
     });
     if (memory.granted === undefined) enqueue();
@@ -115,6 +120,8 @@ function store(
     call.onEnd(giveUp);
   });
 }
+
+const isThrottled = ({ error }: RecordReceipt): boolean => error?.name === 'THROTTLING_QUOTA_EXCEEDED';
 
 function receiptsSoFar(write: PendingWrite, groups: readonly PartitionRecords[]): RecordReceipt[] {
   const receipts = [...write.receipts];
