@@ -12,7 +12,7 @@ import {
 } from '@tidemark/grpc';
 import type { ClusterAccess } from '../context.ts';
 import { SplitConnection } from '../split-connection.ts';
-import { UNREACHABLE_MS, type PeerOutages } from './peer-outages.ts';
+import { UNREACHABLE_MS, type Peer, type PeerOutages } from './peer-outages.ts';
 import type { SharingFetchStream } from './sharing-fetch-stream.ts';
 
 const LOCAL_PATHS: ReadonlySet<string> = new Set([
@@ -21,14 +21,11 @@ const LOCAL_PATHS: ReadonlySet<string> = new Set([
   groupService.FindCoordinator.path,
 ]);
 
-/** Every other error comes from the peer. */
-const SILENCE: ReadonlySet<string> = new Set(['NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT']);
-
 export class BrokerLinks {
   readonly access: ClusterAccess & {
     readonly outages: PeerOutages;
-    /** Returns the current metadata of the broker with this address. */
-    readonly brokerAt: (address: string) => { readonly fenced: boolean } | undefined;
+    /** Returns undefined if no broker is registered with this address. */
+    readonly peerAt: (address: string) => Peer | undefined;
     readonly openFetchStream: (connection: Connection) => SharingFetchStream;
   };
   /**
@@ -123,13 +120,10 @@ class BrokerLink implements Connection {
   }
 
   #onError(error: unknown): void {
-    const { brokers, outages, brokerAt } = this.#links.access;
+    const { brokers, outages, peerAt } = this.#links.access;
     if (this.#isClosed || this.address === brokers[0]) return;
-    if (error instanceof TidemarkError && !SILENCE.has(error.error)) {
-      this.#onResponse();
-      return;
-    }
-    if (!outages.onFailure(this.address, brokerAt(this.address))) return;
+    const name = error instanceof TidemarkError ? error.error : 'NETWORK_EXCEPTION';
+    if (!outages.onError(this.address, name, peerAt(this.address))) return;
     const text = `this broker has not reached the broker at ${this.address} for ${UNREACHABLE_MS} ms; resume on another one`;
     this.#links.onUnreachable(new TidemarkError('NETWORK_EXCEPTION', text));
   }

@@ -4,7 +4,7 @@
 // Contract: all streams contribute to one verdict for each peer. A response to any of them ends the outage,
 // so a peer that is only busy is not accused. Failures count only while the peer stays unfenced.
 
-import type { Clock } from '@tidemark/core';
+import type { Clock, ErrorName } from '@tidemark/core';
 
 /**
  * How long requests to a peer must keep failing before it counts as unreachable. The controller fences a
@@ -18,15 +18,15 @@ export const UNREACHABLE_MS = 10_000;
 const SAME_OUTAGE_MS = 30_000;
 const MIN_FAILURES = 3;
 
-/**
- * The entry of a broker in the metadata image. The image replaces it when the broker is fenced or returns.
- */
-interface Registration {
-  readonly fenced: boolean;
+export interface Peer {
+  /** The entry in the metadata image, which replaces it when the broker is fenced or returns. */
+  readonly registration: { readonly fenced: boolean };
+  /** This is also false if this node does not probe the peer. */
+  readonly answersProbes: boolean;
 }
 
 interface Outage {
-  readonly peer: Registration;
+  readonly registration: Peer['registration'];
   readonly sinceMs: number;
   lastMs: number;
   failureCount: number;
@@ -46,19 +46,20 @@ export class PeerOutages {
     this.#outages.delete(address);
   }
 
-  /**
-   * Counts a request that got no response, and returns true if the peer is unreachable. `peer` is undefined
-   * if no broker is registered with this address.
-   */
-  onFailure(address: string, peer: Registration | undefined): boolean {
-    if (peer === undefined || peer.fenced) {
+  /** Counts a failed request, and returns true if the peer is unreachable. */
+  onError(address: string, error: ErrorName, peer: Peer | undefined): boolean {
+    // Other errors come from the peer, and a peer that answers probes lets calls time out because it is busy.
+    const isSilent =
+      error === 'NETWORK_EXCEPTION' || (error === 'REQUEST_TIMED_OUT' && peer?.answersProbes === false);
+    if (!isSilent || peer === undefined || peer.registration.fenced) {
       this.#outages.delete(address);
       return false;
     }
+    const { registration } = peer;
     const nowMs = this.#clock.monotonicMs();
     let outage = this.#outages.get(address);
-    if (outage?.peer !== peer || nowMs > outage.lastMs + SAME_OUTAGE_MS)
-      this.#outages.set(address, (outage = { peer, sinceMs: nowMs, lastMs: nowMs, failureCount: 0 }));
+    if (outage?.registration !== registration || nowMs > outage.lastMs + SAME_OUTAGE_MS)
+      this.#outages.set(address, (outage = { registration, sinceMs: nowMs, lastMs: nowMs, failureCount: 0 }));
     outage.lastMs = nowMs;
     return ++outage.failureCount >= MIN_FAILURES && nowMs >= outage.sinceMs + UNREACHABLE_MS;
   }

@@ -21,10 +21,18 @@ import {
   type LookupSpec,
   type Wiring,
 } from '@tidemark/client/internal';
-import { isFailure, isTopicName, TidemarkError, type IsolationLevel, type TopicId } from '@tidemark/core';
+import {
+  isFailure,
+  isTopicName,
+  TidemarkError,
+  type IsolationLevel,
+  type NodeId,
+  type TopicId,
+} from '@tidemark/core';
 import { chargeClient, KNOWN_PARTITION_BYTES, READ_PARTITION_BYTES } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
 import { BrokerLinks } from './broker-links.ts';
+import type { Peer } from './peer-outages.ts';
 import { SharingFetchStream } from './sharing-fetch-stream.ts';
 import { sharingPolicy } from './sharing-policy.ts';
 
@@ -114,8 +122,8 @@ export class ReadingClient {
     const openFetchStream = (leader: Connection) =>
       new SharingFetchStream(context.gateway.fetches, policy, leader);
     const { outages } = context.gateway;
-    const brokerAt = (address: string) => this.#brokerAt(address);
-    this.#links = new BrokerLinks({ ...connection, outages, brokerAt, openFetchStream }, (error) =>
+    const peerAt = (address: string) => this.#peerAt(address);
+    this.#links = new BrokerLinks({ ...connection, outages, peerAt, openFetchStream }, (error) =>
       this.fail(error),
     );
     const transport = (address: string) => this.#links.connect(address);
@@ -239,10 +247,15 @@ export class ReadingClient {
     this.memory.close();
   }
 
-  #brokerAt(address: string): { readonly fenced: boolean } | undefined {
+  #peerAt(address: string): Peer | undefined {
     const { metadata } = this.wiring;
     const broker = metadata.brokers.find(({ id }) => metadata.address(id) === address);
-    return broker && this.context.metadata.image.broker(broker.id);
+    const { image, reachability } = this.context.metadata;
+    const registration = broker && image.broker(broker.id);
+    if (registration === undefined) return undefined;
+    const node = registration.id as number as NodeId;
+    const answersProbes = reachability.silentMs(node) !== undefined && !reachability.isDown(node);
+    return { registration, answersProbes };
   }
 
   #onImage(): void {
