@@ -18,9 +18,13 @@ export function withPartitions(
   added: readonly TopicPartition[],
 ): TransactionPartitions {
   const topics = new Map(partitions);
+  const copies = new Map<string, Set<PartitionIndex>>();
   for (const { topic, partition } of added) {
     const known = topics.get(topic);
-    if (known?.has(partition) !== true) topics.set(topic, new Set([...(known ?? []), partition]));
+    if (known?.has(partition) === true) continue;
+    const copy = copies.get(topic) ?? new Set(known);
+    copies.set(topic, copy.add(partition));
+    topics.set(topic, copy);
   }
   return topics;
 }

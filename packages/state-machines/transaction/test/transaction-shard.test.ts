@@ -26,6 +26,16 @@ describe('a transaction', () => {
     expect(coordinator.log).to.have.length(4);
   });
 
+  it('adds several partitions at once, and leaves its earlier state unchanged', () => {
+    const coordinator = started();
+    coordinator.send(add(producer(0), 1));
+    const before = coordinator.state.partitions;
+    const partitions = [0, 1, 2, 2].flatMap((partition) => add(producer(0), partition).partitions);
+    coordinator.send({ ...add(producer(0)), partitions });
+    expect([...coordinator.state.partitions.get('orders')!]).to.have.members([0, 1, 2]);
+    expect([...before.get('orders')!]).to.deep.equal([1]);
+  });
+
   it('accepts partitions of the current producer only, and no other ones while it is being completed', () => {
     const coordinator = started();
     for (const send of [add, verify]) {
