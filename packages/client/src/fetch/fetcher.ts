@@ -72,6 +72,12 @@ const REJECTION_MS = 1_000;
  */
 const SLOW_HANDLER_MS = 1_000;
 
+/**
+ * One pass starts to fetch at most this many partitions, and a later turn of the event loop continues. A
+ * broker's gateway runs this class, too, and must not block its node for thousands of partitions.
+ */
+export const FETCHES_PER_PASS = 250;
+
 /** A complete, validated batch. */
 export interface FetchedBatch {
   readonly partition: ConsumerPartition;
@@ -327,7 +333,14 @@ export class Fetcher {
 
   #reconcile(): void {
     const now = this.#options.clock.monotonicMs();
-    for (const partition of this.#partitions.values()) this.#attend(partition, now);
+    let startedCount = 0;
+    for (const partition of this.#partitions.values()) {
+      const { positionId } = partition;
+      this.#attend(partition, now);
+      if (partition.positionId === positionId || ++startedCount < FETCHES_PER_PASS) continue;
+      this.#timer.setAt(now);
+      break;
+    }
     this.#closeUnused();
   }
 
