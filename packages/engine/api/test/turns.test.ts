@@ -17,6 +17,7 @@ import { BatchBuilder } from '@tidemark/record';
 import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { handlePartitionsInTurns } from '../src/requests/partition-validation.ts';
 import { LeaderRouter, RECORDS_PER_FLUSH } from '../src/requests/records/leader-router.ts';
+import { partitionRecords, partitionRecordsInTurns } from '../src/requests/records/new-records.ts';
 
 /** An event loop whose clock advances only with `work`. */
 class Loop extends ManualLoop {
@@ -150,6 +151,27 @@ describe('the turns of the event loop', () => {
       for (const name of 'bcde') schedule(name);
     });
     expect(served).to.deep.equal(['1a', '1b', '2c', '2d', '3e', '3f']);
+  });
+
+  it('stay short while the records of a large write are assigned to partitions, in their order', async () => {
+    const loop = new Loop();
+    const records = Array.from({ length: 50_001 }, (_, at) => ({
+      id: `${at}`,
+      get headers() {
+        loop.work(0.002);
+        return [];
+      },
+    }));
+    const partitioning = { partitionCount: 7, keylessPartition: 0, allowsIds: true };
+    const work = new LongWork(loop.scheduler, { owner: 'a', lane: 1 });
+    let groups: ReturnType<typeof partitionRecordsInTurns> | undefined;
+    const longestMs = await loop.longestTurnMs(() => {
+      groups = partitionRecordsInTurns(work, { records }, partitioning);
+    });
+    expect(longestMs).to.be.below(TURN_MS + 10);
+    const places = (all: Awaited<typeof groups>) =>
+      all!.map(({ partition, indexes }) => [partition, indexes]);
+    expect(places(await groups)).to.deep.equal(places(partitionRecords({ records }, partitioning)));
   });
 
   it('stay short for a request with many partitions, whose duplicates are still found', async () => {

@@ -1,6 +1,7 @@
 // Validates the plain records of a request, assigns them to partitions and packs them into batches.
-// These functions are pure, so every broker assigns a resent record to the same partition.
+// The results depend only on the arguments, so every broker assigns a resent record to the same partition.
 
+import type { LongWork } from '@tidemark/async';
 import { encodeUtf8, failure, TidemarkError, type BufferPool, type Failure } from '@tidemark/core';
 import type { NewRecordOutput, TopicRecordsOutput } from '@tidemark/messages';
 import {
@@ -39,16 +40,44 @@ const RECORD_FRAME_BYTES = 32;
 const HEADER_FRAME_BYTES = 8;
 const FIELD_HEADER_BYTES = 48;
 
+const RECORDS_PER_SLICE = 1_024;
+
+type Write = Pick<TopicRecordsOutput, 'partition' | 'records'>;
+
 /**
  * Validates the records of a write and groups them by partition. The caller must check that `write.partition`
  * exists. Throws INVALID_REQUEST or INVALID_TIMESTAMP.
  */
-export function partitionRecords(
-  write: Pick<TopicRecordsOutput, 'partition' | 'records'>,
-  { partitionCount, keylessPartition, allowsIds }: Partitioning,
-): PartitionRecords[] {
+export function partitionRecords(write: Write, partitioning: Partitioning): PartitionRecords[] {
   const groups = new Map<number, PartitionRecords>();
-  write.records.forEach((record, index) => {
+  addToGroups(groups, write, partitioning, 0, write.records.length);
+  return [...groups.values()];
+}
+
+/** Like `partitionRecords`, but lets other work run between slices of the records. */
+export async function partitionRecordsInTurns(
+  work: LongWork,
+  write: Write,
+  partitioning: Partitioning,
+): Promise<PartitionRecords[]> {
+  const groups = new Map<number, PartitionRecords>();
+  for (let from = 0; from < write.records.length; from += RECORDS_PER_SLICE) {
+    await work.pause();
+    addToGroups(groups, write, partitioning, from, Math.min(write.records.length, from + RECORDS_PER_SLICE));
+  }
+  await work.pause();
+  return [...groups.values()];
+}
+
+function addToGroups(
+  groups: Map<number, PartitionRecords>,
+  write: Write,
+  { partitionCount, keylessPartition, allowsIds }: Partitioning,
+  from: number,
+  end: number,
+): void {
+  for (let index = from; index < end; index++) {
+    const record = write.records[index]!;
     const invalid = checkTimestamp(record) ?? checkId(record, allowsIds);
     if (invalid !== undefined) throw new TidemarkError(invalid.error, `record ${index}: ${invalid.message}`);
     const key = record.key ?? (record.id === '' ? undefined : encodeUtf8(record.id));
@@ -58,8 +87,7 @@ export function partitionRecords(
     if (group === undefined) groups.set(partition, (group = { partition, records: [], indexes: [] }));
     group.records.push(record);
     group.indexes.push(index);
-  });
-  return [...groups.values()];
+  }
 }
 
 function checkTimestamp({ timestampMs = 0 }: NewRecordOutput): Failure | undefined {

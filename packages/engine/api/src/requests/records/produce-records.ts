@@ -18,7 +18,7 @@ import { deadlineRefusal } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
 import { RECORDS_PER_FLUSH } from './leader-router.ts';
-import { partitionRecords, type PartitionRecords } from './new-records.ts';
+import { partitionRecords, partitionRecordsInTurns, type PartitionRecords } from './new-records.ts';
 import type { PartitionWriter } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
 import type { RecordsContext } from './record-writers.ts';
@@ -48,12 +48,22 @@ export const produceRecords = defineRequest({
     call: ApiCall,
   ): Promise<ProduceRecordsResponse> {
     const acks = requestedAcks(request.acks);
-    if (request.records.length > RECORDS_PER_FLUSH) await longWork(context, call.caller).pause();
+    const work = request.records.length > RECORDS_PER_FLUSH ? longWork(context, call.caller) : undefined;
+    if (work !== undefined) await work.pause();
     let topic = findWritableTopic(context, call.caller, request);
     checkWrite(request);
     topic ??= await resolveWritableTopic(context, call, request);
+    const partitioning = {
+      partitionCount: topic.partitions.length,
+      keylessPartition: availablePartition(topic, context.recordWriters.router.turn),
+      allowsIds: true,
+    };
+    const groups =
+      work === undefined
+        ? partitionRecords(request, partitioning)
+        : await partitionRecordsInTurns(work, request, partitioning);
     if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
-    const receipts = await store(context, request, call, topic, acks);
+    const receipts = await store(context, request, call, topic, acks, groups);
     if (receipts.some(({ error }) => error == null)) return { receipts };
     // All records have failed. Report a timeout in preference to other errors, because a timed-out record may
     // have been stored, and any other status tells the client that nothing was.
@@ -68,14 +78,10 @@ function store(
   call: ApiCall,
   topic: TopicImage,
   acks: AcksOutput,
+  groups: readonly PartitionRecords[],
 ): Promise<RecordReceipt[]> {
   const { clock, recordWriters } = context;
   const { caller, traceParent } = call;
-  const groups = partitionRecords(request, {
-    partitionCount: topic.partitions.length,
-    keylessPartition: availablePartition(topic, recordWriters.router.turn),
-    allowsIds: true,
-  });
   return new Promise((resolve, reject) => {
     const writers: PartitionWriter[] = [];
     let hasGivenUp = false;

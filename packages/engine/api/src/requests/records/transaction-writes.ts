@@ -7,7 +7,8 @@ import { errorName, TidemarkError } from '@tidemark/core';
 import type { NewRecordOutput, RecordReceipt, TopicRecordsOutput } from '@tidemark/messages';
 import type { ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
-import { partitionRecords } from './new-records.ts';
+import { RECORDS_PER_FLUSH } from './leader-router.ts';
+import { partitionRecords, partitionRecordsInTurns, type PartitionRecords } from './new-records.ts';
 import { PartitionWriter } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
 import type { PartitionProducer } from './producer-pool.ts';
@@ -53,7 +54,17 @@ export class TransactionWrites {
         // needs no special case.
         if (write.records.length > 0) checkWrite(write);
         const known = findWritableTopic(this.#context, this.#call.caller, write);
-        this.#assign(write, known ?? (await resolveWritableTopic(this.#context, this.#call, write)));
+        const topic = known ?? (await resolveWritableTopic(this.#context, this.#call, write));
+        const partitioning = {
+          partitionCount: topic.partitions.length,
+          keylessPartition: availablePartition(topic, this.#context.recordWriters.router.turn),
+          allowsIds: false,
+        };
+        const groups =
+          write.records.length > RECORDS_PER_FLUSH
+            ? await partitionRecordsInTurns(work, write, partitioning)
+            : partitionRecords(write, partitioning);
+        this.#assign(write, topic, groups);
       } catch (error) {
         throw error instanceof TidemarkError
           ? new TidemarkError(error.error, `writes[${at}]: ${error.detail}`)
@@ -98,12 +109,7 @@ export class TransactionWrites {
     return receipts;
   }
 
-  #assign(write: TopicRecordsOutput, topic: TopicImage): void {
-    const groups = partitionRecords(write, {
-      partitionCount: topic.partitions.length,
-      keylessPartition: availablePartition(topic, this.#context.recordWriters.router.turn),
-      allowsIds: false,
-    });
+  #assign(write: TopicRecordsOutput, topic: TopicImage, groups: readonly PartitionRecords[]): void {
     for (const { partition, records, indexes } of groups) {
       const key = `${topic.id}/${partition}`;
       const destination = this.#destinations.get(key) ?? { topic, partition, records: [], positions: [] };
