@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { entryLimits } from '@tidemark/net';
-import { UndecodableRequest } from '../src/server/decode-limits.ts';
+import { UndecodableRequest, type PricedMethod } from '../src/server/decode-limits.ts';
 import { serverLogService } from '../src/server/log-service.ts';
 import { serverQueueService } from '../src/server/queue-service.ts';
 
@@ -50,6 +50,15 @@ describe('the entries of a request', () => {
     expect(reasonFor('ListOffsets', { partitions: empty(answered + 1) })).to.equal(
       `the request has ${answered + 1} entries, above this node's limit of ${answered}; divide it`,
     );
+  });
+
+  it('are all counted after a request was priced, even if the pricing has stopped at its limit', () => {
+    const method = methods['ListOffsets'] as PricedMethod;
+    const request = method.requestSerialize({ partitions: empty(answered + 1) });
+    for (const maxHeapBytes of [Infinity, 1_000]) {
+      method.requestHeapBytes!(request, maxHeapBytes);
+      expect(method.requestDeserialize(request)).to.be.instanceOf(UndecodableRequest);
+    }
   });
 
   it('may be more on a larger node', () => {

@@ -100,16 +100,26 @@ export function withDecodeLimits(
       : hasContent
         ? MAX_CONTENT_REQUEST_BYTES
         : MAX_CONTROL_REQUEST_BYTES;
+    const hasCheckedStructure = (request: Buffer): boolean => !hasRecords && request.length > UNCHECKED_BYTES;
+    /** A large request is priced before it is decoded, and its check reuses that measurement. */
+    const measured = new WeakMap<Buffer, RequestSize>();
     const check = (request: Buffer): void => {
       if (request.length > maxBytes)
         throw new Error(`the request has ${request.length} bytes, above the limit of ${maxBytes}`);
-      if (!hasRecords && request.length > UNCHECKED_BYTES)
-        checkStructure(request, measure(request, Infinity), entries(), hasContent);
+      if (!hasCheckedStructure(request)) return;
+      const size = measured.get(request) ?? measure(request, Infinity);
+      measured.delete(request);
+      checkStructure(request, size, entries(), hasContent);
     };
     return {
       ...guarded(method, check),
-      requestHeapBytes: (request, maxHeapBytes) =>
-        request.length > maxBytes ? 0 : measure(request, maxHeapBytes).heapBytes,
+      requestHeapBytes(request, maxHeapBytes) {
+        if (request.length > maxBytes) return 0;
+        const size = measure(request, maxHeapBytes);
+        // A measurement that has stopped at the limit lacks entries.
+        if (hasCheckedStructure(request) && size.heapBytes <= maxHeapBytes) measured.set(request, size);
+        return size.heapBytes;
+      },
     };
   };
   return Object.fromEntries(
