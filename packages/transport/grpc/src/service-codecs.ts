@@ -136,7 +136,7 @@ export class EncodedMessage {
   }
 }
 
-/** Whether an encoder also takes an `EncodedMessage`. The handwritten ones do not. */
+/** Whether an encoder also takes an `EncodedMessage`. Most handwritten ones do not. */
 export const acceptsEncoded = (serialize: object): boolean => 'acceptsEncoded' in serialize;
 
 function codecOf(type: protobuf.Type): {

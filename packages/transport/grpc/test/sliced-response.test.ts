@@ -1,5 +1,6 @@
 import { expect } from 'chai';
-import { encodeInSlices, securityService } from '@tidemark/grpc';
+import { acceptsEncoded, clusterService, encodeInSlices, securityService } from '@tidemark/grpc';
+import { serverClusterService } from '../src/server/cluster-service.ts';
 
 describe('a response that is encoded in slices', () => {
   it('pauses before each slice, and decodes like the whole response', async () => {
@@ -17,5 +18,19 @@ describe('a response that is encoded in slices', () => {
     expect(responseDeserialize(responseSerialize(encoded))).to.deep.equal(
       responseDeserialize(responseSerialize(response)),
     );
+  });
+
+  it('can be metadata, whose shared topics and errors keep their order', async () => {
+    const { responseSerialize } = serverClusterService()['GetMetadata']!;
+    const plain = clusterService.GetMetadata;
+    const topics = Array.from({ length: 300 }, (_, at) =>
+      at % 100 > 96 ? Object.freeze({ name: `${at}` }) : { name: `${at}`, error: { code: 3 } },
+    );
+    const response = { nodeId: 1, topics };
+    const expected = plain.responseDeserialize(plain.responseSerialize(response));
+    expect(acceptsEncoded(responseSerialize)).to.equal(true);
+    const sliced = await encodeInSlices(response, { pause: () => undefined }, responseSerialize);
+    for (const each of [response, sliced])
+      expect(plain.responseDeserialize(responseSerialize(each))).to.deep.equal(expected);
   });
 });

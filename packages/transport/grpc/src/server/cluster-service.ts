@@ -4,6 +4,7 @@ import type { ServiceDefinition } from '@grpc/grpc-js';
 import type { GetMetadataResponse, TopicMetadata, WatchMetadataResponse } from '@tidemark/messages';
 import { clusterService } from '../definitions.ts';
 import { MessageWriter } from '../protobuf-wire.ts';
+import { EncodedMessage } from '../service-codecs.ts';
 import { withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 
 const encode: (response: GetMetadataResponse) => Buffer = clusterService.GetMetadata.responseSerialize;
@@ -25,6 +26,12 @@ function encodeMetadata({ topics = [], ...others }: GetMetadataResponse): Buffer
   return Buffer.concat([encode(others), ...topics.map(topicField)]);
 }
 
+const encodeGetResponse = Object.assign(
+  (response: GetMetadataResponse | EncodedMessage): Buffer =>
+    response instanceof EncodedMessage ? Buffer.concat(response.parts) : encodeMetadata(response),
+  { acceptsEncoded: true },
+);
+
 function encodeWatchResponse({ metadata, onlyChanges = false }: WatchMetadataResponse): Buffer {
   const writer = new MessageWriter();
   writer.presentBytes(1, encodeMetadata(metadata ?? {}));
@@ -35,7 +42,7 @@ function encodeWatchResponse({ metadata, onlyChanges = false }: WatchMetadataRes
 export function serverClusterService(entries?: DecodeLimits['entries']): ServiceDefinition {
   const service = {
     ...clusterService,
-    GetMetadata: { ...clusterService.GetMetadata, responseSerialize: encodeMetadata },
+    GetMetadata: { ...clusterService.GetMetadata, responseSerialize: encodeGetResponse },
     WatchMetadata: { ...clusterService.WatchMetadata, responseSerialize: encodeWatchResponse },
   };
   return withDecodeLimits(service, { entries });
