@@ -86,11 +86,12 @@ export class MetricsPage {
     replication.write(page);
     storage.write(page);
     MeteredObjectStore.write(page, this.#sources.objectStore);
-    writeTieringMetrics(page, context);
+    const replicas = context.replicas?.describeReplicas() ?? [];
+    writeTieringMetrics(page, context, replicas);
     writePeerMetrics(page, network);
     writeOverloadMetrics(page, context.scheduler);
     writeUnroutableMetrics(page, context);
-    await writePartitionMetrics(page, context);
+    await writePartitionMetrics(page, context, replicas);
     await writeConsumerGroupMetrics(page, context);
     return { contentType: registry.contentType, text: (await registry.metrics()) + page.text };
   }

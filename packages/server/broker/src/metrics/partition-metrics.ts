@@ -25,9 +25,12 @@ interface HeldReplica {
 
 const labelsOf = (topic: string, partition: number): string => `{topic="${topic}",partition="${partition}"}`;
 
-export async function writePartitionMetrics(page: PrometheusWriter, context: ProcessContext): Promise<void> {
+export async function writePartitionMetrics(
+  page: PrometheusWriter,
+  context: ProcessContext,
+  all: readonly ReplicaDescription[],
+): Promise<void> {
   const limit = context.config.get('metrics.max.partitions');
-  const all = context.replicas?.describeReplicas() ?? [];
   const isShown = limit > 0 && all.length <= limit;
   page.family(
     'tidemark_partition_metrics_shown',

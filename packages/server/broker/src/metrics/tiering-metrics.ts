@@ -3,11 +3,16 @@
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
 import { isInternalTopic } from '@tidemark/core';
+import type { ReplicaDescription } from '@tidemark/replica';
 import type { PrometheusWriter } from './prometheus-writer.ts';
 
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
-export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext): void {
+export function writeTieringMetrics(
+  page: PrometheusWriter,
+  context: NodeContext,
+  replicas: readonly ReplicaDescription[],
+): void {
   const gauge = (name: string, help: string, value: number | undefined): void =>
     page.family(name, 'gauge', help, value === undefined ? [] : [`${name} ${value}`]);
   const { metadata } = context;
@@ -17,7 +22,7 @@ export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext
     metadata.isActive ? metadata.image.retiredTopics().length : undefined,
   );
   if (!isBrokerContext(context)) return;
-  const { backups, remoteLogs, replicas } = context;
+  const { backups, remoteLogs } = context;
   const led = [...remoteLogs.uploadStatuses()];
   gauge(
     'tidemark_remote_size_bytes',
@@ -51,9 +56,9 @@ export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext
     status?.unhealthyParts,
   );
   const isBackedUp = backups.backedUpTopics();
-  const excluded = replicas
-    .describeReplicas()
-    .filter(({ isLeader, topic, topicId }) => isLeader && !isInternalTopic(topic) && !isBackedUp(topicId));
+  const excluded = replicas.filter(
+    ({ isLeader, topic, topicId }) => isLeader && !isInternalTopic(topic) && !isBackedUp(topicId),
+  );
   gauge(
     'tidemark_backup_excluded_bytes',
     'Size of the led partitions that no restore brings back, because they are excluded or there is no bucket. Without internal topics.',
