@@ -75,6 +75,17 @@ describe('each codec', () => {
     });
   }
 
+  it('gzip: inflates large data whose trailer declares its size, or only that of its last member', () => {
+    const bytes = Buffer.alloc(2 ** 21, 'abc');
+    const member = codecs.gzip.compress(bytes);
+    for (const count of [1, 2]) {
+      const inflated = codecs.gzip.decompress(Buffer.concat(new Array(count).fill(member)), 2 ** 26);
+      const expected = Buffer.concat(new Array(count).fill(bytes));
+      expect(inflated.ok && Buffer.compare(inflated.bytes, expected)).to.equal(0);
+      expect(inflated.ok && inflated.bytes.buffer.byteLength).to.be.at.most(expected.length + 1);
+    }
+  });
+
   it('writes the format that Kafka clients expect', () => {
     const start = (name: (typeof names)[number], length: number): string =>
       Buffer.from(codecs[name].compress(new Uint8Array(1000))).toString('hex', 0, length);
