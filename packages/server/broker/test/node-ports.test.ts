@@ -110,6 +110,25 @@ describe('NodeDisk is a Disk', () => {
   });
 });
 
+describe('NodeClock with a chain of timers', () => {
+  it('takes the next step only after other events, even if its Node timeout is due', async () => {
+    const clock = new NodeClock();
+    const events: string[] = [];
+    await new Promise<void>((resolve) => {
+      setImmediate(() => {
+        clock.setTimer(1, () => undefined);
+        setImmediate(() => events.push('other'));
+        clock.setTimer(0, () => {
+          events.push('step');
+          resolve();
+        });
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+      });
+    });
+    expect(events).to.deep.equal(['other', 'step']);
+  });
+});
+
 describe('NodeClock with a failing callback', () => {
   it('still runs the other timers', async () => {
     const clock = new NodeClock();

@@ -84,7 +84,9 @@ export class NodeClock implements Clock {
 
   readonly #onTimeout = (): void => {
     this.#timeoutDueMs = Infinity;
-    this.#runDue();
+    // A pending immediate runs the due timers later in this turn. If they also ran here, work that divides
+    // itself with timers would take two steps in a row, without reading the sockets in between.
+    if (this.#immediate === undefined) this.#runDue();
   };
 
   #runDue(): void {
