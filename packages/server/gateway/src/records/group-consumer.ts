@@ -294,9 +294,11 @@ export class GroupConsumer implements RecordSink {
 
   /**
    * Fails the stream if the coordinator has not confirmed a heartbeat for three session timeouts. The client
-   * then resumes on another broker, which may be able to reach the coordinator.
+   * then resumes on another broker, which may be able to reach the coordinator. A timeout can mean that the
+   * coordinator is only busy, so `PeerOutages` judges those.
    */
-  #onCoordinatorError({ message }: TidemarkError): void {
+  #onCoordinatorError({ error, message }: TidemarkError): void {
+    if (error === 'REQUEST_TIMED_OUT') return;
     const { client, join } = this.#options;
     const silentMs = Math.round(
       client.context.publicCalls.listening.monotonicMs() - this.#coordinatorHeardMs,
