@@ -24,6 +24,9 @@ export const BUSY_TURN_MS = 10;
 /** A node is busy after this many turns in a row have run out of time. */
 const BUSY_TURNS = 3;
 
+/** A turn that goes on is reported at this interval. */
+export const LONG_TURN_MS = 150;
+
 /**
  * The kinds of work:
  *
@@ -121,6 +124,9 @@ export class WorkScheduler {
   /** It stays true while waiting work is started, because `#step` then requests the next turn itself. */
   #isTurnRequested = false;
   #isOutOfTime = false;
+  /** When this turn counts as long. It is undefined until the first work of the turn arrives. */
+  #longTurnAtMs: number | undefined;
+  #onLongTurn: (() => void) | undefined;
   #responseCount = 0;
   /** How many turns in a row have run out of time before this one. */
   #fullTurns = 0;
@@ -156,6 +162,15 @@ export class WorkScheduler {
   }
 
   /**
+   * Calls `listener` every `LONG_TURN_MS` while one turn goes on and work still arrives or ends. A process
+   * that lacks CPU time can take a second for a turn, although it makes progress. The listener must not
+   * throw.
+   */
+  onLongTurn(listener: () => void): void {
+    this.#onLongTurn = listener;
+  }
+
+  /**
    * Returns true if work may start or continue now. Otherwise the caller must `enqueue` it. Long work is
    * divided like this:
    *
@@ -164,7 +179,7 @@ export class WorkScheduler {
    * ```
    */
   mayStart({ lane }: Flow, priority: Priority): boolean {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#now();
     // Work that has just got its turn often has a next step at once, such as the request after the headers.
     const running = this.#running;
     const usedMs = nowMs - this.#runningSinceMs + this.#runningPrepaidMs;
@@ -194,7 +209,7 @@ export class WorkScheduler {
       .branch(owner, OWNER_QUANTUM_MS)
       .branch(priority, QUANTUM_MS[priority])
       .branch(lane, LANE_QUANTUM_MS)
-      .push({ owner, priority, sinceMs: this.#clock.monotonicMs(), start });
+      .push({ owner, priority, sinceMs: this.#now(), start });
     this.#requestTurn();
   }
 
@@ -254,6 +269,19 @@ export class WorkScheduler {
     return this.#fullTurns < BUSY_TURNS ? TURN_MS : BUSY_TURN_MS;
   }
 
+  /** Reads the clock, and reports a long turn. */
+  #now(): number {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#longTurnAtMs === undefined) {
+      this.#longTurnAtMs = nowMs + LONG_TURN_MS;
+      this.#requestTurn();
+    } else if (nowMs >= this.#longTurnAtMs) {
+      this.#longTurnAtMs = nowMs + LONG_TURN_MS;
+      this.#onLongTurn?.();
+    }
+    return nowMs;
+  }
+
   #hasTime(nowMs: number): boolean {
     this.#turnStartMs ??= nowMs;
     this.#requestTurn();
@@ -272,6 +300,7 @@ export class WorkScheduler {
     this.#isOutOfTime = false;
     this.#responseCount = 0;
     this.#turnStartMs = undefined;
+    this.#longTurnAtMs = undefined;
     this.#stepsLeft = this.#waiting.length;
     this.#isTurnRequested = this.#stepsLeft > 0;
     if (this.#stepsLeft > 0) this.#step();
@@ -281,7 +310,7 @@ export class WorkScheduler {
 
   /** Charges the work that has run, with its microtasks, and starts the next. */
   readonly #step = (): void => {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#now();
     this.#finishRunning(nowMs);
     if (!this.#hasTime(nowMs) || this.#stepsLeft === 0) {
       this.#loop.nextTurn(this.#beginTurn);

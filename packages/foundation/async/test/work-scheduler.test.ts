@@ -3,6 +3,7 @@
 import { expect } from 'chai';
 import {
   BUSY_TURN_MS,
+  LONG_TURN_MS,
   MAX_QUEUE_MS,
   TURN_MS,
   WorkScheduler,
@@ -116,6 +117,18 @@ describe('the work scheduler', () => {
       while (!started.includes('next')) turn();
       expect(started.indexOf('next') - started.indexOf('paused'), priority).to.be.below(PAUSE_MS / 2);
     }
+  });
+
+  it('reports a long turn while work arrives in it, but not the time between two turns', () => {
+    let reportCount = 0;
+    scheduler.onLongTurn(() => (reportCount += 1));
+    for (let at = 0; at < 10; at++, nowMs += 10 * LONG_TURN_MS) {
+      call(HEAVY, 1);
+      drain();
+    }
+    expect(reportCount).to.equal(0);
+    for (let at = 0; at <= 30; at++, nowMs += LONG_TURN_MS / 10) call(HEAVY, 0);
+    expect(reportCount).to.equal(3);
   });
 
   it('counts the time of the microtasks of a piece of work', () => {

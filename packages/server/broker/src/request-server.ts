@@ -100,6 +100,7 @@ export class RequestServer {
     setMaxListeners(0, this.#closing.signal);
     this.#peerCalls = process.peerCalls;
     this.#peers = new PeerMonitor(process, node.metadata, (address) => this.#peerCalls?.reconnect(address));
+    process.scheduler.onLongTurn(() => node.metadata.reachability.respondAhead());
     const gateway = {
       connect: (caller: Caller) => this.#connect(caller),
       brokerCount: () => node.metadata.image.brokers().length,

@@ -44,6 +44,8 @@ const PART_OF_SESSION = 1 / 3;
  * one is older than this fraction of the timeout.
  */
 const OVERDUE_PART = 1 / 4;
+/** `respondAhead` vouches for this node for at most this many timeouts after it has read a probe. */
+const MAX_AHEAD_TIMEOUTS = 2;
 
 export class Reachability {
   readonly #options: ReachabilityOptions;
@@ -54,6 +56,8 @@ export class Reachability {
   readonly #excludedUntilMs = new Map<BrokerId, number>();
   /** Map from each node that probes this node to the time at which it was last sent a response. */
   readonly #respondedMs = new Map<NodeId, number>();
+  /** When the latest probe of each node was read. */
+  readonly #probedMs = new Map<NodeId, number>();
   #watched:
     | { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown }
     | undefined;
@@ -179,6 +183,20 @@ export class Reachability {
     if (quietMs >= this.#timeoutMs * OVERDUE_PART) this.#respond(from);
   }
 
+  /**
+   * Responds to the probes that wait in the sockets during a long turn of the event loop. Only the work of
+   * that turn may call this, so a node that is frozen stays silent. The responses use the bulk lane, which is
+   * flushed within the turn.
+   */
+  respondAhead(): void {
+    const { clock, channel } = this.#options;
+    const nowMs = clock.monotonicMs();
+    for (const [node, probedMs] of this.#probedMs) {
+      if (nowMs - probedMs > MAX_AHEAD_TIMEOUTS * this.#timeoutMs) this.#probedMs.delete(node);
+      else channel.sendBulk(node, [encodeReachabilityMessage({ type: 'response' })]);
+    }
+  }
+
   #respond(to: NodeId): void {
     const { clock, channel } = this.#options;
     this.#respondedMs.set(to, clock.monotonicMs());
@@ -190,6 +208,7 @@ export class Reachability {
     if (message === undefined) return;
     switch (message.type) {
       case 'probe':
+        this.#probedMs.set(from, this.#options.clock.monotonicMs());
         this.#respond(from);
         return;
       case 'response':
