@@ -2,7 +2,9 @@
 // local broker. The connections report the outcomes of their calls to `PeerOutages`.
 
 import type { CallStream, Connection } from '@tidemark/client/internal';
-import { TidemarkError } from '@tidemark/core';
+import { isUrgent } from '@tidemark/api';
+import { sleep } from '@tidemark/async';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import {
   clusterService,
   groupService,
@@ -23,6 +25,8 @@ const LOCAL_PATHS: ReadonlySet<string> = new Set([
 
 export class BrokerLinks {
   readonly access: ClusterAccess & {
+    /** Its timers take turns in the node's scheduler. */
+    readonly clock: Clock;
     readonly outages: PeerOutages;
     /** Returns undefined if no broker is registered with this address. */
     readonly peerAt: (address: string) => Peer | undefined;
@@ -57,6 +61,7 @@ class BrokerLink implements Connection {
   readonly isMonitored = true;
   readonly #links: BrokerLinks;
   readonly #connection: Connection;
+  readonly #isLocal: boolean;
   /**
    * The latest fetch stream, kept so that `close` can cancel it. One field is enough, because the fetcher
    * opens at most one stream to a broker at a time.
@@ -68,6 +73,7 @@ class BrokerLink implements Connection {
     this.#links = links;
     this.address = address;
     this.#connection = links.access.transport(address);
+    this.#isLocal = address === links.access.brokers[0];
   }
 
   unary<Request, Response>(
@@ -78,7 +84,10 @@ class BrokerLink implements Connection {
     return this.#connection.unary(method, request, options).then(
       (response) => {
         this.#onResponse();
-        return response;
+        // One read from a peer can contain the responses to hundreds of streams, so they take turns. Local
+        // responses have had their turn, and urgent ones lead to little work.
+        if (this.#isLocal || isUrgent(method.path.slice(method.path.lastIndexOf('/') + 1))) return response;
+        return sleep(this.#links.access.clock, 0).then(() => response);
       },
       (thrown: unknown) => {
         if (thrown instanceof TidemarkError && options?.signal?.aborted !== true) this.#onError(thrown);
@@ -120,8 +129,8 @@ class BrokerLink implements Connection {
   }
 
   #onError(error: unknown): void {
-    const { brokers, outages, peerAt } = this.#links.access;
-    if (this.#isClosed || this.address === brokers[0]) return;
+    const { outages, peerAt } = this.#links.access;
+    if (this.#isClosed || this.#isLocal) return;
     const name = error instanceof TidemarkError ? error.error : 'NETWORK_EXCEPTION';
     if (!outages.onError(this.address, name, peerAt(this.address))) return;
     const text = `this broker has not reached the broker at ${this.address} for ${UNREACHABLE_MS} ms; resume on another one`;

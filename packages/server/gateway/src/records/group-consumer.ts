@@ -92,7 +92,8 @@ export class GroupConsumer implements RecordSink {
 
   constructor(options: GroupConsumerOptions) {
     const { client, outbox, join } = options;
-    const { clock, random } = client.wiring;
+    const { urgentClock: clock } = client;
+    const { random } = client.wiring;
     const { groupId, processingTimeoutMs: timeoutMs } = join;
     const feed = new RecordFeed(client, outbox, this, { ...join, stopsAtEnd: false });
     const { listening } = client.context.publicCalls;
@@ -338,7 +339,8 @@ export class GroupConsumer implements RecordSink {
 
   #createMembership(calls: CoordinatorCalls): ConsumerMembership {
     const { client, join } = this.#options;
-    const { clock, random, metadata } = client.wiring;
+    const { urgentClock: clock } = client;
+    const { random, metadata } = client.wiring;
     const identity = {
       groupId: this.groupId,
       instanceId: this.#instanceId,

@@ -5,13 +5,14 @@
 // broker's metadata image.
 
 import {
+  ownerOf,
   topicPermission,
   type BrokerContext,
   type Caller,
   type MessageStream,
   type StreamHeap,
 } from '@tidemark/api';
-import { Interrupted, retryOnThrow } from '@tidemark/async';
+import { Interrupted, retryOnThrow, ScheduledClock } from '@tidemark/async';
 import {
   consumerSettings,
   createWiring,
@@ -25,6 +26,7 @@ import {
   isFailure,
   isTopicName,
   TidemarkError,
+  type Clock,
   type IsolationLevel,
   type NodeId,
   type TopicId,
@@ -90,7 +92,10 @@ export class ReadingClient {
   readonly stream: ChargedStream;
   /** Pays for the client and for the state of its stream. */
   readonly memory: StreamHeap;
+  /** The timers of its clock take turns in the node's scheduler. */
   readonly wiring: Wiring;
+  /** Like the clock of `wiring`, for heartbeats and commits. */
+  readonly urgentClock: Clock;
   readonly leaders: LeaderCalls;
   readonly #partitionBytes: number;
   readonly #closing = new AbortController();
@@ -114,7 +119,9 @@ export class ReadingClient {
     this.#partitionBytes = READ_PARTITION_BYTES[role];
     this.stream = stream;
     const { caller } = stream;
-    const connection = { ...context.gateway.connect(caller), clock: context.clock };
+    const clock = new ScheduledClock(context.clock, context.scheduler, ownerOf(caller), 'begun');
+    this.urgentClock = new ScheduledClock(context.clock, context.scheduler, ownerOf(caller), 'urgent');
+    const connection = { ...context.gateway.connect(caller), clock };
     const { requestTimeoutMs, retryBackoff } = READ_SETTINGS;
     this.context = context;
     this.caller = caller;
