@@ -47,6 +47,12 @@ describe('the outages of peers', () => {
     expect(failFor(2 * UNREACHABLE_MS, silent, 'REQUEST_TIMED_OUT')).to.equal(true);
   });
 
+  it('continue through the timeouts of a peer that answers probes, but accepts no connection', () => {
+    expect(failFor(UNREACHABLE_MS / 2, alive)).to.equal(false);
+    expect(failFor(UNREACHABLE_MS / 2, alive, 'REQUEST_TIMED_OUT')).to.equal(false);
+    expect(failFor(1_000, alive)).to.equal(true);
+  });
+
   it('do not count the time in which a peer was fenced or unknown', () => {
     expect(failFor(2 * UNREACHABLE_MS, peerOf(true))).to.equal(false);
     expect(failFor(2 * UNREACHABLE_MS, undefined)).to.equal(false);

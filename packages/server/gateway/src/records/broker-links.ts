@@ -1,9 +1,9 @@
 // Manages the connections from one record stream to the brokers. Metadata requests are always answered by the
 // local broker. The connections report the outcomes of their calls to `PeerOutages`.
 
-import type { CallStream, Connection } from '@tidemark/client/internal';
 import { isUrgent } from '@tidemark/api';
 import { sleep } from '@tidemark/async';
+import type { CallStream, Connection } from '@tidemark/client/internal';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import {
   clusterService,

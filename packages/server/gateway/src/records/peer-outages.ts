@@ -48,9 +48,10 @@ export class PeerOutages {
 
   /** Counts a failed request, and returns true if the peer is unreachable. */
   onError(address: string, error: ErrorName, peer: Peer | undefined): boolean {
-    // Other errors come from the peer, and a peer that answers probes lets calls time out because it is busy.
-    const isSilent =
-      error === 'NETWORK_EXCEPTION' || (error === 'REQUEST_TIMED_OUT' && peer?.answersProbes === false);
+    // A peer that answers probes may only be busy, so its timeouts prove nothing either way.
+    if (error === 'REQUEST_TIMED_OUT' && peer?.answersProbes === true) return false;
+    // All other errors come from the peer.
+    const isSilent = error === 'NETWORK_EXCEPTION' || error === 'REQUEST_TIMED_OUT';
     if (!isSilent || peer === undefined || peer.registration.fenced) {
       this.#outages.delete(address);
       return false;
