@@ -14,7 +14,7 @@ export const QUEUE_BYTES = 8 * KIB;
 /** The metadata of a partition of a topic that the client uses. */
 export const KNOWN_PARTITION_BYTES = 512;
 /** The position, the cursor and the deliveries of a partition that a stream reads. */
-export const READ_PARTITION_BYTES = { reader: 3 * KIB, consumer: 5 * KIB };
+export const READ_PARTITION_BYTES = { reader: 4 * KIB, consumer: 5 * KIB };
 /** What a worker keeps for each partition of its queue. */
 export const WORKED_PARTITION_BYTES = 2 * KIB;
 
