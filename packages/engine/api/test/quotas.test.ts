@@ -119,15 +119,13 @@ describe('a client quota that changes while a client is throttled', () => {
     const { clock, quotas } = quotasUnder({ clientId: 'shop', value: 1_000 });
     quotas.of(shop).use('producer_byte_rate', 4_000);
     const call = { caller: shop, isClosed: false, deadlineMs: clock.monotonicMs() + 5_000 };
-    let refusal: unknown;
-    waitForQuota({ clock, quotas }, 'producer_byte_rate', call).catch(
-      (thrown: unknown) => (refusal = thrown),
-    );
+    let error: unknown;
+    waitForQuota({ clock, quotas }, 'producer_byte_rate', call).catch((thrown: unknown) => (error = thrown));
     await clock.advance(1_500);
-    expect(refusal).to.equal(undefined);
+    expect(error).to.equal(undefined);
     quotas.of(shop).use('producer_byte_rate', 4_000);
     await clock.advance(1_000);
-    expect(refusal).to.be.instanceOf(ThrottledError).and.include({ pushbackMs: 5_000 });
+    expect(error).to.be.instanceOf(ThrottledError).and.include({ pushbackMs: 5_000 });
   });
 
   const changes: readonly (readonly [string, Change, Change])[] = [

@@ -41,7 +41,7 @@ async function recreateUnderBatch(fixture: ClientFixture, partitions: number): P
 }
 
 describe('jobs with different deadlines in one batch', () => {
-  it('are stored once and in order in a recreated queue, except for those that have expired', () =>
+  it('are stored once and in order in a recreated queue, unless they have expired', () =>
     ClientFixture.run(async (fixture) => {
       expect(await recreateUnderBatch(fixture, 1)).to.deep.equal(['no error', 'no error']);
       expect(await fixture.values('jobs')).to.deep.equal(['a', 'b']);

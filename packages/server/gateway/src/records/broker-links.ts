@@ -25,7 +25,7 @@ const LOCAL_PATHS: ReadonlySet<string> = new Set([
 
 export class BrokerLinks {
   readonly access: ClusterAccess & {
-    /** Its timers take turns in the node's scheduler. */
+    /** The timers of this clock take turns in the node's scheduler. */
     readonly clock: Clock;
     readonly outages: PeerOutages;
     /** Returns undefined if no broker is registered with this address. */

@@ -92,7 +92,7 @@ export class ReadingClient {
   readonly stream: ChargedStream;
   /** Pays for the client and for the state of its stream. */
   readonly memory: StreamHeap;
-  /** The timers of its clock take turns in the node's scheduler. */
+  /** The timers of `wiring.clock` take turns in the node's scheduler. */
   readonly wiring: Wiring;
   /** Like the clock of `wiring`, for heartbeats and commits. */
   readonly urgentClock: Clock;
