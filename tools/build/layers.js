@@ -215,7 +215,7 @@ export const layers = {
   },
   gateway: {
     kind: 'edge',
-    imports: ['core', 'codec', 'record', 'messages', 'async', 'api', 'grpc', 'client'],
+    imports: ['core', 'codec', 'record', 'messages', 'async', 'replica', 'api', 'grpc', 'client'],
     libraries: [],
   },
   operations: {

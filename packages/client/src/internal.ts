@@ -30,18 +30,14 @@ export type {
   RemoteWorker,
   ResumableJob,
 } from './connect/remote-worker.ts';
-export { newConsumerMetrics } from './fetch/consumer-metrics.ts';
-export { lastBatchIn, ConsumerPartition } from './fetch/consumer-partition.ts';
-export { Fetcher } from './fetch/fetcher.ts';
 export type { AssignmentHandler } from './group/assignment-handler.ts';
 export { CommittedOffsets } from './group/committed-offsets.ts';
 export { ConsumerMembership } from './group/consumer-membership.ts';
-export { CoordinatorCalls, transportOf } from './group/coordinator-calls.ts';
+export type { CoordinatorCaller, CoordinatorCallOptions } from './group/coordinator-calls.ts';
 export { MEMBER_REMOVED_ERRORS, newMemberId } from './group/member-identity.ts';
-export { Subscription } from './group/subscription.ts';
+export { fixedSubscription } from './group/subscription.ts';
 export { fencedAddresses } from './metadata/broker-addresses.ts';
-export { LeaderCalls } from './metadata/leader-calls.ts';
-export { lookUpOffsets, type LookupSpec } from './metadata/offset-lookup.ts';
+export { wireIsolationLevel, wireTimestamp, type LookupSpec } from './metadata/offset-lookup.ts';
 export { createWiring, type Wiring } from './settings/client-settings.ts';
 export { consumerSettings, type ConsumerSettings } from './settings/consumer-settings.ts';
 export { requiredInSyncReplicas } from './admin/partition-status.ts';

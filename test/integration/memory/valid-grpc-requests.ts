@@ -41,6 +41,7 @@ export const VALID_GRPC_REQUESTS: Readonly<Record<string, ValidRequest>> = {
     },
   }),
   ForwardProduce: NEEDS_CLUSTER,
+  ForwardFetch: NEEDS_CLUSTER,
   SearchRecords: () => ({ topic: TOPIC, endOffset: 1000, maxRecords: 100, selectors: ["color = 'red'"] }),
   DeleteRecords: () => ({ partitions: PARTITIONS, timeoutMs }),
   InitProducerId: (scene) => ({ transactionalId: scene.name(), transactionTimeoutMs: timeoutMs }),

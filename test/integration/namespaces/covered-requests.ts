@@ -24,7 +24,7 @@ export const grpcCoverage: Coverage = {
     DeleteOffsets DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeActivity DescribeBindings DescribeClientQuotas DescribeClusterHealth
     DescribeConfigs DescribeGroups DescribeLogDirs DescribeNamespaces DescribeProducers DescribeQuorum DescribeReaders
     DescribeScramCredentials DescribeShareGroupOffsets DescribeTraffic DescribeTransactions ElectLeaders EndTxn ExplainAccess
-    FetchOffsets FetchStream FindCoordinator FindJobs FindTransactionCoordinators GetMetadata Heartbeat InitProducerId
+    FetchOffsets FetchStream ForwardFetch FindCoordinator FindJobs FindTransactionCoordinators GetMetadata Heartbeat InitProducerId
     JoinGroup LeaveGroup ListConnections ListDeadLetters ListJobs ListOffsets ListPartitionReassignments ListRecurringRecords ListScheduledRecords
     OffsetForLeaderEpoch PrepareTxn ProduceRecords ProduceRecordStream ForwardProduce ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
     RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareDescribeRecords

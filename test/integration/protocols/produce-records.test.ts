@@ -67,6 +67,11 @@ describe('producing over plain gRPC', () => {
     expect(await statusName(forwarding)).to.equal('PERMISSION_DENIED');
   });
 
+  it('lets no client fetch as a broker, not even a super user', async () => {
+    const fetching = broker.caller('CLIENT').call(logService.ForwardFetch, {});
+    expect(await statusName(fetching)).to.equal('PERMISSION_DENIED');
+  });
+
   it('returns INVALID_ARGUMENT for fields that cannot be honored', async () => {
     const { client } = broker.caller('CLIENT');
     for (const fields of [

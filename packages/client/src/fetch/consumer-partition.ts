@@ -233,7 +233,7 @@ export class ConsumerPartition {
  * Returns the byte index of the last complete batch, or -1 if there is none. The scan stops silently at
  * corrupt data, which is reported when the application reaches it.
  */
-export function lastBatchIn(bytes: Uint8Array, from: number): number {
+function lastBatchIn(bytes: Uint8Array, from: number): number {
   let found = -1;
   for (let at = from; bytes.length - at >= BATCH_HEADER_BYTES;) {
     const sizeBytes = batchSizeBytes(bytes, at);

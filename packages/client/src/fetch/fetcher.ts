@@ -73,8 +73,8 @@ const REJECTION_MS = 1_000;
 const SLOW_HANDLER_MS = 1_000;
 
 /**
- * One pass starts to fetch at most this many partitions, and a later turn of the event loop continues. A
- * broker's gateway runs this class, too, and must not block its node for thousands of partitions.
+ * One pass starts to fetch at most this many partitions, and a later turn of the event loop continues.
+ * Thousands of partitions would otherwise block the application's process.
  */
 export const FETCHES_PER_PASS = 250;
 
@@ -91,8 +91,6 @@ export interface FetchedBatch {
   readonly isSkipped: boolean;
 }
 
-type FetchLimits = Pick<ConsumerSettings, 'windowBytes' | 'partitionMaxBytes'>;
-
 export class Fetcher {
   readonly #options: FetcherOptions;
   readonly #partitions = new Map<string, ConsumerPartition>();
@@ -106,14 +104,12 @@ export class Fetcher {
   readonly #errors: PartitionErrors;
   readonly #stalls: StorageStalls;
   readonly #stopListening: () => void;
-  #limits: FetchLimits;
   #scheduled = false;
   readonly #timer: DeadlineTimer;
   #closed = false;
 
   constructor(options: FetcherOptions) {
     this.#options = options;
-    this.#limits = options.settings;
     this.#errors = new PartitionErrors(options.metrics);
     this.#stalls = new StorageStalls(options);
     this.#replicas = new ReadReplicas(options.settings.rack, options.metadata, options.clock);
@@ -169,17 +165,6 @@ export class Fetcher {
     this.schedule();
   }
 
-  /**
-   * Overrides the configured fetch limits. The fetch streams are reopened, because credit that was granted to
-   * a broker cannot be taken back.
-   */
-  setLimits(limits: FetchLimits): void {
-    this.#limits = limits;
-    for (const partition of this.#partitions.values()) partition.detach();
-    this.#closeUnused();
-    this.schedule();
-  }
-
   /** Stops the partition with an error until the application seeks. Other partitions continue. */
   fail(partition: ConsumerPartition, error: TidemarkError): void {
     this.#errors.clear(partition);
@@ -224,7 +209,7 @@ export class Fetcher {
     const paused = [...this.#partitions.values()].filter((each) => each.paused);
     const isCrowded = [...this.#windows.values()].some((window) => {
       const heldBytes = paused.reduce((sum, each) => sum + each.heldBytes(window), 0);
-      return partition.heldBytes(window) > 0 && heldBytes * 2 > this.#limits.windowBytes;
+      return partition.heldBytes(window) > 0 && heldBytes * 2 > this.#options.settings.windowBytes;
     });
     if (!isCrowded) return;
     this.#clear(partition);
@@ -247,14 +232,13 @@ export class Fetcher {
         this.#timer.setAt(partition.blockedSinceMs + SLOW_HANDLER_MS);
       }
       if (partition.withheld || partition.inProcess) continue;
-      const taken = this.takeFrom(partition, withSkipped);
+      const taken = this.#takeFrom(partition, withSkipped);
       if (taken !== undefined) return taken;
     }
     return undefined;
   }
 
-  /** Like `take`, for a caller that chooses the partition. */
-  takeFrom(partition: ConsumerPartition, withSkipped: boolean): FetchedBatch | undefined {
+  #takeFrom(partition: ConsumerPartition, withSkipped: boolean): FetchedBatch | undefined {
     const taken = this.#nextBatch(partition, withSkipped);
     if (taken !== undefined) return taken;
     this.#ready.delete(partition);
@@ -471,7 +455,7 @@ export class Fetcher {
       topicId: metadata.topic(partition.topic)?.id ?? '',
       partition: partition.partition,
       fetchOffset: partition.fetchPosition,
-      partitionMaxBytes: this.#limits.partitionMaxBytes,
+      partitionMaxBytes: this.#options.settings.partitionMaxBytes,
       currentLeaderEpoch: leaderEpoch,
       // Without a leader, the position could not be validated beforehand. Send its epoch, so that the replica
       // checks it for truncation.
@@ -484,7 +468,7 @@ export class Fetcher {
     const known = this.#connections.get(brokerId);
     if (known !== undefined) return known;
     const { settings, connections, clock, metadata, filter } = this.#options;
-    const { windowBytes, partitionMaxBytes } = this.#limits;
+    const { windowBytes, partitionMaxBytes } = settings;
     const window = this.#window(brokerId);
     const connection = new FetchConnection({
       brokerId,

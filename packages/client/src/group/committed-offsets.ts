@@ -5,7 +5,7 @@ import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { CommittedOffsetOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { topicPartitionKey } from './assignment.ts';
-import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-calls.ts';
+import type { CoordinatorCaller, CoordinatorCallOptions } from './coordinator-calls.ts';
 
 export interface CommittedOffset extends TopicPartition {
   /** Offset of the next record to read. */
@@ -55,7 +55,7 @@ const fetchStable = {
 };
 
 export class CommittedOffsets {
-  readonly #calls: CoordinatorCalls;
+  readonly #calls: CoordinatorCaller;
   readonly #groupId: string;
   readonly #callOptions: () => CoordinatorCallOptions;
   #next:
@@ -65,7 +65,7 @@ export class CommittedOffsets {
       }
     | undefined;
 
-  constructor(calls: CoordinatorCalls, groupId: string, callOptions: () => CoordinatorCallOptions) {
+  constructor(calls: CoordinatorCaller, groupId: string, callOptions: () => CoordinatorCallOptions) {
     this.#calls = calls;
     this.#groupId = groupId;
     this.#callOptions = callOptions;

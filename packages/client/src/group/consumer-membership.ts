@@ -12,9 +12,10 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { revokeAll } from './assignment-handler.ts';
 import { topicPartitionKey, subtractPartitions } from './assignment.ts';
 import type { GroupMembership, MembershipOptions } from './classic-membership.ts';
+import type { CoordinatorCaller } from './coordinator-calls.ts';
 import { fetchGroupDescription } from './group-description.ts';
 import { MEMBER_REMOVED_ERRORS, type MemberIdentity, newMemberId, NO_MEMBER } from './member-identity.ts';
-import type { Subscription } from './subscription.ts';
+import type { MemberSubscription } from './subscription.ts';
 
 /**
  * How long a response may wait for a new assignment, in ms. The broker waits at most for its heartbeat
@@ -47,7 +48,9 @@ export interface HostedMember {
   ) => void;
 }
 
-interface Options extends MembershipOptions {
+interface Options extends Omit<MembershipOptions, 'calls' | 'subscription'> {
+  readonly calls: CoordinatorCaller;
+  readonly subscription: MemberSubscription;
   readonly hosted?: HostedMember;
 }
 
@@ -59,7 +62,7 @@ const HOSTED_WAIT_SHARE = 0.6;
 export class ConsumerMembership implements GroupMembership {
   readonly #options: Options;
   readonly #memberId: string;
-  #subscription: Subscription;
+  #subscription: MemberSubscription;
   #identity: MemberIdentity = NO_MEMBER;
   #epoch = JOIN_EPOCH;
   /** All partitions that the member should have. Undefined until the coordinator has responded. */
@@ -70,6 +73,7 @@ export class ConsumerMembership implements GroupMembership {
    * confirmation, because the coordinator cannot otherwise know that the member has taken the partitions.
    */
   #reported: { readonly owned: string | undefined; readonly topics: string } | undefined;
+  #named: { readonly owned: object; readonly target: object | undefined; readonly names: string } | undefined;
   /** Why the member lost its partitions. Undefined once the application was notified. */
   #lost: string | undefined;
   #isWaitingForApplication = false;
@@ -105,7 +109,7 @@ export class ConsumerMembership implements GroupMembership {
     return this.#isClosed;
   }
 
-  resubscribe(subscription: Subscription): void {
+  resubscribe(subscription: MemberSubscription): void {
     this.#subscription.close();
     this.#subscription = subscription;
     subscription.watch();
@@ -222,8 +226,12 @@ export class ConsumerMembership implements GroupMembership {
     return [...owned, ...subtractPartitions(this.#target ?? [], owned)];
   }
 
+  /** An idle member does not look at each of its partitions, as long as its holder returns the same array. */
   #ownedNames(): string {
-    return this.#claimed().map(topicPartitionKey).sort().join();
+    const [owned, target] = [this.#options.holder.owned(), this.#target];
+    if (this.#named?.owned !== owned || this.#named.target !== target)
+      this.#named = { owned, target, names: this.#claimed().map(topicPartitionKey).sort().join() };
+    return this.#named.names;
   }
 
   /** Sends one heartbeat, and returns the delay until the next heartbeat in ms. */
@@ -253,7 +261,6 @@ export class ConsumerMembership implements GroupMembership {
   #request(epoch: number, isRepeated: boolean) {
     const { settings } = this.#options;
     const topics = this.#subscription.topicsToSend();
-    const owned = this.#claimed();
     const reporting = { owned: this.#ownedNames(), topics: topics.join() };
     const isFull = isRepeated || this.#reported === undefined || epoch === JOIN_EPOCH;
     const isSame = !isFull && this.#reported?.owned === reporting.owned;
@@ -271,7 +278,7 @@ export class ConsumerMembership implements GroupMembership {
       subscribedTopics: hasSameTopics ? null : { names: [...topics] },
       ownedPartitions: isSame
         ? null
-        : { partitions: owned.map(({ topic, partition }) => ({ topic, partition })) },
+        : { partitions: this.#claimed().map(({ topic, partition }) => ({ topic, partition })) },
       ...(isFull ? { rebalanceTimeoutMs: settings.maxPollIntervalMs } : {}),
       ...(isFull && settings.remoteAssignor !== undefined ? { serverAssignor: settings.remoteAssignor } : {}),
       ...(isFull && settings.rack !== undefined ? { rackId: settings.rack } : {}),

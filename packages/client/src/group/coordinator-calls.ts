@@ -91,6 +91,9 @@ const ELSEWHERE: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'REQUEST_TIMED_OUT',
 ]);
 
+/** What a member needs to reach its coordinator. A broker has its own way to do that. */
+export type CoordinatorCaller = Pick<CoordinatorCalls, 'call'>;
+
 export class CoordinatorCalls {
   readonly #options: CoordinatorCallsOptions;
   #coordinator: Coordinator | undefined;

@@ -2,14 +2,14 @@
 import { TidemarkError } from '@tidemark/core';
 import { groupService } from '@tidemark/grpc';
 import type { GroupDescriptionOutput } from '@tidemark/messages';
-import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-calls.ts';
+import type { CoordinatorCaller, CoordinatorCallOptions } from './coordinator-calls.ts';
 
 /**
  * Describes one group. Retriable errors are retried by `CoordinatorCalls.call`; any other error of the group
  * is returned in the `error` field.
  */
 export function fetchGroupDescription(
-  calls: CoordinatorCalls,
+  calls: CoordinatorCaller,
   groupId: string,
   options: CoordinatorCallOptions,
 ): Promise<GroupDescriptionOutput> {

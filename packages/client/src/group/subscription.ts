@@ -39,6 +39,22 @@ export interface SubscriptionOptions {
   readonly onChange: (reason: string) => void;
 }
 
+/** What a member of the consumer protocol needs of its subscription. */
+export type MemberSubscription = Pick<Subscription, 'close' | 'markNew' | 'ready' | 'topicsToSend' | 'watch'>;
+
+/** Returns a subscription to these topics, for a member whose host follows the metadata itself. */
+export function fixedSubscription(topics: readonly string[]): MemberSubscription {
+  const sorted = topics.toSorted();
+  return { ...UNWATCHED, topicsToSend: () => sorted };
+}
+
+const UNWATCHED: Omit<MemberSubscription, 'topicsToSend'> = {
+  close: () => undefined,
+  markNew: (added) => Promise.resolve(added),
+  ready: () => Promise.resolve(),
+  watch: () => undefined,
+};
+
 export class Subscription {
   readonly #options: SubscriptionOptions;
   readonly #pattern: RegExp | undefined;

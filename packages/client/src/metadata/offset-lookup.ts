@@ -65,7 +65,7 @@ const SPECIAL_TIMESTAMPS = {
   'next-upload': -6,
 } as const;
 
-const wireTimestamp = (spec: LookupSpec): number =>
+export const wireTimestamp = (spec: LookupSpec): number =>
   typeof spec === 'string' ? SPECIAL_TIMESTAMPS[spec] : spec.timestampMs;
 
 export const wireIsolationLevel = (level: IsolationLevel): IsolationLevelWire =>

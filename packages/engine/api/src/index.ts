@@ -36,6 +36,7 @@ export { PublicCalls, shuttingDownError } from './public/public-calls.ts';
 export { definePublicStream, type PublicStreamContext } from './public/public-stream.ts';
 export { invalidTokenError, openToken, sealToken } from './public/token.ts';
 export { ClientQuotas } from './quotas/client-quotas.ts';
+export { ReadQuota } from './quotas/read-quota.ts';
 export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';
 export { EventReaders } from './requests/jobs/event-readers.ts';

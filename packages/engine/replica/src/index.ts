@@ -1,5 +1,7 @@
 export type { BatchTrimmer, RecordSelector } from './fetch/batch-trimmer.ts';
+export { DownloadQueue } from './fetch/download-queue.ts';
 export * from './fetch/fetch-purgatory.ts';
+export type { PositionLimits, PositionOutcome, ReaderPosition } from './fetch/position-reader.ts';
 export { fetchSizeBytes } from './fetch/fetch.ts';
 export * from './fetch/fetch-session.ts';
 export * from './produce/internal-producer.ts';

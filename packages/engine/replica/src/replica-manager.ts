@@ -24,6 +24,7 @@ import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
 import { FetchPath, type PendingFetch } from './fetch/fetch.ts';
 import { FilteredReader } from './fetch/filtered-reader.ts';
+import { PositionReader } from './fetch/position-reader.ts';
 import { RackAwareReader } from './fetch/rack-aware-reader.ts';
 import { HostedPartitions, type LogOpenFailure } from './hosted-partitions.ts';
 import { IsolationMonitor } from './isolation-monitor.ts';
@@ -114,6 +115,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly routes = new GroupRoutes(() => this.image);
   readonly groupSelectors = new GroupSelectors(() => this.image, this.routes);
   readonly trimmer: BatchTrimmer;
+  readonly positions: PositionReader;
   /**
    * Cache of each topic's `max.message.bytes` for one metadata image. Resolving the settings of a topic is
    * too slow to do for each batch.
@@ -209,7 +211,9 @@ export class ReplicaManager implements TransactionPartitions {
     });
     this.unroutable = this.#newUnroutableRecords();
     this.trimmer = new BatchTrimmer(clock, options.codecs, options.batchWorker);
-    this.#reader = new RackAwareReader(context, new FilteredReader(this.groupSelectors, this.trimmer));
+    const filtered = new FilteredReader(this.groupSelectors, this.trimmer);
+    this.#reader = new RackAwareReader(context, filtered);
+    this.positions = new PositionReader(context, filtered, this.groupSelectors, options.readBarrier);
     this.#fetch = new FetchPath(
       find,
       this.#purgatory,
@@ -505,6 +509,7 @@ export class ReplicaManager implements TransactionPartitions {
    */
   drain(): void {
     this.#purgatory.close();
+    this.positions.close();
   }
 
   /** Called when the disk failed. Fails all waiting requests and rejects new ones. */

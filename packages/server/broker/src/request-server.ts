@@ -28,10 +28,10 @@ import type { BrokerConfig } from '@tidemark/config';
 import { invariant, VERSION, type Clock } from '@tidemark/core';
 import {
   CommitPacer,
+  PartitionSources,
   PeerOutages,
   QueueGateway,
   SendRounds,
-  SharedFetches,
   type ClusterAccess,
   type GatewayContext,
 } from '@tidemark/gateway';
@@ -105,7 +105,6 @@ export class RequestServer {
       connect: (caller: Caller) => this.#connect(caller),
       brokerCount: () => node.metadata.image.brokers().length,
       rounds: new SendRounds(process.clock, (work) => process.scheduler.enqueue(SEND_ROUNDS, 'begun', work)),
-      fetches: new SharedFetches(),
       commits: new CommitPacer(process.clock),
       outages: new PeerOutages(node.metadata.listening),
     };
@@ -185,6 +184,7 @@ function contextOf(
     closing,
     disk: node.disk,
     gateway,
+    partitionSources: new PartitionSources(),
     queueGateway: new QueueGateway({ clock, gateway, memory, memoryShares, metadata }),
     memory,
     memoryShares,

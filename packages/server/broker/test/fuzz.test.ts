@@ -165,9 +165,11 @@ describe('a broker that receives random requests @extended', () => {
         const before = process.cpuUsage();
         const code = await unary(method, bytes);
         const { user } = process.cpuUsage(before);
-        const responses = PATIENT.includes(method.name)
-          ? [...RESPONSES, status.DEADLINE_EXCEEDED]
-          : RESPONSES;
+        const responses = [
+          ...RESPONSES,
+          ...(PATIENT.includes(method.name) ? [status.DEADLINE_EXCEEDED] : []),
+          ...(method.name === 'ForwardFetch' ? [status.PERMISSION_DENIED] : []),
+        ];
         expect(responses, `${reported}: ${status[code ?? status.OK]}`).to.include(code);
         expect(user / 1_000, reported).to.be.below(MAX_CPU_MS);
       }

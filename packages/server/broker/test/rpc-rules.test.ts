@@ -79,6 +79,7 @@ const elsewhere: Readonly<Record<string, string>> = {
       'requests to other services: queue-service.test.ts',
     ]),
   ),
+  'LogService/ForwardFetch': 'by the handler: produce-records.test.ts',
   'LogService/ForwardProduce': 'by the handler: produce-records.test.ts',
   'RecordService/ProduceRecords': 'by the handler: produce-records.test.ts',
   'RecordService/ProduceRecordStream': 'by the handler: produce-records.test.ts',

@@ -1,5 +1,5 @@
 // The prices of the in-process clients, in bytes of heap. The client library knows no accounts, so the
-// gateway charges these amounts for it. Its streams to the leaders are charged where they are served.
+// gateway charges these amounts for it. Its calls are charged where they are served.
 // `make chaos NAME=idle-streams` fails if the heap grows by more than the charges.
 
 import { StreamHeap, type ChargedCall } from '@tidemark/api';
@@ -14,7 +14,13 @@ export const QUEUE_BYTES = 8 * KIB;
 /** The metadata of a partition of a topic that the client uses. */
 export const KNOWN_PARTITION_BYTES = 512;
 /** The position, the cursor and the deliveries of a partition that a stream reads. */
-export const READ_PARTITION_BYTES = { reader: 4 * KIB, consumer: 5 * KIB };
+export const READ_PARTITION_BYTES = { reader: 384, consumer: 1024 };
+/** The name of a topic that a stream reads, and its entries in the subscription. */
+export const WATCHED_TOPIC_BYTES = KIB;
+/** What all readers of a partition share. */
+export const SOURCE_BYTES = KIB;
+/** A request for the batches of a partition, until the leader has responded. */
+export const LEADER_FETCH_BYTES = 8 * KIB;
 /** What a worker keeps for each partition of its queue. */
 export const WORKED_PARTITION_BYTES = 2 * KIB;
 
@@ -22,8 +28,8 @@ export const WORKED_PARTITION_BYTES = 2 * KIB;
 const PRICES = {
   admin: { bytes: 24 * KIB, brokerBytes: 8 * KIB },
   watcher: { bytes: 8 * KIB, brokerBytes: 0 },
-  reader: { bytes: 20 * KIB, brokerBytes: 8 * KIB },
-  consumer: { bytes: 56 * KIB, brokerBytes: 8 * KIB },
+  reader: { bytes: 20 * KIB, brokerBytes: 0 },
+  consumer: { bytes: 56 * KIB, brokerBytes: 0 },
   worker: { bytes: 52 * KIB, brokerBytes: 8 * KIB },
 };
 

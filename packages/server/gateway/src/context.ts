@@ -1,13 +1,12 @@
 // The dependencies that a node provides to the gateway's request handlers.
 
-import type { Caller, MemoryShares } from '@tidemark/api';
+import type { Caller, MemoryShares, RecordsContext } from '@tidemark/api';
 import type { NodeMemory } from '@tidemark/async';
 import type { Transport } from '@tidemark/client/internal';
 import type { Clock } from '@tidemark/core';
+import type { PeerOutages } from './peer-outages.ts';
 import type { CommitPacer } from './records/commit-pacer.ts';
-import type { PeerOutages } from './records/peer-outages.ts';
 import type { SendRounds } from './records/send-rounds.ts';
-import type { SharedFetches } from './records/shared-fetches.ts';
 
 /** The options with which an in-process client connects to the cluster. */
 export interface ClusterAccess {
@@ -26,13 +25,14 @@ export interface GatewayContext {
     /** Connects a client in this process to the cluster, with the permissions and quotas of `caller`. */
     readonly connect: (caller: Caller) => ClusterAccess;
     /**
-     * Returns the number of brokers in the cluster. A stream may fetch from each broker, so its
+     * Returns the number of brokers in the cluster. A worker may fetch from each broker, so its
      * price depends on this number.
      */
     readonly brokerCount: () => number;
     readonly rounds: SendRounds;
-    readonly fetches: SharedFetches;
     readonly commits: CommitPacer;
     readonly outages: PeerOutages;
   };
 }
+
+export type TransactionContext = RecordsContext & GatewayContext;

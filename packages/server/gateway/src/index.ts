@@ -4,6 +4,6 @@ export * as requests from './requests.ts';
 export { SplitConnection } from './split-connection.ts';
 export * as streams from './streams.ts';
 export { CommitPacer } from './records/commit-pacer.ts';
-export { PeerOutages } from './records/peer-outages.ts';
+export { PartitionSources } from './records/partition-sources.ts';
+export { PeerOutages } from './peer-outages.ts';
 export { SendRounds } from './records/send-rounds.ts';
-export { SharedFetches } from './records/shared-fetches.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { ErrorName } from '@tidemark/core';
-import { PeerOutages, UNREACHABLE_MS, type Peer } from '../src/records/peer-outages.ts';
+import { PeerOutages, UNREACHABLE_MS, type Peer } from '../src/peer-outages.ts';
 
 const ADDRESS = 'broker-2:9291';
 

@@ -131,8 +131,17 @@ export class ClientFixture {
   }
 
   /** Followers get no more records from this broker. Its other messages arrive. */
-  stopReplicationFrom({ id }: SimHost): void {
-    for (const other of this.hosts) this.#world.network.setLink(id, other.id, { lostLane: 'bulk' });
+  stopReplicationFrom(leader: SimHost): void {
+    for (const follower of this.hosts) this.stopReplication(leader, follower);
+  }
+
+  stopReplication(leader: SimHost, follower: SimHost): void {
+    this.#world.network.setLink(leader.id, follower.id, { lostLane: 'bulk' });
+  }
+
+  /** Ends all faults of the links between brokers. */
+  healLinks(): void {
+    this.#world.network.heal();
   }
 
   /** Messages from one broker to another take `delayFactor` times as long. */

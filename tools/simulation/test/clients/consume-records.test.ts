@@ -187,14 +187,18 @@ describe('ConsumeRecords', () => {
       'does not look at all partitions for each partition that it starts',
       withTopic(PARTITION_COUNT, async (s) => {
         const { prototype } = PartitionFeed;
-        const { takeGap } = prototype; // oxlint-disable-line typescript/unbound-method -- called with its object
+        const original = Object.getOwnPropertyDescriptor(prototype, 'isCaughtUp')!;
         let visitCount = 0;
-        prototype.takeGap = function (this: PartitionFeed) {
-          visitCount += 1;
-          return takeGap.call(this);
-        };
+        Object.defineProperty(prototype, 'isCaughtUp', {
+          get(this: PartitionFeed): unknown {
+            visitCount += 1;
+            return original.get!.call(this);
+          },
+        });
         const consumer = s.consume();
-        await s.until(() => consumer.told('caughtUp').length).finally(() => (prototype.takeGap = takeGap));
+        await s
+          .until(() => consumer.told('caughtUp').length)
+          .finally(() => Object.defineProperty(prototype, 'isCaughtUp', original));
         expect(visitCount / PARTITION_COUNT).to.be.within(1, 20);
       }),
     );

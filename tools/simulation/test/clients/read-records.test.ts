@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
 import type { ReadRecordsRequest } from '@tidemark/messages';
-import { numbers, topic, withTopic } from './reading-scenario.ts';
+import { numbers, PLACEMENTS, topic, withTopic } from './reading-scenario.ts';
 
 describe('ReadRecords', () => {
   it(
@@ -15,7 +15,8 @@ describe('ReadRecords', () => {
         start: { offsets: { positions: [{ partition, offset }] } },
       });
       const all = await s.readAll({ limit: 10 });
-      expect(all.responses.map(({ kind }) => kind)).to.deep.equal(['started', 'records', 'caughtUp']);
+      expect(all.responses.map(({ kind }) => kind).join()).to.match(/^started,(records,)+caughtUp$/);
+      expect(all.values.join()).to.equal('a,b,c');
       const cases: readonly (readonly [ReadRecordsRequest, string])[] = [
         [{ limit: 1, follow: true }, 'a'],
         [at(1), 'b,c'],
@@ -111,7 +112,7 @@ describe('ReadRecords', () => {
 
   it(
     'sends the client on if its broker cannot reach a leader that is alive @extended',
-    withTopic(3, async (s) => {
+    withTopic([PLACEMENTS.outsider], async (s) => {
       const reader = s.read({ follow: true });
       await s.until(() => reader.told('caughtUp').length);
       s.fixture.network.cut(`gateway of ${s.brokers[0]}`, s.brokers[1]);

@@ -2,7 +2,7 @@
 import { Producer } from '@tidemark/client';
 import type { ConsumeJoin, ReadRecordsRequest } from '@tidemark/messages';
 import { ResumingConsumer, ResumingReader } from '../../src/clients/resuming-readers.ts';
-import { ClientFixture } from './client-fixture.ts';
+import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
 
 export const topic = 'orders';
 export const group = 'billing';
@@ -60,12 +60,29 @@ export class ReadingScenario {
   }
 }
 
+/** The replicas of a partition, by what the first broker is for it. Clients connect to that broker. */
+export const PLACEMENTS = { leader: [1, 2, 3], follower: [2, 3, 1], outsider: [2, 3] } as const;
+
+/** The same for partitions of one topic, which must have equally many replicas. */
+export const MIXED_PLACEMENTS = [
+  [1, 2],
+  [2, 1],
+  [2, 3],
+] as const;
+
+/** `partitions` is their number, or the replicas of each. */
 export const withTopic =
-  (partitions: number, test: (scenario: ReadingScenario) => Promise<void>) => (): Promise<void> =>
+  (
+    partitions: number | readonly (readonly number[])[],
+    test: (scenario: ReadingScenario) => Promise<void>,
+    options: FixtureOptions = {},
+  ) =>
+  (): Promise<void> =>
     ClientFixture.run(
       async (fixture) => {
-        await fixture.admin.topics.create({ name: topic, partitions });
+        const layout = typeof partitions === 'number' ? { partitions } : { assignments: partitions };
+        await fixture.admin.topics.create({ name: topic, ...layout });
         await test(new ReadingScenario(fixture));
       },
-      { segmentBytes: 1_000_000, maxEvents: 300_000 },
+      { segmentBytes: 1_000_000, maxEvents: 300_000, ...options },
     );

@@ -115,6 +115,11 @@ export const allowAuthenticated = { kind: 'known' } as const;
 /** The handler checks the permissions. */
 export const checkedByHandler = { kind: 'handler' } as const;
 
+/**
+ * For a request whose handler serves only the PEER listener, and whose caller applies the client's quotas.
+ */
+export const onlyForBrokers = { kind: 'open' } as const;
+
 /** Applies the rules in order. Each one sees only what the previous ones have permitted. */
 export const allOf = <const Rules extends readonly unknown[]>(...rules: Rules) =>
   ({ kind: 'all', rules }) as const;

@@ -56,6 +56,7 @@ export { listJobs } from '../requests/jobs/list-jobs.ts';
 export { countRecords } from '../requests/log/count-records.ts';
 export { deleteRecords } from '../requests/log/delete-records.ts';
 export { fetch } from '../requests/log/fetch.ts';
+export { forwardFetch } from '../requests/log/forward-fetch.ts';
 export { initProducerId } from '../requests/log/init-producer-id.ts';
 export { listOffsets } from '../requests/log/list-offsets.ts';
 export { offsetForLeaderEpoch } from '../requests/log/offset-for-leader-epoch.ts';

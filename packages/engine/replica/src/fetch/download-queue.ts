@@ -22,7 +22,7 @@ export class DownloadQueue<Entry> {
   }
 
   /** Called after each read of the entry, and without an outcome when the entry is removed. */
-  update(entry: Entry, outcome?: FetchOutcome): void {
+  update(entry: Entry, outcome?: Pick<FetchOutcome, 'download' | 'isPostponed'>): void {
     if (outcome?.isPostponed === true) {
       this.#postponed.add(entry);
       return;

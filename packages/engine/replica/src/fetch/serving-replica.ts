@@ -1,5 +1,5 @@
-// Decides whether the local replica may serve a read. Only consumers that name their rack can read from a
-// replica that is not the leader (KIP-392).
+// Decides whether the local replica may serve a read. Only consumers that name their rack (KIP-392), and the
+// readers on this broker, can read from a replica that is not the leader.
 //
 // Contract: below its high watermark, a replica that passes has the same records as the log that the consumer
 // has read so far.

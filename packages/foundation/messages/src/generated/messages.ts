@@ -2561,6 +2561,62 @@ export type FollowingState =
 
 export type FollowingStateOutput = typeof FollowingState[keyof typeof FollowingState]
 
+export interface ForwardFetchRequest {
+  'topicId'?: (string);
+  'partition'?: (number);
+  'currentLeaderEpoch'?: (number);
+  'fetchOffset'?: (number);
+  'lastFetchedEpoch'?: (number);
+  'groupId'?: (string);
+  'maxBytes'?: (number);
+  'atLeastOne'?: (boolean);
+  'maxWaitMs'?: (number);
+  'earlierDownloads'?: (number);
+}
+
+export interface ForwardFetchRequestOutput {
+  'topicId': (string);
+  'partition': (number);
+  'currentLeaderEpoch': (number);
+  'fetchOffset': (number);
+  'lastFetchedEpoch': (number);
+  'groupId': (string);
+  'maxBytes': (number);
+  'atLeastOne': (boolean);
+  'maxWaitMs': (number);
+  'earlierDownloads': (number);
+}
+
+export interface ForwardFetchResponse {
+  'error'?: (ErrorDetail | null);
+  'lastStableOffset'?: (number);
+  'batches'?: (Uint8Array);
+  'nextOffset'?: (number);
+  'abortedTransactions'?: (AbortedTransaction)[];
+  'movedOffset'?: (number);
+  'movedLeaderEpoch'?: (number);
+  'isDownloading'?: (boolean);
+  'isPostponed'?: (boolean);
+  'removedBytes'?: (number);
+  'filterMs'?: (number | string);
+  '_movedOffset'?: "movedOffset";
+}
+
+export interface ForwardFetchResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'lastStableOffset': (number);
+  'batches': (Uint8Array);
+  'nextOffset': (number);
+  'abortedTransactions': (AbortedTransactionOutput)[];
+  'movedOffset'?: (number);
+  'movedLeaderEpoch': (number);
+  'isDownloading': (boolean);
+  'isPostponed': (boolean);
+  'removedBytes': (number);
+  'filterMs': (number);
+  '_movedOffset'?: "movedOffset";
+}
+
 export interface ForwardProduceRequest {
   'batches'?: (ForwardedBatch)[];
 }

@@ -55,6 +55,10 @@ export class DeliveryLedger {
     return this.#deliveries[0]?.isAcknowledged ?? this.position.offset > this.committedOffset;
   }
 
+  get isIdle(): boolean {
+    return this.size === 0 && !this.isDue && this.truncatedTo === undefined;
+  }
+
   /** Returns the position to commit, or undefined if it has not advanced. */
   due(): LogPosition | undefined {
     const open = this.#deliveries.findIndex(({ isAcknowledged }) => !isAcknowledged);

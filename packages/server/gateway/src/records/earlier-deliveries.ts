@@ -3,8 +3,7 @@
 
 import type { RecordDelivery } from '@tidemark/api';
 import { logService } from '@tidemark/grpc';
-import type { OffsetForLeaderEpochResultOutput } from '@tidemark/messages';
-import { READ_SETTINGS, type PartitionRef, type ReadingClient } from './reading-client.ts';
+import type { PartitionRef, ReadingClient } from './reading-client.ts';
 
 export interface EarlierDelivery extends RecordDelivery {
   readonly isAcknowledged: boolean;
@@ -75,20 +74,18 @@ export class EarlierDeliveries {
  * restore or an unclean election, the same offsets can belong to different records.
  */
 export async function stillInLog(
-  { leaders }: ReadingClient,
-  { topic, partition }: PartitionRef,
+  client: ReadingClient,
+  at: PartitionRef,
   deliveries: readonly EarlierDelivery[],
 ): Promise<readonly EarlierDelivery[]> {
   const leaderEpoch = deliveries.at(-1)?.leaderEpoch;
   if (leaderEpoch === undefined) return deliveries;
-  const at = { topic, partition };
-  const [end] = await leaders.call<typeof at, OffsetForLeaderEpochResultOutput>(
+  const { topicId, partition } = at;
+  const [end] = await client.calls.callLeaders(
     [at],
-    (channel, _targets, timeoutMs) => {
-      const partitions = [{ ...at, leaderEpoch, currentLeaderEpoch: leaders.leaderEpoch(at) }];
-      return channel.unary(logService.OffsetForLeaderEpoch, { partitions }, { timeoutMs });
-    },
-    READ_SETTINGS.requestTimeoutMs,
+    logService.OffsetForLeaderEpoch,
+    ([led]) => ({ partitions: [{ topicId, partition, leaderEpoch, currentLeaderEpoch: led!.leaderEpoch }] }),
+    client,
   );
   const gone = deliveries.findIndex(
     (each) => each.offset >= end!.endOffset || each.leaderEpoch > end!.leaderEpoch,

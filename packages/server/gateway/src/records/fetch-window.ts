@@ -1,14 +1,11 @@
-// Sizes a stream's fetch window, which is the number of bytes that each leader may send ahead. The window
-// limits throughput, because a stream receives at most one window per round trip.
+// Sizes a stream's fetch window, which is the number of bytes that it may hold or have requested. The window
+// limits the size of reads, and a stream receives at most one window for each round trip to a leader.
 //
-// The default, small window needs no memory reservation. A stream that is limited by it gets a large window
-// from spare memory, and keeps that window only while its throughput stays high.
-
-import { READ_SETTINGS } from './reading-client.ts';
+// A stream gets a large window only while its throughput is high, and only from spare memory.
 
 const MIB = 1024 * 1024;
-const MIN_LARGE_BYTES = 2 * READ_SETTINGS.windowBytes;
-const MAX_LARGE_BYTES = 4 * MIB;
+const SMALL_BYTES = MIB / 2;
+const MAX_LARGE_BYTES = 8 * MIB;
 /**
  * A stream counts as fast, and so qualifies for a large window, if it sends `FAST_BYTES` within `FAST_MS`.
  */
@@ -16,24 +13,9 @@ const FAST_BYTES = MIB;
 const FAST_MS = 3_000;
 
 export class FetchWindow {
-  /** The number of bytes that each leader may currently send ahead. */
-  #bytes = READ_SETTINGS.windowBytes;
-  #leaderCount = 0;
   #sentBytes = 0;
   #countingSinceMs = -Infinity;
   #fastUntilMs = -Infinity;
-
-  get isLarge(): boolean {
-    return this.#leaderCount > 0;
-  }
-
-  get reservedBytes(): number {
-    return this.#leaderCount * this.#bytes;
-  }
-
-  get limits(): { readonly windowBytes: number; readonly partitionMaxBytes: number } {
-    return { windowBytes: this.#bytes, partitionMaxBytes: Math.floor(this.#bytes / 4) };
-  }
 
   onSent(bytes: number, nowMs: number): void {
     if (this.#sentBytes >= FAST_BYTES || nowMs > this.#countingSinceMs + FAST_MS) {
@@ -44,28 +26,13 @@ export class FetchWindow {
     if (this.#sentBytes >= FAST_BYTES) this.#fastUntilMs = nowMs + FAST_MS;
   }
 
-  /**
-   * Returns true if the stream has slowed down, or reads from more leaders than it has reserved memory for.
-   */
-  shouldShrink(leaderCount: number, nowMs: number): boolean {
-    return nowMs >= this.#fastUntilMs || leaderCount > this.#leaderCount;
+  isFast(nowMs: number): boolean {
+    return nowMs < this.#fastUntilMs;
   }
 
-  /**
-   * Switches to a large window if the stream is fast and enough memory is spare, and returns whether it did.
-   * The stream takes at most half of `spareBytes`, to leave memory for other fast streams.
-   */
-  grow(leaderCount: number, spareBytes: number, nowMs: number): boolean {
-    const bytes = Math.min(MAX_LARGE_BYTES, Math.floor(spareBytes / 2 / leaderCount));
-    if (nowMs >= this.#fastUntilMs || bytes < MIN_LARGE_BYTES) return false;
-    this.#bytes = bytes;
-    this.#leaderCount = leaderCount;
-    return true;
-  }
-
-  shrink(): void {
-    this.#bytes = READ_SETTINGS.windowBytes;
-    this.#leaderCount = 0;
-    this.#fastUntilMs = -Infinity;
+  /** A fast stream takes at most half of `spareBytes`, to leave memory for other fast streams. */
+  bytes(spareBytes: number, nowMs: number): number {
+    const largeBytes = this.isFast(nowMs) ? Math.min(MAX_LARGE_BYTES, Math.floor(spareBytes / 2)) : 0;
+    return Math.max(SMALL_BYTES, largeBytes);
   }
 }

@@ -4,26 +4,28 @@
 // instance ID and a new member ID, so the coordinator hands the partitions to the new stream and rejects all
 // requests of the old stream.
 
-import { consumerToken, type RecordDelivery, type StoredPosition } from '@tidemark/api';
-import { unlessAborted } from '@tidemark/async';
+import { consumerToken, ownerOf, type RecordDelivery, type StoredPosition } from '@tidemark/api';
+import { ScheduledClock, unlessAborted } from '@tidemark/async';
 import {
   ConsumerMembership,
-  CoordinatorCalls,
+  consumerSettings,
+  fixedSubscription,
   newMemberId,
-  Subscription,
-  transportOf,
+  type CoordinatorCaller,
 } from '@tidemark/client/internal';
-import { DeadlineTimer, formatStreamMember, TidemarkError } from '@tidemark/core';
+import { DeadlineTimer, formatStreamMember, TidemarkError, type Clock } from '@tidemark/core';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
+import { isRetriable, REQUEST_TIMEOUT_MS, RETRY_BACKOFF } from '../routed-calls.ts';
 import type { ConsumerJoin } from './consumer-join.ts';
+import { GroupCalls } from './group-calls.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { OffsetCommitter } from './offset-committer.ts';
 import { OpenDeliveries } from './open-deliveries.ts';
 import { OwnedPartitions } from './owned-partitions.ts';
 import type { PartitionFeed } from './partition-feed.ts';
 import { ProgressWatch } from './progress-watch.ts';
-import { isRetriable, READ_SETTINGS, type ReadingClient } from './reading-client.ts';
+import type { ReadingClient } from './reading-client.ts';
 import { RecordFeed, type RecordSink, type Room } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 import { checkStartPartitions } from './start-position.ts';
@@ -57,6 +59,14 @@ const REBALANCE_TIMEOUT_MS = 2 ** 31 - 1;
 /** Before each message, the consumer reserves bookkeeping memory for up to this many more deliveries. */
 const MESSAGE_RECORDS = 1_000;
 const LEAVE_TIMEOUT_MS = 1_000;
+
+/** Each consumer replaces the group ID with its own. */
+const GROUP_SETTINGS = {
+  ...consumerSettings({ 'group.id': 'gateway' }).group!,
+  maxPollIntervalMs: REBALANCE_TIMEOUT_MS,
+  requestTimeoutMs: REQUEST_TIMEOUT_MS,
+  retryBackoff: RETRY_BACKOFF,
+};
 
 export class GroupConsumer implements RecordSink {
   readonly tokenBytes = 0;
@@ -92,24 +102,16 @@ export class GroupConsumer implements RecordSink {
 
   constructor(options: GroupConsumerOptions) {
     const { client, outbox, join } = options;
-    const { urgentClock: clock } = client;
-    const { random } = client.wiring;
+    const { context, caller } = client;
+    const clock = new ScheduledClock(context.clock, context.scheduler, ownerOf(caller), 'urgent');
     const { groupId, processingTimeoutMs: timeoutMs } = join;
     const feed = new RecordFeed(client, outbox, this, { ...join, stopsAtEnd: false });
     const { listening } = client.context.publicCalls;
     const deliveries = new OpenDeliveries(listening, outbox, join);
-    const calls = new CoordinatorCalls({
-      groupId,
-      clock,
-      random,
-      transport: transportOf(client.wiring),
-      requestTimeoutMs: READ_SETTINGS.requestTimeoutMs,
-      retryBackoff: READ_SETTINGS.retryBackoff,
-      onProblem: (error) => this.#onCoordinatorError(error),
-    });
+    const calls = new GroupCalls(client, clock, groupId, (error) => this.#onCoordinatorError(error));
     this.groupId = groupId;
     this.#options = options;
-    this.#instanceId = join.instanceId ?? newMemberId(random);
+    this.#instanceId = join.instanceId ?? newMemberId(client.calls.random);
     this.#confirmedMs = clock.monotonicMs();
     this.#coordinatorHeardMs = listening.monotonicMs();
     this.#feed = feed;
@@ -121,7 +123,7 @@ export class GroupConsumer implements RecordSink {
       deliveries,
       findCommitted: (at) => this.#offsets.position(at),
     });
-    this.#membership = this.#createMembership(calls);
+    this.#membership = this.#createMembership(calls, clock);
     this.#offsets = new GroupOffsets(client, groupId, calls, this.#membership);
     this.#committer = new OffsetCommitter({
       client,
@@ -195,7 +197,12 @@ export class GroupConsumer implements RecordSink {
     this.#partitions.announce();
     this.#options.outbox.send({ gap });
     if (gap.reason === 'GAP_REASON_TRUNCATED') this.#deliveries.onTruncated(partition);
+    else this.#deliveries.onMoved(partition);
     void this.#committer.commit();
+  }
+
+  onSkipped(partition: PartitionFeed): void {
+    this.#deliveries.onMoved(partition);
   }
 
   onIdle(): void {
@@ -337,10 +344,9 @@ export class GroupConsumer implements RecordSink {
     this.#partitions.start(topics);
   }
 
-  #createMembership(calls: CoordinatorCalls): ConsumerMembership {
+  #createMembership(calls: CoordinatorCaller, clock: Clock): ConsumerMembership {
     const { client, join } = this.#options;
-    const { urgentClock: clock } = client;
-    const { random, metadata } = client.wiring;
+    const { random } = client.calls;
     const identity = {
       groupId: this.groupId,
       instanceId: this.#instanceId,
@@ -349,19 +355,12 @@ export class GroupConsumer implements RecordSink {
     const randomId = newMemberId(random);
     const { ownerId = randomId, streamNumber } = join;
     return new ConsumerMembership({
-      settings: { ...READ_SETTINGS.group!, ...identity, maxPollIntervalMs: REBALANCE_TIMEOUT_MS },
+      settings: { ...GROUP_SETTINGS, ...identity },
       clock,
       random,
       calls,
       holder: this.#partitions,
-      subscription: new Subscription({
-        wanted: join.topics,
-        directory: metadata,
-        clock,
-        timeoutMs: READ_SETTINGS.requestTimeoutMs,
-        onRefused: (error) => client.fail(error),
-        onChange: () => undefined,
-      }),
+      subscription: fixedSubscription(join.topics),
       hosted: {
         memberId: formatStreamMember({ ownerId, streamNumber }, randomId.slice(0, 6)),
         sessionTimeoutMs: join.resumeTimeoutMs,

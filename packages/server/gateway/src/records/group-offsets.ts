@@ -5,17 +5,13 @@ import {
   CommittedOffsets,
   MEMBER_REMOVED_ERRORS,
   type ConsumerMembership,
-  type CoordinatorCalls,
+  type CoordinatorCaller,
 } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, groupService, throwFromDetail } from '@tidemark/grpc';
 import type { CommitOffsetsRequest } from '@tidemark/messages';
-import {
-  READ_SETTINGS,
-  type PartitionPosition,
-  type PartitionRef,
-  type ReadingClient,
-} from './reading-client.ts';
+import { REQUEST_TIMEOUT_MS } from '../routed-calls.ts';
+import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-client.ts';
 import { EARLIEST, findStart, partitionKey, type Start } from './start-position.ts';
 
 type Condition = Pick<CommitOffsetsRequest, 'forwardOnly' | 'ifAbsent'>;
@@ -27,14 +23,14 @@ type Condition = Pick<CommitOffsetsRequest, 'forwardOnly' | 'ifAbsent'>;
 export class GroupOffsets {
   readonly #client: ReadingClient;
   readonly #groupId: string;
-  readonly #calls: CoordinatorCalls;
+  readonly #calls: CoordinatorCaller;
   readonly #membership: ConsumerMembership;
   readonly #stable: CommittedOffsets;
 
   constructor(
     client: ReadingClient,
     groupId: string,
-    calls: CoordinatorCalls,
+    calls: CoordinatorCaller,
     membership: ConsumerMembership,
   ) {
     this.#client = client;
@@ -144,7 +140,7 @@ export class GroupOffsets {
 
   #callOptions() {
     const { context, signal } = this.#client;
-    return { signal, deadlineMs: context.clock.monotonicMs() + READ_SETTINGS.requestTimeoutMs };
+    return { signal, deadlineMs: context.clock.monotonicMs() + REQUEST_TIMEOUT_MS };
   }
 }
 

@@ -29,6 +29,8 @@ export class OpenDeliveries {
   readonly #clock: Clock;
   readonly #outbox: Pick<RecordOutbox, 'send'>;
   readonly #ledgers = new Map<string, DeliveryLedger>();
+  /** Includes all ledgers that are not idle, so that idle partitions cause no work. */
+  readonly #active = new Set<DeliveryLedger>();
   /**
    * The keys of the partitions that a resumed consumer has kept from its earlier stream, or undefined until
    * its assignment is known.
@@ -48,8 +50,10 @@ export class OpenDeliveries {
     this.#inherited = join.resumes ? undefined : new Set();
   }
 
+  /** The ledgers that have deliveries, or an offset to commit. */
   get ledgers(): DeliveryLedger[] {
-    return [...this.#ledgers.values()];
+    for (const ledger of this.#active) if (ledger.isIdle) this.#active.delete(ledger);
+    return [...this.#active];
   }
 
   /** The number of deliveries in all ledgers. */
@@ -88,6 +92,7 @@ export class OpenDeliveries {
       acknowledgedBefore: this.window.acknowledgedCount,
     };
     this.#ledgers.set(key, ledger);
+    if (!ledger.isIdle) this.#active.add(ledger);
     // Prefer the current entry in `earlier`, because the client may have acknowledged the record since `kept`
     // was computed.
     for (const each of kept)
@@ -109,7 +114,9 @@ export class OpenDeliveries {
 
   close(at: PartitionRef): void {
     const key = partitionIdKey(at);
-    this.#abandon(this.ledger(at)?.takeFrom(0) ?? []);
+    const ledger = this.ledger(at);
+    this.#abandon(ledger?.takeFrom(0) ?? []);
+    if (ledger !== undefined) this.#active.delete(ledger);
     this.#report(
       'lost',
       this.earlier.takeAll((other) => other === key),
@@ -130,7 +137,10 @@ export class OpenDeliveries {
     sentMs: number,
   ): Uint8Array | undefined {
     const ledger = this.ledger(at)!;
-    if (offset < ledger.committedOffset) return undefined;
+    if (offset < ledger.committedOffset) {
+      this.#active.add(ledger);
+      return undefined;
+    }
     const earlier = this.earlier.take(at, offset);
     const isAcknowledged = earlier?.leaderEpoch === leaderEpoch;
     if (earlier !== undefined && !isAcknowledged) this.#report('lost', [earlier]);
@@ -196,7 +206,13 @@ export class OpenDeliveries {
     const { offset, leaderEpoch } = position;
     const ledger = this.ledger(position)!;
     ledger.truncatedTo = { offset, leaderEpoch };
+    this.#active.add(ledger);
     this.#abandon(ledger.takeFrom(offset));
+  }
+
+  /** Call this when a partition has advanced without a delivery. */
+  onMoved(at: PartitionRef): void {
+    this.#active.add(this.ledger(at)!);
   }
 
   #mayBeEarlier(id: RecordDelivery, ledger: DeliveryLedger | undefined): boolean {
@@ -207,6 +223,7 @@ export class OpenDeliveries {
   }
 
   #add(ledger: DeliveryLedger, delivery: Delivery): void {
+    if (ledger.size === 0) this.#active.add(ledger);
     ledger.add(delivery);
     this.#size += 1;
     if (!delivery.isAcknowledged) this.window.add(delivery);

@@ -13,12 +13,7 @@ import type { RecordPosition } from '@tidemark/messages';
 import { stillInLog, type EarlierDelivery } from './earlier-deliveries.ts';
 import type { OpenDeliveries } from './open-deliveries.ts';
 import type { PartitionFeed } from './partition-feed.ts';
-import {
-  READ_SETTINGS,
-  type PartitionPosition,
-  type PartitionRef,
-  type ReadingClient,
-} from './reading-client.ts';
+import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-client.ts';
 import type { RecordFeed } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 import { partitionKey } from './start-position.ts';
@@ -53,6 +48,8 @@ export class OwnedPartitions implements AssignmentHandler {
    * partition name.
    */
   readonly #owned = new Map<string, TopicPartition>();
+  /** The values of `#owned`. The member skips work while it gets the same array. */
+  #ownedList: readonly TopicPartition[] = [];
   readonly #assignedTopicIds = new Map<string, string>();
   readonly #readings = new Map<string, Reading>();
   readonly #starting = new Set<Promise<void>>();
@@ -124,11 +121,12 @@ export class OwnedPartitions implements AssignmentHandler {
   }
 
   owned(): readonly TopicPartition[] {
-    return [...this.#owned.values()];
+    return this.#ownedList;
   }
 
   assign(added: readonly TopicPartition[]): Promise<void> {
     for (const each of added) this.#owned.set(partitionKey(each), each);
+    this.#ownedList = [...this.#owned.values()];
     this.#reconcile();
     return Promise.resolve();
   }
@@ -148,11 +146,13 @@ export class OwnedPartitions implements AssignmentHandler {
       this.#revocation = undefined;
     }
     for (const key of keys) this.#owned.delete(key);
+    this.#ownedList = [...this.#owned.values()];
     this.#end([...keys], false);
   }
 
   lose(): Promise<void> {
     this.#owned.clear();
+    this.#ownedList = [];
     this.#end([...this.#readings.keys()], true);
     return Promise.resolve();
   }
@@ -228,11 +228,8 @@ export class OwnedPartitions implements AssignmentHandler {
 
   async #begin(key: string, reading: Reading): Promise<void> {
     const { client, feed, deliveries, findCommitted } = this.#options;
-    const { metadata } = client.wiring;
     const { at } = reading;
     if (this.#readings.get(key) !== reading) return;
-    if ((metadata.topic(at.topic)?.id ?? at.topicId) !== at.topicId)
-      await metadata.refreshed(READ_SETTINGS.requestTimeoutMs);
     const committed = await findCommitted(at);
     const { earlier } = deliveries;
     let checked: readonly EarlierDelivery[] = [];

@@ -1,7 +1,7 @@
-// Charges the records that a stream has fetched, until its client has taken them.
+// Charges the records that a stream has requested or fetched, until its client has taken them.
 //
-// An idle stream reserves no memory, so records can arrive when none is free. The stream then discards the
-// records, waits for memory, and fetches them again.
+// A batch can be larger than its reservation, or arrive at an idle stream, when no memory is free. The stream
+// then discards it, waits for memory, and fetches it again.
 
 import type { DataMemory } from '@tidemark/api';
 

@@ -37,6 +37,8 @@ export interface ReadPlan extends MessageLimit {
   readonly readsNewPartitions: boolean;
   readonly limit: number;
   readonly progress: ReadProgress;
+  /** The ranges end at offsets that the leaders have just reported as the ends of their logs. */
+  readonly knowsEnds: boolean;
 }
 
 const MAX_INT32 = 2 ** 31 - 1;
@@ -95,7 +97,7 @@ export async function planRead(client: ReadingClient, request: ReadRecordsReques
     if (progress.topicId !== topicId) throw deletedTopicError(topic);
     const distinct = new Set(progress.ranges.map(({ partition }) => requirePartition(partition)));
     if (distinct.size < progress.ranges.length) throw invalidTokenError('reader', 'resume_token');
-    return { ...plan, progress };
+    return { ...plan, progress, knowsEnds: false };
   }
 
   const partitions = wanted.length === 0 ? all : wanted.map(requirePartition);
@@ -105,8 +107,11 @@ export async function planRead(client: ReadingClient, request: ReadRecordsReques
     follows ? undefined : client.lookUp(partitions, 'end'),
   ]);
   const ranges = starts.map((first, at) => ({
-    ...first,
+    partition: first.partition,
+    offset: first.offset,
+    leaderEpoch: first.leaderEpoch,
     length: Math.max(0, (ends?.[at]?.offset ?? 0) - first.offset),
   }));
-  return { ...plan, progress: { topicId, requestHash, recordCount: 0, ranges } };
+  const knowsEnds = !follows || start.kind === 'latest';
+  return { ...plan, knowsEnds, progress: { topicId, requestHash, recordCount: 0, ranges } };
 }

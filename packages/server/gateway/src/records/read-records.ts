@@ -4,6 +4,7 @@
 import { definePublicStream, HANDLER_BYTES, type MessageStream, type StreamHandler } from '@tidemark/api';
 import type { TidemarkError } from '@tidemark/core';
 import type { ReadRecordsRequestOutput, RecordGap } from '@tidemark/messages';
+import type { PartitionFeed } from './partition-feed.ts';
 import { deletedTopicError, maxTokenBytes, planRead, readerToken, type ReadPlan } from './read-plan.ts';
 import { ReadingClient, type ReadingContext } from './reading-client.ts';
 import { RecordFeed, type RecordSink, type Room } from './record-feed.ts';
@@ -68,18 +69,22 @@ class TopicReader implements RecordSink {
   }
 
   start(): void {
-    const { topic, follows, progress } = this.#plan;
-    for (const range of progress.ranges) {
-      const partition = this.#feed.add({ ...range, topic, topicId: progress.topicId });
-      if (!follows) partition.endOffset = range.offset + range.length;
+    const { topic, follows, progress, knowsEnds } = this.#plan;
+    const { topicId } = progress;
+    for (const { partition, offset, leaderEpoch, length } of progress.ranges) {
+      const endOffset = knowsEnds || !follows ? offset + length : undefined;
+      if (follows || length > 0)
+        this.#feed.add({ topic, topicId, partition, offset, leaderEpoch }, endOffset);
     }
-    this.#followTopic();
-    this.#client.watchTopics([topic], () => this.#followTopic());
-    const positions = [...this.#feed.partitions].map(({ partition, offset }) => ({
-      topic,
-      partition,
-      offset,
-    }));
+    const positions = progress.ranges.map(({ partition, offset }) => ({ topic, partition, offset }));
+    for (const { partition, offset } of this.#addNewPartitions())
+      positions.push({ topic, partition, offset });
+    if (!knowsEnds || positions.length > progress.ranges.length) this.#feed.findEnds();
+    this.#client.watchTopics([topic], () => {
+      this.#addNewPartitions();
+      if (!this.#hasCaughtUp) this.#feed.findEnds();
+    });
+    this.#feed.wake();
     this.#send({ started: { positions } });
   }
 
@@ -95,7 +100,7 @@ class TopicReader implements RecordSink {
   token(): Uint8Array {
     const { follows, progress } = this.#plan;
     const ranges = [...this.#feed.partitions].map(({ partition, offset, leaderEpoch, endOffset }) => {
-      return { partition, offset, leaderEpoch, length: follows ? 0 : Math.max(0, endOffset - offset) };
+      return { partition, offset, leaderEpoch, length: follows ? 0 : Math.max(0, endOffset! - offset) };
     });
     return readerToken.encode(this.#client.context.clusterId, {
       ...progress,
@@ -130,20 +135,16 @@ class TopicReader implements RecordSink {
     this.#outbox.send({ ...message, resumeToken }, resumeToken.length);
   }
 
-  /**
-   * Applies the topic's current metadata, for example by starting to read added partitions. Throws if the
-   * topic was deleted.
-   */
-  #followTopic(): void {
+  /** Starts to read the partitions that were added to the topic. Throws if the topic was deleted. */
+  #addNewPartitions(): readonly PartitionFeed[] {
     const { topic, readsNewPartitions, progress } = this.#plan;
     if (this.#client.topicId(topic) !== progress.topicId) throw deletedTopicError(topic);
-    if (readsNewPartitions) {
-      const known = new Set([...this.#feed.partitions].map(({ partition }) => partition));
-      // Read an added partition from offset 0, because all its records were written after this reader
-      // started.
-      for (const added of this.#client.partitions(topic))
-        if (!known.has(added.partition)) this.#feed.add({ ...added, offset: 0, leaderEpoch: -1 });
-    }
-    if (!this.#hasCaughtUp) this.#feed.findEnds();
+    if (!readsNewPartitions || this.#client.partitionCount(topic) === this.#feed.partitions.size) return [];
+    const known = new Set([...this.#feed.partitions].map(({ partition }) => partition));
+    // Read an added partition from offset 0, because all its records were written after this reader started.
+    return this.#client
+      .partitions(topic)
+      .filter(({ partition }) => !known.has(partition))
+      .map((added) => this.#feed.add({ ...added, offset: 0, leaderEpoch: -1 }));
   }
 }

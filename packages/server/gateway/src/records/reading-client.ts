@@ -1,8 +1,8 @@
-// Gives one ReadRecords or ConsumeRecords stream access to the cluster: connections with the caller's
-// identity, offset lookups and topic metadata.
+// Gives one ReadRecords or ConsumeRecords stream access to the cluster: calls with the caller's identity,
+// offset lookups and topic metadata.
 //
-// An idle stream does not poll for metadata. It learns of new leaders, topics and permissions from this
-// broker's metadata image.
+// A stream keeps no metadata and no connections of its own. It learns of new leaders, topics and permissions
+// from this broker's metadata image.
 
 import {
   ownerOf,
@@ -13,32 +13,22 @@ import {
   type StreamHeap,
 } from '@tidemark/api';
 import { Interrupted, retryOnThrow, ScheduledClock } from '@tidemark/async';
-import {
-  consumerSettings,
-  createWiring,
-  LeaderCalls,
-  lookUpOffsets,
-  type Connection,
-  type LookupSpec,
-  type Wiring,
-} from '@tidemark/client/internal';
+import { wireIsolationLevel, wireTimestamp, type LookupSpec } from '@tidemark/client/internal';
 import {
   isFailure,
   isTopicName,
   TidemarkError,
   type Clock,
   type IsolationLevel,
-  type NodeId,
   type TopicId,
 } from '@tidemark/core';
-import { chargeClient, KNOWN_PARTITION_BYTES, READ_PARTITION_BYTES } from '../client-memory.ts';
+import { logService } from '@tidemark/grpc';
+import { chargeClient, READ_PARTITION_BYTES, WATCHED_TOPIC_BYTES } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
-import { BrokerLinks } from './broker-links.ts';
-import type { Peer } from './peer-outages.ts';
-import { SharingFetchStream } from './sharing-fetch-stream.ts';
-import { sharingPolicy } from './sharing-policy.ts';
+import { isRetriable, RETRY_BACKOFF, RoutedCalls } from '../routed-calls.ts';
+import type { PartitionSources } from './partition-sources.ts';
 
-export type ReadingContext = GatewayContext & BrokerContext;
+export type ReadingContext = GatewayContext & BrokerContext & { readonly partitionSources: PartitionSources };
 
 type ChargedStream = Pick<MessageStream<never, never>, 'caller' | 'memory' | 'reset'>;
 
@@ -61,30 +51,10 @@ export interface LogPosition {
 export type PartitionPosition = PartitionRef & LogPosition;
 
 /**
- * The consumer settings of all record streams. Timeouts and backoffs are short, because the requests stay
- * inside the cluster.
- */
-export const READ_SETTINGS = consumerSettings({
-  // This group ID is a placeholder. Each consumer overrides it with the name of its real group.
-  'group.id': 'gateway',
-  'auto.offset.reset': 'earliest',
-  'isolation.level': 'read_committed',
-  'fetch.max.bytes': 512 * 1024,
-  'max.partition.fetch.bytes': 128 * 1024,
-  'request.timeout.ms': 5_000,
-  'retry.backoff.ms': 50,
-  'retry.backoff.max.ms': 500,
-  'reconnect.backoff.max.ms': 500,
-});
-
-/**
  * How long a new stream waits for this broker's metadata to catch up with the controller. After this time,
  * for example during a controller election, the stream starts with the local metadata.
  */
 const BARRIER_TIMEOUT_MS = 1_000;
-
-export const isRetriable = (thrown: unknown): thrown is TidemarkError =>
-  thrown instanceof TidemarkError && thrown.retriable;
 
 export class ReadingClient {
   readonly context: ReadingContext;
@@ -92,15 +62,12 @@ export class ReadingClient {
   readonly stream: ChargedStream;
   /** Pays for the client and for the state of its stream. */
   readonly memory: StreamHeap;
-  /** The timers of `wiring.clock` take turns in the node's scheduler. */
-  readonly wiring: Wiring;
-  /** Like the clock of `wiring`, for heartbeats and commits. */
-  readonly urgentClock: Clock;
-  readonly leaders: LeaderCalls;
+  /** The timers of this clock take turns in the node's scheduler. */
+  readonly clock: Clock;
+  readonly calls: RoutedCalls;
   readonly #partitionBytes: number;
   readonly #closing = new AbortController();
   readonly #onFailed: (thrown: unknown) => void;
-  readonly #links: BrokerLinks;
   readonly #stopWatching: () => void;
   #image: ReadingContext['metadata']['image'];
   #watch: { readonly topics: readonly string[]; readonly onChange: () => void } | undefined;
@@ -119,28 +86,15 @@ export class ReadingClient {
     this.#partitionBytes = READ_PARTITION_BYTES[role];
     this.stream = stream;
     const { caller } = stream;
-    const clock = new ScheduledClock(context.clock, context.scheduler, ownerOf(caller), 'begun');
-    this.urgentClock = new ScheduledClock(context.clock, context.scheduler, ownerOf(caller), 'urgent');
-    const connection = { ...context.gateway.connect(caller), clock };
-    const { requestTimeoutMs, retryBackoff } = READ_SETTINGS;
     this.context = context;
     this.caller = caller;
-    const policy = sharingPolicy(context, caller);
-    const openFetchStream = (leader: Connection) =>
-      new SharingFetchStream(context.gateway.fetches, policy, leader);
-    const { outages } = context.gateway;
-    const peerAt = (address: string) => this.#peerAt(address);
-    this.#links = new BrokerLinks({ ...connection, outages, peerAt, openFetchStream }, (error) =>
-      this.fail(error),
-    );
-    const transport = (address: string) => this.#links.connect(address);
-    this.wiring = createWiring({ ...connection, transport });
-    this.leaders = new LeaderCalls({ ...this.wiring, requestTimeoutMs, retryBackoff });
+    this.clock = new ScheduledClock(context.clock, context.scheduler, ownerOf(caller), 'begun');
+    this.calls = new RoutedCalls(context, caller, (error) => this.fail(error));
     this.#onFailed = onFailed;
     this.#image = context.metadata.image;
     this.#stopWatching = context.imageFollowers.add(() => {
       try {
-        this.#onImage();
+        this.followMetadata();
       } catch (thrown) {
         this.fail(thrown);
       }
@@ -169,10 +123,9 @@ export class ReadingClient {
 
   /** Repeats `attempt` after retriable errors, until the client is closed. */
   retryUntilClosed<T>(attempt: () => Promise<T>, onError: (error: TidemarkError) => void): Promise<T> {
-    const { clock, random } = this.wiring;
-    const policy = { ...READ_SETTINGS.retryBackoff, random, isRetriable, signal: this.signal };
+    const policy = { ...RETRY_BACKOFF, random: this.calls.random, isRetriable, signal: this.signal };
     const onRetry = (thrown: unknown): void => onError(TidemarkError.wrap(thrown));
-    return retryOnThrow(clock, { ...policy, onRetry }, attempt);
+    return retryOnThrow(this.clock, { ...policy, onRetry }, attempt);
   }
 
   /**
@@ -181,6 +134,10 @@ export class ReadingClient {
   partitions(topic: string): PartitionRef[] {
     const image = this.context.metadata.image.topicByName(topic);
     return image?.partitions.map((_, partition) => ({ topic, topicId: image.id, partition })) ?? [];
+  }
+
+  partitionCount(topic: string): number {
+    return this.context.metadata.image.topicByName(topic)?.partitions.length ?? 0;
   }
 
   topicId(topic: string): TopicId | undefined {
@@ -201,7 +158,7 @@ export class ReadingClient {
     this.#authorize(topics);
     const missing = topics.find((topic) => this.topicId(topic) === undefined);
     if (missing === undefined) {
-      this.#chargeMetadata(topics);
+      this.memory.resize('topics', topics.length * WATCHED_TOPIC_BYTES);
       return;
     }
     throw isFailure(barrier)
@@ -217,6 +174,8 @@ export class ReadingClient {
    * permission.
    */
   watchTopics(topics: readonly string[], onChange: () => void): void {
+    this.#authorize(topics);
+    this.#image = this.context.metadata.image;
     this.#watch = { topics, onChange };
   }
 
@@ -231,63 +190,45 @@ export class ReadingClient {
     groupId?: string,
     isolation: IsolationLevel = 'read_committed',
   ): Promise<PartitionPosition[]> {
-    if (partitions.length === 0) return [];
-    const targets = partitions.map(({ topic, partition }) => ({ topic, partition, spec }));
-    const found = await lookUpOffsets(
-      this.leaders,
-      targets,
-      READ_SETTINGS.requestTimeoutMs,
-      isolation,
-      groupId,
+    const timestampMs = wireTimestamp(spec);
+    const fields = {
+      isolationLevel: wireIsolationLevel(isolation),
+      ...(groupId !== undefined && { groupId }),
+    };
+    const found = await this.calls.callLeaders(
+      partitions,
+      logService.ListOffsets,
+      (led) => ({
+        ...fields,
+        partitions: led.map(({ target: { topicId, partition }, leaderEpoch }) => {
+          return { topicId, partition, timestampMs, currentLeaderEpoch: leaderEpoch };
+        }),
+      }),
+      this,
     );
-    return found.map(({ topic, partition, offset, leaderEpoch }, at) => {
-      return { topic, topicId: partitions[at]!.topicId, partition, offset, leaderEpoch };
+    return found.map(({ offset, leaderEpoch }, at) => {
+      const { topic, topicId, partition } = partitions[at]!;
+      return { topic, topicId, partition, offset, leaderEpoch };
     });
+  }
+
+  /**
+   * Applies the changes of the metadata image since the last call. Throws if the caller has lost its
+   * permission, or what the listener of `watchTopics` throws.
+   */
+  followMetadata(): void {
+    const [before, { image }] = [this.#image, this.context.metadata];
+    if (before === image || this.#watch === undefined || this.signal.aborted) return;
+    const { topics, onChange } = this.#watch;
+    this.#authorize(topics);
+    this.#image = image;
+    if (topics.some((topic) => before.topicByName(topic) !== image.topicByName(topic))) onChange();
   }
 
   close(): void {
     this.#closing.abort(new Interrupted());
     this.#stopWatching();
-    this.wiring.metadata.close();
-    this.wiring.connections.close();
-    this.#links.close();
     this.memory.close();
-  }
-
-  #peerAt(address: string): Peer | undefined {
-    const { metadata } = this.wiring;
-    const broker = metadata.brokers.find(({ id }) => metadata.address(id) === address);
-    const { image, reachability } = this.context.metadata;
-    const registration = broker && image.broker(broker.id);
-    if (registration === undefined) return undefined;
-    const node = registration.id as number as NodeId;
-    const answersProbes = reachability.silentMs(node) !== undefined && !reachability.isDown(node);
-    return { registration, answersProbes };
-  }
-
-  #onImage(): void {
-    const [before, { image }] = [this.#image, this.context.metadata];
-    const { metadata } = this.wiring;
-    if (this.signal.aborted || before === image) return;
-    this.#image = image;
-    const isNewlyFenced = ({ id }: { readonly id: number }): boolean =>
-      before.broker(id)?.fenced === false && image.broker(id)?.fenced !== false;
-    if (metadata.brokers.some(isNewlyFenced)) metadata.refreshSoon();
-    if (this.#watch === undefined) return;
-    const { topics, onChange } = this.#watch;
-    this.#authorize(topics);
-    if (topics.every((topic) => before.topicByName(topic) === image.topicByName(topic))) return;
-    this.#chargeMetadata(topics);
-    // The error can be ignored, because the client library retries a failed metadata refresh by itself.
-    metadata.refreshed(READ_SETTINGS.requestTimeoutMs).catch(() => undefined);
-    onChange();
-  }
-
-  #chargeMetadata(topics: readonly string[]): void {
-    const { image } = this.context.metadata;
-    let count = 0;
-    for (const topic of topics) count += 1 + (image.topicByName(topic)?.partitions.length ?? 0);
-    this.memory.resize('metadata', count * KNOWN_PARTITION_BYTES);
   }
 
   #authorize(topics: readonly string[]): void {

@@ -3,19 +3,17 @@
 // Contract: the records of a partition are sent in order, and a gap is reported before the records after it.
 // Partitions take turns, and share each message equally.
 
-import { DataMemory, longWork } from '@tidemark/api';
+import { longWork } from '@tidemark/api';
 import type { LongWork } from '@tidemark/async';
-import { Fetcher, newConsumerMetrics } from '@tidemark/client/internal';
-import { DeadlineTimer, type TidemarkError } from '@tidemark/core';
+import type { BufferLease, TidemarkError } from '@tidemark/core';
 import { ReceivedRecordsWriter, receivedRecordBytes } from '@tidemark/grpc';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
-import { FetchWindow } from './fetch-window.ts';
 import { oversizedError, type MessageLimit } from './message-limit.ts';
-import { PartitionFeed } from './partition-feed.ts';
-import { ReadAhead } from './read-ahead.ts';
-import { READ_SETTINGS, type PartitionPosition, type ReadingClient } from './reading-client.ts';
+import type { PartitionFeed } from './partition-feed.ts';
+import type { PartitionPosition, ReadingClient } from './reading-client.ts';
 import { MESSAGE_BYTES, type RecordOutbox } from './record-outbox.ts';
+import { StreamFetcher, type FetchListener } from './stream-fetcher.ts';
 
 export interface Room {
   readonly records: number;
@@ -36,6 +34,8 @@ export interface RecordSink {
   deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): Uint8Array | undefined;
   token?(): Uint8Array;
   onGap(gap: RecordGap, partition: PartitionFeed): void;
+  /** The partition has advanced without a delivery, for example over a transaction marker. */
+  onSkipped?(partition: PartitionFeed): void;
   /** Called when the feed has sent everything that it can send for now. */
   onIdle(): void;
   /**
@@ -55,7 +55,7 @@ export interface FeedOptions extends MessageLimit {
 }
 
 /**
- * The message size for a stream with a large fetch window. Sending fewer, larger messages saves a fifth of
+ * The message size for a fast stream. Sending fewer, larger messages saves a fifth of
  * the CPU time when a client replays a backlog.
  */
 const LARGE_MESSAGE_BYTES = 4 * MESSAGE_BYTES;
@@ -64,80 +64,47 @@ const LARGE_MESSAGE_BYTES = 4 * MESSAGE_BYTES;
  * further batch is decompressed.
  */
 const MAX_OPEN_BYTES = 1024 * 1024;
-/**
- * How often a stream that holds fetched records checks whether other streams are waiting for memory. This
- * bounds how long a slow client can block that memory.
- */
-const IDLE_HOLD_MS = 500;
-/**
- * How long a stream may keep memory that it had to wait for (its turn). The time must exceed the duration of
- * a fetch on a busy node, or competing streams would keep fetching and discarding without sending anything.
- */
-const TURN_MS = 3_000;
 
 /**
- * A run looks at every partition, and every partition can wake the feed. So a feed with more partitions than
- * this runs only once in each turn of the event loop.
+ * Each partition can wake the feed when it starts, and a consumer then announces it. So a feed with more
+ * partitions than this runs only once in each turn of the event loop.
  */
 const MAX_EAGER_PARTITIONS = 64;
+
+/** A read from memory takes about as long as this many items of `LongWork`. */
+const READ_ITEMS = 4;
 
 /** A message is written without a pause, so it has at most this many records. */
 const MAX_MESSAGE_RECORDS = 8_192;
 
-export class RecordFeed {
+export class RecordFeed implements FetchListener {
   readonly #client: ReadingClient;
   readonly #outbox: RecordOutbox;
   readonly #sink: RecordSink;
   readonly #options: FeedOptions;
-  readonly #metrics = newConsumerMetrics();
-  readonly #fetcher: Fetcher;
-  readonly #readAhead: ReadAhead;
-  readonly #window = new FetchWindow();
-  readonly #timer: DeadlineTimer;
+  readonly #fetcher: StreamFetcher;
   readonly #work: LongWork;
-  /** The partitions in round-robin order. The first partition is served next, and then moves to the end. */
   readonly #partitions = new Set<PartitionFeed>();
-  #openBytes = 0;
-  /**
-   * The memory that the stream must reserve before it fetches again, after it had to discard records. The
-   * value is 0 while fetching is not paused.
-   */
-  #neededBytes = 0;
-  /**
-   * The end of this stream's turn. After waiting for memory, the stream keeps its whole reservation until
-   * this time even if other streams are waiting, unless it has nothing to send.
-   */
-  #turnEndsMs = -Infinity;
+  /** Includes all partitions that have not caught up. */
+  readonly #behind = new Set<PartitionFeed>();
+  /** The total size of the open batches that were decompressed. */
+  #inflatedBytes = 0;
   #oversized: TidemarkError | undefined;
-  /** The feed sends nothing until the scheduler gives it its next turn. */
+  /** The feed does nothing until the scheduler gives it its next turn. */
   #awaitsScheduler = false;
   #isScheduled = false;
   #awaitsRound = false;
   #isClosed = false;
 
   constructor(client: ReadingClient, outbox: RecordOutbox, sink: RecordSink, options: FeedOptions) {
-    const { groupId } = options;
-    const wake = (): void => this.wake();
     this.#client = client;
     this.#outbox = outbox;
     this.#sink = sink;
     this.#options = options;
-    this.#readAhead = new ReadAhead(new DataMemory(client.context.memoryShares, client.stream, 'read'));
-    this.#timer = new DeadlineTimer(client.context.clock, wake);
+    this.#fetcher = new StreamFetcher(client, this, options.groupId);
     this.#work = longWork(client.context, client.caller);
-    this.#fetcher = new Fetcher({
-      ...client.wiring,
-      settings: READ_SETTINGS,
-      calls: client.leaders,
-      metrics: this.#metrics,
-      filter: groupId === undefined ? undefined : { groupId },
-      onUpdate: () => this.#onFetched(),
-      onTruncation: wake,
-      onDeletion: wake,
-      onStall: (error) => outbox.warn(error),
-    });
-    outbox.onRoom = wake;
-    outbox.onTaken = () => this.#shrinkReservation();
+    outbox.onRoom = () => this.wake();
+    outbox.onTaken = () => this.#releaseMemory();
   }
 
   get partitions(): ReadonlySet<PartitionFeed> {
@@ -145,21 +112,28 @@ export class RecordFeed {
   }
 
   get isCaughtUp(): boolean {
-    for (const partition of this.#partitions) if (!partition.isCaughtUp) return false;
+    for (const partition of this.#behind) {
+      if (!partition.isCaughtUp) return false;
+      this.#behind.delete(partition);
+    }
     return true;
   }
 
   /** Throws THROTTLING_QUOTA_EXCEEDED if there is no memory for another partition. */
-  add(position: PartitionPosition): PartitionFeed {
+  add(position: PartitionPosition, endOffset?: number): PartitionFeed {
     this.#client.chargePartitions(this.#partitions.size + 1);
-    const partition = new PartitionFeed(this.#fetcher, position, this.#neededBytes > 0);
+    const partition = this.#fetcher.add(position);
+    partition.endOffset = endOffset;
     this.#partitions.add(partition);
+    if (!partition.isCaughtUp) this.#behind.add(partition);
+    if (this.#isClosed) this.remove(partition);
     this.wake();
     return partition;
   }
 
   remove(partition: PartitionFeed): void {
-    if (this.#partitions.delete(partition)) partition.close();
+    if (this.#partitions.delete(partition) && !partition.isClosed) this.#fetcher.remove(partition);
+    this.#behind.delete(partition);
     this.#client.chargePartitions(this.#partitions.size);
     this.wake();
   }
@@ -171,7 +145,7 @@ export class RecordFeed {
   findEnds(): void {
     const client = this.#client;
     const attempt = async (): Promise<void> => {
-      const behind = [...this.#partitions].filter(({ isCaughtUp }) => !isCaughtUp);
+      const behind = [...this.#behind].filter(({ isCaughtUp }) => !isCaughtUp);
       const ends = await client.lookUp(behind, 'end');
       for (const [at, partition] of behind.entries()) partition.limitEnd(ends[at]!.offset);
       this.wake();
@@ -190,6 +164,8 @@ export class RecordFeed {
   readonly #onWake = (): void => {
     this.#isScheduled = false;
     try {
+      // This ends the stream before it sends a record that the caller may no longer read.
+      if (!this.#isClosed) this.#client.followMetadata();
       if (!this.#isClosed) this.#run();
     } catch (thrown) {
       this.#client.fail(thrown);
@@ -198,33 +174,17 @@ export class RecordFeed {
 
   /**
    * Tells the feed that the client may be able to take more records. Records that were waiting for the client
-   * are sent at once. Newly fetched records still wait for their send round (see `SendRounds`).
+   * are sent at once. New records still wait for their send round (see `SendRounds`).
    */
   onRoom(): void {
-    if (!this.#awaitsRound || this.#openBytes > 0) this.wake();
+    if (!this.#awaitsRound || this.#fetcher.fetched.size > 0) this.wake();
   }
 
-  close(): void {
-    this.#isClosed = true;
-    for (const partition of this.#partitions) partition.close();
-    this.#fetcher.close();
-    this.#timer.cancel();
-    this.#readAhead.close();
-  }
-
-  get #heldBytes(): number {
-    return this.#metrics.prefetchedBytes + this.#openBytes;
-  }
-
-  #onFetched(): void {
-    if (this.#isClosed) return;
-    // If no memory is free for the fetched records, run the feed right away so that it discards
-    // them.
-    if (!this.#readAhead.cover(this.#heldBytes)) this.wake();
+  onFetched(isUrgent: boolean): void {
     const { rounds } = this.#client.context.gateway;
     if (!this.#awaitsRound) rounds.add(this.#onRound);
     this.#awaitsRound = true;
-    if (this.#heldBytes >= MESSAGE_BYTES / 2) rounds.expedite(this.#onRound);
+    if (isUrgent) rounds.expedite(this.#onRound);
   }
 
   readonly #onRound = (): void => {
@@ -232,16 +192,41 @@ export class RecordFeed {
     this.wake();
   };
 
+  onGap(gap: Required<RecordGap>, partition: PartitionFeed): void {
+    this.#sink.onGap(gap, partition);
+    if (gap.reason === 'GAP_REASON_TRUNCATED') {
+      this.#behind.add(partition);
+      this.findEnds();
+    } else this.#removeIfFinished(partition);
+  }
+
+  onStall(error: TidemarkError): void {
+    this.#outbox.warn(error);
+  }
+
+  /** The partitions keep their positions. */
+  close(): void {
+    this.#isClosed = true;
+    for (const partition of this.#partitions) if (!partition.isClosed) this.#fetcher.remove(partition);
+    this.#fetcher.close();
+    this.#releaseMemory();
+  }
+
   #run(): void {
-    for (let ready = this.#findReady(); ready.length > 0; ready = this.#findReady()) {
-      const room = this.#room();
-      if (room === undefined) break;
-      this.#sendRecords(ready, room);
+    const fetcher = this.#fetcher;
+    while (!this.#awaitsScheduler) {
+      fetcher.awaitsClient &&= this.#room() === undefined;
+      const readCount = fetcher.fetch();
+      const heldCount = fetcher.fetched.size;
+      const ready = this.#findReady();
+      const room = ready.length === 0 ? undefined : this.#room();
+      if (room === undefined && readCount === 0 && fetcher.fetched.size === heldCount) break;
+      this.#step(READ_ITEMS * readCount + (room === undefined ? 0 : this.#sendRecords(ready, room)));
     }
-    const error = this.#oversized ?? this.#fetcher.nextError();
+    const error = this.#oversized ?? fetcher.error;
     if (error === undefined) {
-      this.#adjustWindow();
-      this.#settleMemory();
+      fetcher.settle();
+      this.#releaseMemory();
       this.#sink.onIdle();
     } else {
       this.close();
@@ -249,43 +234,54 @@ export class RecordFeed {
     }
   }
 
+  #step(itemCount: number): void {
+    const turn = this.#work.step(itemCount);
+    if (turn === undefined) return;
+    this.#awaitsScheduler = true;
+    void turn.then(() => {
+      this.#awaitsScheduler = false;
+      this.wake();
+    });
+  }
+
   #room(): Room | undefined {
-    if (this.#outbox.isFull || this.#oversized !== undefined || this.#awaitsScheduler) return undefined;
+    if (this.#outbox.isFull || this.#oversized !== undefined) return undefined;
     const { records, bytes } = this.#sink.room();
     return records > 0 && bytes > 0 ? { records: Math.min(records, MAX_MESSAGE_RECORDS), bytes } : undefined;
   }
 
-  /** Reports gaps, and returns the partitions that have a record for the client. */
+  /** Returns the partitions that have a record for the client. */
   #findReady(): readonly PartitionFeed[] {
+    const { fetched } = this.#fetcher;
     const ready: PartitionFeed[] = [];
-    this.#openBytes = 0;
-    for (const { openBytes } of this.#partitions) this.#openBytes += openBytes;
-    if (!this.#readAhead.cover(this.#heldBytes)) this.#discard();
-    for (const partition of this.#partitions) {
-      // Skip a partition whose topic was deleted, because the fetcher would otherwise continue in a new topic
-      // with the same name. The sink is about to remove the partition.
-      if (this.#client.wiring.metadata.topic(partition.topic)?.id !== partition.topicId) continue;
-      const gap = partition.takeGap();
-      if (gap !== undefined) this.#sink.onGap(gap, partition);
-      if (gap?.reason === 'GAP_REASON_TRUNCATED') this.findEnds();
-      if (this.#peek(partition) !== undefined) ready.push(partition);
-    }
-    return this.#neededBytes > 0 ? [] : ready;
+    this.#inflatedBytes = 0;
+    for (const { record, batches } of fetched)
+      if (record !== undefined) this.#inflatedBytes += batches!.inflatedBytes;
+    for (const partition of fetched) if (this.#peek(partition) !== undefined) ready.push(partition);
+    return ready;
   }
 
   #peek(partition: PartitionFeed): RecordCursor | undefined {
-    if (partition.record === undefined && this.#openBytes < MAX_OPEN_BYTES) {
-      partition.open(this.#client.context.codecs);
-      this.#openBytes += partition.openBytes;
-      if (!this.#readAhead.cover(this.#heldBytes)) this.#discard();
+    if (partition.record === undefined && this.#inflatedBytes < MAX_OPEN_BYTES) {
+      const { offset } = partition;
+      this.#fetcher.open(partition);
+      this.#inflatedBytes += partition.batches?.inflatedBytes ?? 0;
+      if (partition.offset !== offset) this.#sink.onSkipped?.(partition);
     }
-    if (this.#options.stopsAtEnd && (partition.record?.offset ?? partition.offset) >= partition.endOffset)
-      this.remove(partition);
+    this.#removeIfFinished(partition);
     return partition.record;
   }
 
-  #sendRecords(ready: readonly PartitionFeed[], room: Room): void {
-    const bytes = Math.min(room.bytes, this.#window.isLarge ? LARGE_MESSAGE_BYTES : MESSAGE_BYTES);
+  #removeIfFinished(partition: PartitionFeed): void {
+    if (this.#options.stopsAtEnd && (partition.record?.offset ?? partition.offset) >= partition.endOffset!)
+      this.remove(partition);
+  }
+
+  /** Sends one message, and returns the number of its records. */
+  #sendRecords(ready: readonly PartitionFeed[], room: Room): number {
+    const { window, fetched } = this.#fetcher;
+    const nowMs = this.#client.context.clock.monotonicMs();
+    const bytes = Math.min(room.bytes, window.isFast(nowMs) ? LARGE_MESSAGE_BYTES : MESSAGE_BYTES);
     const share = { records: Math.ceil(room.records / ready.length), bytes: bytes / ready.length };
     const writer = new ReceivedRecordsWriter();
     for (const partition of ready) {
@@ -294,20 +290,16 @@ export class RecordFeed {
       const fits = this.#write(writer, partition, { records, bytes: writer.sizeBytes + share.bytes });
       this.#client.caller.connection?.addRead(partition.topic, writer.contentBytes - contentBytes);
       if (!fits) break;
-      if (this.#partitions.delete(partition)) this.#partitions.add(partition);
+      if (fetched.delete(partition)) fetched.add(partition);
       if (writer.count >= room.records || writer.sizeBytes >= bytes) break;
     }
-    if (writer.count === 0) return;
+    if (writer.count === 0) return 0;
     const encoded = writer.finish(this.#sink.token?.());
-    this.#outbox.send({ encoded }, encoded.byteLength);
-    this.#window.onSent(encoded.byteLength, this.#client.context.clock.monotonicMs());
-    const turn = this.#work.step(writer.count);
-    if (turn === undefined) return;
-    this.#awaitsScheduler = true;
-    void turn.then(() => {
-      this.#awaitsScheduler = false;
-      this.wake();
-    });
+    // Messages refer to the bytes of their batches, and the transport takes them in order.
+    const spent = this.#fetcher.takeSpent();
+    this.#outbox.send({ encoded }, encoded.byteLength, () => release(spent));
+    window.onSent(encoded.byteLength, nowMs);
+    return writer.count;
   }
 
   /**
@@ -332,99 +324,19 @@ export class RecordFeed {
       const id = this.#sink.deliver(partition, record, isOversized ? 0 : bytes);
       if (id !== undefined && isOversized) writer.addOmitted(id, record, bytes + tokenBytes);
       else if (id !== undefined) writer.add(id, record, headers);
-      const { openBytes } = partition;
       partition.advance(record);
-      this.#openBytes -= openBytes - partition.openBytes;
+      if (partition.record === undefined) this.#inflatedBytes -= partition.batches!.inflatedBytes;
     }
     return true;
   }
 
-  #adjustWindow(): void {
-    const { clock, gateway } = this.#client.context;
-    const { memory } = this.#readAhead;
-    const window = this.#window;
-    const leaderCount = Math.min(this.#partitions.size, gateway.brokerCount());
-    if (window.isLarge) {
-      if (memory.isWanted || window.shouldShrink(leaderCount, clock.monotonicMs())) this.#discard();
-    } else if (this.#awaitsLeader() && window.grow(leaderCount, memory.spareBytes, clock.monotonicMs())) {
-      if (this.#readAhead.cover(window.reservedBytes)) this.#fetcher.setLimits(window.limits);
-      else window.shrink();
-    }
+  #releaseMemory(): void {
+    const { unsentBytes } = this.#outbox;
+    if (unsentBytes === 0) release(this.#fetcher.takeSpent());
+    this.#fetcher.shrinkReservation(unsentBytes);
   }
+}
 
-  /**
-   * Returns true if fetching is the bottleneck: all fetched records of some partition were sent, but the
-   * leader has more.
-   */
-  #awaitsLeader(): boolean {
-    if (this.#neededBytes > 0) return false;
-    for (const { record, hasBacklog } of this.#partitions)
-      if (record === undefined && hasBacklog) return true;
-    return false;
-  }
-
-  /**
-   * Adjusts the memory reservation after sending. Any records that are left are waiting for a slow client, so
-   * they are discarded if other streams need the memory. A stream that has discarded its records queues for
-   * memory again once its client can take more.
-   */
-  #settleMemory(): void {
-    const { clock } = this.#client.context;
-    const nowMs = clock.monotonicMs();
-    if (nowMs < this.#turnEndsMs && !this.#usesTurn()) this.#turnEndsMs = -Infinity;
-    if (nowMs >= this.#turnEndsMs && this.#heldBytes > 0 && this.#readAhead.memory.isWanted) this.#discard();
-    this.#shrinkReservation();
-    if (nowMs < this.#turnEndsMs || this.#heldBytes > 0 || this.#window.isLarge)
-      this.#timer.setAt(nowMs + IDLE_HOLD_MS);
-    if (this.#neededBytes === 0 || this.#room() === undefined) return;
-    const onGranted = (): void => {
-      this.#neededBytes = 0;
-      this.#turnEndsMs = clock.monotonicMs() + TURN_MS;
-      this.#timer.setAt(this.#turnEndsMs);
-      for (const partition of this.#partitions) partition.restart(false);
-    };
-    this.#readAhead.wait(this.#neededBytes, onGranted, (thrown) => this.#client.fail(thrown));
-  }
-
-  /**
-   * Sent records stay in the reservation until the transport has accepted them. So a client that stops
-   * reading holds memory of the readers' share, and loses its stream if other readers get none.
-   */
-  #shrinkReservation(): void {
-    if (this.#client.context.clock.monotonicMs() < this.#turnEndsMs) return;
-    this.#readAhead.shrinkTo(
-      Math.max(this.#heldBytes, this.#window.reservedBytes) + this.#outbox.unsentBytes,
-    );
-  }
-
-  #usesTurn(): boolean {
-    const { records, bytes } = this.#sink.room();
-    return records > 0 && bytes > 0 && [...this.#partitions].some(({ hasBacklog }) => hasBacklog);
-  }
-
-  /**
-   * Drops all fetched records to free memory; they are fetched again later. A stream with a large fetch
-   * window falls back to the small window. A stream that already used the small window pauses until it is
-   * granted memory.
-   */
-  #discard(): void {
-    if (this.#window.isLarge) {
-      this.#window.shrink();
-      this.#fetcher.setLimits(this.#window.limits);
-    } else {
-      // Ask for more memory than the stream holds now, because the responses of other leaders may not have
-      // arrived yet.
-      this.#neededBytes = Math.max(
-        this.#readAhead.bytes,
-        this.#heldBytes +
-          Math.min(
-            5 * this.#heldBytes,
-            this.#client.context.gateway.brokerCount() * READ_SETTINGS.windowBytes,
-          ),
-      );
-    }
-    this.#turnEndsMs = -Infinity;
-    this.#openBytes = 0;
-    for (const partition of this.#partitions) partition.restart(this.#neededBytes > 0);
-  }
+function release(leases: readonly BufferLease[]): void {
+  for (const lease of leases) lease.release();
 }

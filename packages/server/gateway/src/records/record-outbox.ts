@@ -52,7 +52,8 @@ export class RecordOutbox {
     return this.#unsentBytes >= MESSAGE_BYTES;
   }
 
-  send(message: RecordsResponse, contentBytes = 0): void {
+  /** `taken` is called when the transport no longer needs the message, unless the stream ends first. */
+  send(message: RecordsResponse, contentBytes = 0, taken?: () => void): void {
     const stream = this.#stream;
     if (stream.isClosed) return;
     const bytes = contentBytes + OVERHEAD_BYTES;
@@ -61,6 +62,7 @@ export class RecordOutbox {
     stream.send(message, () => {
       const wasFull = this.#unsentBytes >= MESSAGE_BYTES;
       this.#unsentBytes -= bytes;
+      taken?.();
       this.onTaken?.();
       if (!wasFull || this.isFull) return;
       stream.resume();

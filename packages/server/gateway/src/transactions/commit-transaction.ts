@@ -14,7 +14,8 @@ import {
 import { TidemarkError } from '@tidemark/core';
 import type { CommitTransactionRequestOutput, CommitTransactionResponse } from '@tidemark/messages';
 import { ConsumedIdentity, resolveConsumed } from './consumed-identity.ts';
-import { RoutedCalls, type CallLimits, type TransactionContext } from './routed-calls.ts';
+import { RoutedCalls, type CallLimits } from '../routed-calls.ts';
+import type { TransactionContext } from '../context.ts';
 import { TransactionAttempts } from './transaction-attempts.ts';
 import { sequenceIdentity } from './transaction-identity.ts';
 import { digestWrites } from './writes-digest.ts';

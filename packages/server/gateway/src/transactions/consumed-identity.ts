@@ -21,12 +21,8 @@ import { logService, transactionService } from '@tidemark/grpc';
 import type { ConsumedRecordsOutput } from '@tidemark/messages';
 import { digest, lookUpConsumed, type HistoryLookup } from './commit-history.ts';
 import { consumedRanges, type ConsumedRange } from './consumed-ranges.ts';
-import {
-  ignoreExpected,
-  type CallLimits,
-  type RoutedCalls,
-  type TransactionContext,
-} from './routed-calls.ts';
+import { ignoreExpected, type CallLimits, type RoutedCalls } from '../routed-calls.ts';
+import type { TransactionContext } from '../context.ts';
 import type { TransactionIdentity, TransactionProducer } from './transaction-identity.ts';
 
 /**

@@ -9,12 +9,8 @@ import { isTransactionLost } from '@tidemark/client/internal';
 import { isFailure, TidemarkError, TRANSACTIONS_TOPIC } from '@tidemark/core';
 import { logService, transactionService } from '@tidemark/grpc';
 import type { CommitTransactionResponse } from '@tidemark/messages';
-import {
-  ignoreExpected,
-  type CallLimits,
-  type RoutedCalls,
-  type TransactionContext,
-} from './routed-calls.ts';
+import { ignoreExpected, type CallLimits, type RoutedCalls } from '../routed-calls.ts';
+import type { TransactionContext } from '../context.ts';
 import type { TransactionIdentity, TransactionProducer } from './transaction-identity.ts';
 
 /**

@@ -4,7 +4,7 @@
 import { TidemarkError } from '@tidemark/core';
 import type { TransactionSequenceOutput } from '@tidemark/messages';
 import { lookUpSequence, type HistoryLookup } from './commit-history.ts';
-import type { CallLimits } from './routed-calls.ts';
+import type { CallLimits } from '../routed-calls.ts';
 
 /**
  * The producer ID and epoch under which one attempt writes. Every attempt gets a new epoch, which fences the

@@ -20,6 +20,8 @@ import type { FetchStreamRequest as _tidemark_internal_v1_FetchStreamRequest, Fe
 import type { FetchStreamResponse as _tidemark_internal_v1_FetchStreamResponse, FetchStreamResponseOutput as _tidemark_internal_v1_FetchStreamResponseOutput } from '@tidemark/messages';
 import type { FindJobsRequest as _tidemark_internal_v1_FindJobsRequest, FindJobsRequestOutput as _tidemark_internal_v1_FindJobsRequestOutput } from '@tidemark/messages';
 import type { FindJobsResponse as _tidemark_internal_v1_FindJobsResponse, FindJobsResponseOutput as _tidemark_internal_v1_FindJobsResponseOutput } from '@tidemark/messages';
+import type { ForwardFetchRequest as _tidemark_internal_v1_ForwardFetchRequest, ForwardFetchRequestOutput as _tidemark_internal_v1_ForwardFetchRequestOutput } from '@tidemark/messages';
+import type { ForwardFetchResponse as _tidemark_internal_v1_ForwardFetchResponse, ForwardFetchResponseOutput as _tidemark_internal_v1_ForwardFetchResponseOutput } from '@tidemark/messages';
 import type { ForwardProduceRequest as _tidemark_internal_v1_ForwardProduceRequest, ForwardProduceRequestOutput as _tidemark_internal_v1_ForwardProduceRequestOutput } from '@tidemark/messages';
 import type { ForwardProduceResponse as _tidemark_internal_v1_ForwardProduceResponse, ForwardProduceResponseOutput as _tidemark_internal_v1_ForwardProduceResponseOutput } from '@tidemark/messages';
 import type { InitProducerIdRequest as _tidemark_internal_v1_InitProducerIdRequest, InitProducerIdRequestOutput as _tidemark_internal_v1_InitProducerIdRequestOutput } from '@tidemark/messages';
@@ -66,6 +68,8 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
   
   FindJobs: grpc.handleUnaryCall<_tidemark_internal_v1_FindJobsRequestOutput, _tidemark_internal_v1_FindJobsResponse>;
   
+  ForwardFetch: grpc.handleUnaryCall<_tidemark_internal_v1_ForwardFetchRequestOutput, _tidemark_internal_v1_ForwardFetchResponse>;
+  
   ForwardProduce: grpc.handleBidiStreamingCall<_tidemark_internal_v1_ForwardProduceRequestOutput, _tidemark_internal_v1_ForwardProduceResponse>;
   
   InitProducerId: grpc.handleUnaryCall<_tidemark_internal_v1_InitProducerIdRequestOutput, _tidemark_internal_v1_InitProducerIdResponse>;
@@ -104,6 +108,7 @@ export interface LogServiceDefinition extends grpc.ServiceDefinition {
   DescribeReaders: MethodDefinition<_tidemark_internal_v1_DescribeReadersRequest, _tidemark_internal_v1_DescribeReadersResponse, _tidemark_internal_v1_DescribeReadersRequestOutput, _tidemark_internal_v1_DescribeReadersResponseOutput>
   FetchStream: MethodDefinition<_tidemark_internal_v1_FetchStreamRequest, _tidemark_internal_v1_FetchStreamResponse, _tidemark_internal_v1_FetchStreamRequestOutput, _tidemark_internal_v1_FetchStreamResponseOutput>
   FindJobs: MethodDefinition<_tidemark_internal_v1_FindJobsRequest, _tidemark_internal_v1_FindJobsResponse, _tidemark_internal_v1_FindJobsRequestOutput, _tidemark_internal_v1_FindJobsResponseOutput>
+  ForwardFetch: MethodDefinition<_tidemark_internal_v1_ForwardFetchRequest, _tidemark_internal_v1_ForwardFetchResponse, _tidemark_internal_v1_ForwardFetchRequestOutput, _tidemark_internal_v1_ForwardFetchResponseOutput>
   ForwardProduce: MethodDefinition<_tidemark_internal_v1_ForwardProduceRequest, _tidemark_internal_v1_ForwardProduceResponse, _tidemark_internal_v1_ForwardProduceRequestOutput, _tidemark_internal_v1_ForwardProduceResponseOutput>
   InitProducerId: MethodDefinition<_tidemark_internal_v1_InitProducerIdRequest, _tidemark_internal_v1_InitProducerIdResponse, _tidemark_internal_v1_InitProducerIdRequestOutput, _tidemark_internal_v1_InitProducerIdResponseOutput>
   JobEventStream: MethodDefinition<_tidemark_internal_v1_JobEventStreamRequest, _tidemark_internal_v1_JobEventStreamResponse, _tidemark_internal_v1_JobEventStreamRequestOutput, _tidemark_internal_v1_JobEventStreamResponseOutput>
