@@ -265,6 +265,8 @@ describe('busy consumers @extended', () => {
   it(
     'commit less often than they acknowledge, but soon after their last acknowledgement',
     withTopic(1, async (s) => {
+      // A consumer counts as busy only if a commit takes longer than the time between two acknowledgements.
+      s.fixture.setRoundTrips({ nodesMs: 6 });
       const consumers = (await Promise.all(numbers(5).map((group) => join(s, group)))).map(acknowledging);
       for (const value of numbers(200)) {
         void s.send([value]);
