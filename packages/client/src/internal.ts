@@ -1,6 +1,5 @@
 // The entry point `@tidemark/client/internal`, for other packages of this repository. It is not published.
 export { jobStates, storedJobStates } from './admin/job-types.ts';
-export { AbortableConnection, type ConnectionObserver } from './connection/abortable-connection.ts';
 export type { CallStream, Connection, Transport } from './connection/transport.ts';
 export {
   addFlowWith,

@@ -2,7 +2,7 @@
 // on simulated time, in plain-produce.test.ts.
 import { status, type Client, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { logService, recordService, type CallDefinition } from '@tidemark/grpc';
+import { logService, peerService, recordService, type CallDefinition } from '@tidemark/grpc';
 import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';
 import { produce } from './producing-client.ts';
 
@@ -70,6 +70,13 @@ describe('producing over plain gRPC', () => {
   it('lets no client fetch as a broker, not even a super user', async () => {
     const fetching = broker.caller('CLIENT').call(logService.ForwardFetch, {});
     expect(await statusName(fetching)).to.equal('PERMISSION_DENIED');
+  });
+
+  it('lets no client forward calls, not even a super user', async () => {
+    for (const method of Object.values(peerService)) {
+      const forwarding = exchange(broker.caller('CLIENT').client, method, [{ calls: [] }]);
+      expect(await statusName(forwarding)).to.equal('UNIMPLEMENTED');
+    }
   });
 
   it('returns INVALID_ARGUMENT for fields that cannot be honored', async () => {

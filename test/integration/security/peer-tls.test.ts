@@ -7,7 +7,7 @@ import { WorkScheduler } from '@tidemark/async';
 import { MetadataImage } from '@tidemark/controller';
 import { pino } from 'pino';
 import type { NodeId, PeerEndpoint } from '@tidemark/core';
-import { healthHandlers, HealthRegistry, healthService } from '@tidemark/grpc';
+import { errorFromStatus, healthHandlers, HealthRegistry, healthService } from '@tidemark/grpc';
 import { PeerDirectory } from '@tidemark/quorum';
 import { Listeners } from '../../../packages/server/broker/src/listeners/listeners.ts';
 import { Readiness } from '../../../packages/server/broker/src/listeners/readiness.ts';
@@ -111,7 +111,13 @@ describe('the network between nodes with TLS', () => {
     const caller = { principal: 'User:ann', host: '10.0.0.1', clientId: '' };
     const sendRequest = async ({ calls }: Node): Promise<unknown> => {
       const connection = calls.access(caller).transport(serving.calls.access(caller).brokers[0]!);
-      return connection.unary(healthService.Check, {}).finally(() => connection.close());
+      const stream = connection.stream(healthService.Watch);
+      stream.write({});
+      stream.end();
+      return new Promise((resolve, reject) => {
+        stream.on('data', resolve);
+        stream.on('error', (cause) => reject(errorFromStatus(cause, 'the node')));
+      }).finally(() => stream.cancel());
     };
     expect(await sendRequest(await start(2, nodeCertificate(2)))).to.deep.equal({ status: 'SERVING' });
     const alice = await start(3, authority.issue({ commonName: 'alice', names: ['127.0.0.1'] }));

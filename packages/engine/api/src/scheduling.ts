@@ -27,6 +27,8 @@ const URGENT = new Set([
   'ShareFetch',
   'ShareGroupHeartbeatStream',
   'ShareStream',
+  // Its messages only hand their calls to the scheduler, each with its own priority.
+  'ForwardCalls',
   // A node that fails its health checks under load would be restarted, or lose its clients to the others.
   'Check',
 ]);

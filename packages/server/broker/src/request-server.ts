@@ -41,9 +41,10 @@ import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
 import { clientServices, servedMethods } from './grpc/services.ts';
 import { recordActivity } from './metrics/broker-activity.ts';
 import { callerTransport } from './network/caller-transport.ts';
-import type { LocalNode } from './network/local-connection.ts';
 import type { PeerCalls } from './network/peer-calls.ts';
-import { PeerMonitor } from './network/peer-monitor.ts';
+import { PeerLinks } from './network/peer-links.ts';
+import { peerServiceRegistration } from './network/peer-service.ts';
+import type { LocalNode } from './network/served-call.ts';
 import { canonicalAddress } from './security/callers.ts';
 import { authorizerOf, NodeSecurity, type ServiceListeners } from './security/node-security.ts';
 import type { TokenVerifier } from './security/token-verifier.ts';
@@ -92,14 +93,21 @@ export class RequestServer {
   readonly #closing = new AbortController();
   readonly security: NodeSecurity;
   readonly #peerCalls: GatewayPeers | undefined;
-  readonly #peers: PeerMonitor;
+  readonly #peers: PeerLinks;
   #localNode: LocalNode | undefined;
 
   /** `verifyToken` is undefined if OAUTHBEARER is not enabled. */
   constructor(node: ServingNode, process: ServingProcess, verifyToken?: TokenVerifier) {
     setMaxListeners(0, this.#closing.signal);
     this.#peerCalls = process.peerCalls;
-    this.#peers = new PeerMonitor(process, node.metadata, (address) => this.#peerCalls?.reconnect(address));
+    this.#peers = new PeerLinks({
+      clock: process.clock,
+      scheduler: process.scheduler,
+      metadata: node.metadata,
+      maxRequestBytes: process.config.get('socket.request.max.bytes'),
+      connect: (caller, address) => this.#peerCalls!.access(caller).transport(address),
+      reconnect: (address) => this.#peerCalls?.reconnect(address),
+    });
     process.scheduler.onLongTurn(() => node.metadata.reachability.respondAhead());
     const gateway = {
       connect: (caller: Caller) => this.#connect(caller),
@@ -123,7 +131,12 @@ export class RequestServer {
     const { context } = this;
     const servicesOf = (own: ServerContext, onDenied: OnDenied) => clientServices(own, health, onDenied);
     this.security.serve(listeners, context, servicesOf);
-    this.#peerCalls?.serve(this.security.forwarded(context, servicesOf));
+    this.#peerCalls?.serve(
+      this.security.forwarded(context, (own, onDenied) => [
+        ...servicesOf(own, onDenied),
+        peerServiceRegistration(this.#local()),
+      ]),
+    );
     if (isBrokerContext(context)) {
       listeners.serveKafka?.((listener) => this.security.kafkaService(listener, context));
     }
@@ -136,19 +149,19 @@ export class RequestServer {
   }
 
   #connect(caller: Caller): ClusterAccess {
+    const transport = callerTransport(this.#local(), this.#peers, caller);
+    return { ...this.#peerCalls!.access(caller), transport };
+  }
+
+  #local(): LocalNode {
     invariant(this.#peerCalls !== undefined, 'a server with gRPC services can call other nodes');
-    const access = this.#peerCalls.access(caller);
-    this.#localNode ??= {
-      address: access.brokers[0]!,
+    return (this.#localNode ??= {
+      address: this.#peerCalls.access(ANONYMOUS_CALLER).brokers[0]!,
       context: { ...this.context, listenerName: 'PEER', listenerKind: 'PEER' },
       methods: servedMethods(),
       onDenied: this.security.deniedLog(),
       observeCall: this.#peerCalls.observeCall,
-    };
-    return {
-      ...access,
-      transport: callerTransport(this.#localNode, caller, this.#peers.monitor(access.transport)),
-    };
+    });
   }
 }
 

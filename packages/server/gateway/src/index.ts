@@ -1,7 +1,6 @@
 export type { ClusterAccess, GatewayContext } from './context.ts';
 export { QueueGateway } from './queues/queue-gateway.ts';
 export * as requests from './requests.ts';
-export { SplitConnection } from './split-connection.ts';
 export * as streams from './streams.ts';
 export { CommitPacer } from './records/commit-pacer.ts';
 export { PartitionSources } from './records/partition-sources.ts';

@@ -2561,6 +2561,38 @@ export type FollowingState =
 
 export type FollowingStateOutput = typeof FollowingState[keyof typeof FollowingState]
 
+export interface ForwardBulkCallsRequest {
+  'calls'?: (ForwardedCall)[];
+}
+
+export interface ForwardBulkCallsRequestOutput {
+  'calls': (ForwardedCallOutput)[];
+}
+
+export interface ForwardBulkCallsResponse {
+  'outcomes'?: (ForwardedOutcome)[];
+}
+
+export interface ForwardBulkCallsResponseOutput {
+  'outcomes': (ForwardedOutcomeOutput)[];
+}
+
+export interface ForwardCallsRequest {
+  'calls'?: (ForwardedCall)[];
+}
+
+export interface ForwardCallsRequestOutput {
+  'calls': (ForwardedCallOutput)[];
+}
+
+export interface ForwardCallsResponse {
+  'outcomes'?: (ForwardedOutcome)[];
+}
+
+export interface ForwardCallsResponseOutput {
+  'outcomes': (ForwardedOutcomeOutput)[];
+}
+
 export interface ForwardFetchRequest {
   'topicId'?: (string);
   'partition'?: (number);
@@ -2663,6 +2695,42 @@ export interface ForwardedBatchOutput {
   'resendAgeMs'?: (number);
   'transactionalId': (string);
   '_resendAgeMs'?: "resendAgeMs";
+}
+
+export interface ForwardedCall {
+  'id'?: (number);
+  'cancel'?: (boolean);
+  'path'?: (string);
+  'principal'?: (string);
+  'host'?: (string);
+  'clientId'?: (string);
+  'timeoutMs'?: (number);
+  'request'?: (Uint8Array);
+}
+
+export interface ForwardedCallOutput {
+  'id': (number);
+  'cancel': (boolean);
+  'path': (string);
+  'principal': (string);
+  'host': (string);
+  'clientId': (string);
+  'timeoutMs': (number);
+  'request': (Uint8Array);
+}
+
+export interface ForwardedOutcome {
+  'id'?: (number);
+  'errorCode'?: (number);
+  'errorMessage'?: (string);
+  'response'?: (Uint8Array);
+}
+
+export interface ForwardedOutcomeOutput {
+  'id': (number);
+  'errorCode': (number);
+  'errorMessage': (string);
+  'response': (Uint8Array);
 }
 
 export interface ForwardedResult {

@@ -97,13 +97,17 @@ export function clientServices(
   onDenied: OnDenied,
 ): readonly ServiceRegistration[] {
   const served = publicServiceNames(context);
-  const heapBytes = oldSpaceLimitBytes();
-  const entries = (): EntryLimits => entryLimits(heapBytes, context.metadata.image.partitionCount);
+  const entries = entryLimitsOf(context);
   return [
     ...served.map((name) => registration(context, definitions[name](entries), onDenied)),
     healthHandlers(health),
     ...reflectionHandlers(() => [...served, 'grpc.health.v1.Health', 'grpc.reflection.v1.ServerReflection']),
   ];
+}
+
+function entryLimitsOf({ metadata }: ProcessContext): () => EntryLimits {
+  const heapBytes = oldSpaceLimitBytes();
+  return () => entryLimits(heapBytes, metadata.image.partitionCount);
 }
 
 const allStreams = { ...streams, ...gateway.streams };
@@ -179,6 +183,19 @@ export function servedMethods(): ReadonlyMap<string, ServedMethod> {
   const entries = (): EntryLimits => ({ answered: Infinity, total: Infinity });
   const methods = Object.values(definitions).flatMap((define) => Object.entries(define(entries)));
   return new Map(methods.map(([name, codec]) => [codec.path, { codec, ...findHandler(name) }]));
+}
+
+/** The RPCs that the node serves in its role, by their path, for the calls that other nodes forward. */
+export function forwardedMethods(context: ProcessContext): ReadonlyMap<string, ServedMethod> {
+  const entries = entryLimitsOf(context);
+  const methods = publicServiceNames(context).flatMap((name) => Object.entries(definitions[name](entries)));
+  return new Map(
+    methods.map(([name, codec]) => {
+      const { request, stream } = findHandler(name);
+      const guarded = request !== undefined && isPublicPath(codec.path) ? whileServing(request) : request;
+      return [codec.path, { codec, request: guarded, stream }];
+    }),
+  );
 }
 
 function findHandler(name: string): Omit<ServedMethod, 'codec'> {

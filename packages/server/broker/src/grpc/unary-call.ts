@@ -94,6 +94,30 @@ class UnaryCall implements ApiCall {
   }
 }
 
+/** Counts the time since `startedMs` against the caller's quota. Large responses take long to encode. */
+export function chargeEncoding(
+  { clock, quotas }: ProcessContext,
+  { caller }: ApiCall,
+  startedMs: number,
+): void {
+  if (!quotas.isOff) quotas.of(caller).use('request_percentage', clock.monotonicMs() - startedMs);
+}
+
+/** Returns the means for `runRequest` to encode a large response in turns, if `serialize` allows that. */
+export function slicedEncoder<Response extends object>(
+  context: ProcessContext,
+  serialize: (response: object) => Buffer,
+): ((response: Response, work: LongWork, call: ApiCall) => Promise<Response>) | undefined {
+  if (!acceptsEncoded(serialize)) return undefined;
+  return (response, work, call) =>
+    encodeInSlices(response, work, (slice) => {
+      const startedMs = context.clock.monotonicMs();
+      const bytes = serialize(slice);
+      chargeEncoding(context, call, startedMs);
+      return bytes;
+    }) as Promise<Response>;
+}
+
 /** `onDenied` is called once for each call of which at least one part is denied. */
 export function unaryCallHandler<Context extends ProcessContext, Request, Response extends object>(
   context: Context,
@@ -101,21 +125,8 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
   onDenied?: OnDenied,
   serialize?: (response: object) => Buffer,
 ): handleUnaryCall<Request, Response> {
-  const { clock, quotas } = context;
-  // Encoding large responses takes a substantial part of the time.
-  const chargeTime = ({ caller }: ApiCall, startedMs: number): void => {
-    if (!quotas.isOff) quotas.of(caller).use('request_percentage', clock.monotonicMs() - startedMs);
-  };
-  const encode =
-    serialize === undefined || !acceptsEncoded(serialize)
-      ? undefined
-      : (response: Response, work: LongWork, call: ApiCall) =>
-          encodeInSlices(response, work, (slice) => {
-            const startedMs = clock.monotonicMs();
-            const bytes = serialize(slice);
-            chargeTime(call, startedMs);
-            return bytes;
-          }) as Promise<Response>;
+  const { clock } = context;
+  const encode = serialize && slicedEncoder<Response>(context, serialize);
   return (call, callback) => {
     const info = new UnaryCall(call, context);
     const respond = async (): Promise<void> => {
@@ -123,7 +134,7 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
         const response = await runRequest(context, definition, takeRequest(call), info, onDenied, encode);
         const startedMs = clock.monotonicMs();
         callback(null, response);
-        chargeTime(info, startedMs);
+        chargeEncoding(context, info, startedMs);
       } catch (thrown) {
         callback(errorToGrpcStatus(context, thrown, call.metadata));
       }

@@ -1,17 +1,16 @@
-// gRPC calls from one node to another on behalf of clients, over the PEER listener. Unlike CLIENT listeners,
-// it is reachable for every node, and both sides know that the other one is a node. So the receiving node
-// trusts the identity of the client that the calling node has determined, and checks its permissions and
-// quotas as if the client had called directly.
+// gRPC streams from one node to another on behalf of clients, over the PEER listener. Unlike CLIENT
+// listeners, it is reachable for every node, and both sides know that the other one is a node. So the
+// receiving node trusts the identity of the client that the calling node has determined, and checks its
+// permissions and quotas as if the client had called directly.
 //
-// All calls to a node share two HTTP/2 connections, whatever the number of clients. One carries the streams
+// All streams to a node share two HTTP/2 connections, whatever the number of clients. One carries the streams
 // of records, so that heartbeats and commits on the other one do not wait behind them.
 
-import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
-import { IN_PROCESS_ENDPOINT, isUrgent, ownerOf, type Caller } from '@tidemark/api';
+import { IN_PROCESS_ENDPOINT, isUrgent, type Caller } from '@tidemark/api';
 import type { WorkScheduler } from '@tidemark/async';
-import type { CallStream, Connection, Transport } from '@tidemark/client/internal';
+import type { CallStream } from '@tidemark/client/internal';
 import { hostAndPort, type BrokerConfig } from '@tidemark/config';
 import { TidemarkError, type Clock, type NodeId } from '@tidemark/core';
 import type { ClusterAccess } from '@tidemark/gateway';
@@ -21,14 +20,12 @@ import {
   defaultGrpcLimits,
   tlsCredentials,
   type CallDefinition,
-  type CallHeaders,
-  type CallOptions,
   type ServiceRegistration,
 } from '@tidemark/grpc';
 import type { MetadataNode } from '@tidemark/quorum';
 import type { Listeners } from '../listeners/listeners.ts';
 import { callerHeaders, forwardedFlow } from '../security/forwarded-caller.ts';
-import { withFailuresInTurns } from './failures-in-turns.ts';
+import type { PeerConnection } from './peer-links.ts';
 import { peerTlsOf } from './peer-network.ts';
 
 /**
@@ -38,7 +35,8 @@ import { peerTlsOf } from './peer-network.ts';
 const MAX_CALLS = 100_000;
 const MAX_SESSION_MB = 512;
 /** The streams that use the `bulk` connection. */
-const BULK_STREAM = /\/(ProduceStream|ForwardProduce|FetchStream|ShareStream|JobEventStream)$/;
+const BULK_STREAM =
+  /\/(ProduceStream|ForwardProduce|ForwardBulkCalls|FetchStream|ShareStream|JobEventStream)$/;
 
 /** Each channel connects at its first call. */
 interface PeerChannels {
@@ -58,12 +56,17 @@ export interface PeerCallsOptions {
   readonly metadata: () => Pick<MetadataNode, 'addressOf' | 'image'>;
 }
 
+/** Unary calls are not part of this, because `PeerLinks` carries them in streams. */
+export interface PeerAccess extends Omit<ClusterAccess, 'transport'> {
+  readonly transport: (address: string) => PeerConnection;
+}
+
 export class PeerCalls {
   /**
    * Connects a client that runs in this node to the others, with the identity and the permissions of
    * `caller`.
    */
-  readonly access: (caller: Caller) => ClusterAccess;
+  readonly access: (caller: Caller) => PeerAccess;
   readonly #options: PeerCallsOptions;
   readonly #channels = new Map<string, PeerChannels>();
   #server: CallServer | undefined;
@@ -71,10 +74,8 @@ export class PeerCalls {
   constructor(options: PeerCallsOptions) {
     this.#options = options;
     const own = options.listeners.advertised.find(({ kind }) => kind === 'PEER') ?? IN_PROCESS_ENDPOINT;
-    this.access = (caller) => ({
-      brokers: [hostAndPort(own.host, own.port)],
-      transport: this.#transport(caller),
-    });
+    const brokers = [hostAndPort(own.host, own.port)];
+    this.access = (caller) => ({ brokers, transport: (address) => this.#connect(caller, address) });
   }
 
   /** Starts to respond to calls of other nodes. */
@@ -112,12 +113,16 @@ export class PeerCalls {
     this.#server?.close();
   }
 
-  #transport(caller: Caller): Transport {
-    const headers = callerHeaders(caller);
-    const flow = { owner: ownerOf(caller), lane: caller.clientId };
-    return (address) => {
-      const connection = new SharedConnection(address, this.#channelsTo(this.#route(address)), headers);
-      return withFailuresInTurns(connection, this.#options.scheduler, flow);
+  /** The channels are shared, so there is nothing to close. */
+  #connect(caller: Caller, address: string): PeerConnection {
+    const { calls, bulk } = this.#channelsTo(this.#route(address));
+    return {
+      stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
+        const channel = BULK_STREAM.test(method.path) ? bulk : calls;
+        // The node is shutting down, but the client is still open.
+        return channel.closed ? brokenStream(address) : channel.stream(method, callerHeaders(caller));
+      },
+      close: () => undefined,
     };
   }
 
@@ -144,52 +149,6 @@ export class PeerCalls {
       this.#channels.set(address, channels);
     }
     return channels;
-  }
-}
-
-/**
- * One client's handle on the shared channels to another node. It adds the client's identity to each call, and
- * `close` cancels only this client's calls.
- */
-class SharedConnection implements Connection {
-  readonly address: string;
-  readonly #channels: PeerChannels;
-  readonly #headers: CallHeaders;
-  readonly #closing = new AbortController();
-  readonly #streams = new Set<{ cancel(): void }>();
-
-  constructor(address: string, channels: PeerChannels, headers: CallHeaders) {
-    this.address = address;
-    this.#channels = channels;
-    this.#headers = headers;
-    setMaxListeners(0, this.#closing.signal);
-  }
-
-  unary<Request, Response>(
-    method: CallDefinition<Request, Response>,
-    request: Request,
-    options: CallOptions = {},
-  ): Promise<Response> {
-    const closing = this.#closing.signal;
-    const signal = options.signal === undefined ? closing : AbortSignal.any([closing, options.signal]);
-    return this.#channels.calls.unary(method, request, { ...options, signal, headers: this.#headers });
-  }
-
-  stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
-    const channel = BULK_STREAM.test(method.path) ? this.#channels.bulk : this.#channels.calls;
-    // The node is shutting down, but the client is still open.
-    if (channel.closed) return brokenStream(this.address);
-    const stream = channel.stream(method, this.#headers);
-    const forget = (): void => void this.#streams.delete(stream);
-    this.#streams.add(stream);
-    stream.on('error', forget);
-    stream.on('end', forget);
-    return stream;
-  }
-
-  close(): void {
-    this.#closing.abort(new TidemarkError('NETWORK_EXCEPTION', 'the client is closed'));
-    for (const stream of this.#streams) stream.cancel();
   }
 }
 

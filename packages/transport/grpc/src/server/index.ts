@@ -15,6 +15,7 @@ export {
   MAX_PRODUCE_ITEMS,
 } from './produce-codec.ts';
 export { GatheredMessage } from '../protobuf-wire.ts';
+export * from './peer-service.ts';
 export * from './queue-service.ts';
 export * from './record-service.ts';
 export * from './reflection.ts';
