@@ -143,9 +143,17 @@ export class ConsumerGroup {
     return this.members.size > 0 && this.#classicCount === this.members.size;
   }
 
+  /**
+   * A member of a share group keeps its epoch while its partitions stay the same. Otherwise each join would
+   * cost a record and a heartbeat for every other member.
+   */
   hasTarget(memberId: MemberId): boolean {
-    const { epoch, state } = this.current(memberId);
-    return state === 'stable' && epoch === this.targetEpoch;
+    const { epoch, state, assigned } = this.current(memberId);
+    if (state !== 'stable') return false;
+    if (epoch === this.targetEpoch) return true;
+    if (!this.isShare || epoch === EMPTY_ASSIGNMENT.epoch) return false;
+    const target = this.target(memberId);
+    return assigned.size === target.size && [...target].every((partition) => assigned.has(partition));
   }
 
   topicsOf({ topics, pattern }: Pick<StoredConsumer, 'topics' | 'pattern'>): ReadonlySet<string> {

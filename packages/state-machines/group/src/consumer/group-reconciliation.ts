@@ -143,7 +143,9 @@ export function reconcileMember(
   if (waiting === undefined) return false;
   const current = state.current(memberId);
   const target = { epoch: state.targetEpoch, partitions: state.target(memberId) };
-  const next = reconcile(current, target, reported, (partition) => state.isFreeFor(memberId, partition));
+  const next = state.hasTarget(memberId)
+    ? current
+    : reconcile(current, target, reported, (partition) => state.isFreeFor(memberId, partition));
   if (next !== current) {
     live.write({ type: 'currentAssignment', groupId: state.groupId, memberId, value: next }, context);
     const { rebalanceTimeoutMs } = state.members.get(memberId)!;

@@ -55,6 +55,23 @@ describe('a share group', () => {
     expect(scenario.assigned).to.deep.equal({ a: all, c: all });
   });
 
+  it('writes and tells nothing to the members whose partitions stay the same', () => {
+    const scenario = started();
+    const waiting = scenario.share('a', 2);
+    const recordCounts = ['b', 'c', 'd'].map((member, at) => {
+      const before = scenario.coordinator.log.length;
+      scenario.share(member, 0);
+      scenario.share(member, 3 + at);
+      return scenario.coordinator.log.length - before;
+    });
+    expect(recordCounts).to.deep.equal([5, 5, 5]);
+    expect(scenario.responseText(waiting)).to.equal('waiting');
+    scenario.failOver();
+    const resumed = scenario.share('a', 2);
+    scenario.advance(5_000);
+    expect(scenario.responseText(resumed)).to.equal('2: unchanged');
+  });
+
   it('removes a silent member when its session ends', () => {
     const scenario = started();
     scenario.advance(45_000);
