@@ -29,7 +29,7 @@ export { pageByName } from './public/name-page.ts';
 export { timeLeftMs } from './public/call-deadline.ts';
 export type { StoredPosition } from './public/consumer-streams.ts';
 export { consumerToken, type ConsumerToken } from './public/consumer-token.ts';
-export { decodeRecordDelivery, encodeRecordDelivery, type RecordDelivery } from './public/delivery-id.ts';
+export * from './public/delivery-id.ts';
 export { tokenCodec, type TokenCodec } from './public/token-codec.ts';
 export { fieldInRange } from './public/field-range.ts';
 export { PublicCalls, shuttingDownError } from './public/public-calls.ts';

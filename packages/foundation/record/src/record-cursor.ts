@@ -183,6 +183,19 @@ export class RecordCursor {
     return this.#frame.headerCount;
   }
 
+  /** The bytes in which the current record's key and value begin at `keyAt` and `valueAt`. */
+  get source(): Uint8Array {
+    return this.#records;
+  }
+
+  get keyAt(): number {
+    return this.#frame.keyAt;
+  }
+
+  get valueAt(): number {
+    return this.#frame.valueAt;
+  }
+
   key(): Uint8Array | null {
     const { keyAt, keyLength } = this.#frame;
     return keyLength < 0 ? null : byteView(this.#records, keyAt, keyLength);

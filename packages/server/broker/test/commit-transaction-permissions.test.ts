@@ -1,7 +1,7 @@
 // A token and a delivery ID grant nothing, so CommitTransaction authorizes everything that they name.
 
 import { expect } from 'chai';
-import { consumerToken, encodeRecordDelivery } from '@tidemark/api';
+import { consumerToken, encodeDelivery } from '@tidemark/api';
 import type { TopicId } from '@tidemark/core';
 import { clusterService, recordService, securityService, transactionService } from '@tidemark/grpc';
 import type { CommitTransactionRequest } from '@tidemark/messages';
@@ -39,7 +39,7 @@ describe('the permissions of CommitTransaction', () => {
         brokerId: 1,
       }),
       deliveryIds: [
-        encodeRecordDelivery({
+        encodeDelivery({
           topicId,
           partition: 0,
           offset: 0,

@@ -1,6 +1,6 @@
 // The window of a consumer follows its pace, however it acknowledges.
 import { expect } from 'chai';
-import { DeliveryWindow, type SentRecord, type WindowLimits } from '../src/records/delivery-window.ts';
+import { DeliveryWindow, type SentRecords, type WindowLimits } from '../src/records/delivery-window.ts';
 
 const LIMITS = { minRecords: 2, maxRecords: 10_000, maxBytes: Infinity, processingTimeoutMs: 300_000 };
 
@@ -10,10 +10,10 @@ type Pace = (held: number, step: number) => readonly [number, number];
 /** Returns how many records the client has after `steps` acknowledgements. */
 function heldAfter(steps: number, pace: Pace, limits: Partial<WindowLimits> = {}): number {
   const window = new DeliveryWindow({ ...LIMITS, ...limits });
-  const held: SentRecord[] = [];
+  const held: SentRecords[] = [];
   for (let step = 0, nowMs = 0; ; step++) {
     for (let { records } = window.room; records > 0 && window.room.bytes > 0; records--) {
-      held.push({ bytes: 100, sentMs: nowMs, acknowledgedBefore: window.acknowledgedCount });
+      held.push({ count: 1, bytes: 100, sentMs: nowMs, acknowledgedBefore: window.acknowledgedCount });
       window.add(held.at(-1)!);
     }
     if (step === steps) return held.length;

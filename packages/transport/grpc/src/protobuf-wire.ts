@@ -12,6 +12,11 @@ export const WIRE_FIXED32 = 5;
 
 const TWO_32 = 2 ** 32;
 const MAX_COPIED_BYTES = 256;
+/** Up to this length, a loop is faster than creating a view. */
+const MAX_LOOPED_BYTES = 48;
+
+const viewOf = (source: Uint8Array, from: number, length: number): Uint8Array =>
+  length === source.length ? source : new Uint8Array(source.buffer, source.byteOffset + from, length);
 
 function malformed(what: string): TidemarkError {
   return new TidemarkError('INVALID_REQUEST', `malformed protobuf message: ${what}`);
@@ -20,8 +25,9 @@ function malformed(what: string): TidemarkError {
 /** The longest varint, in bytes. */
 const MAX_VARINT_BYTES = 10;
 
-/** Number of bytes of `value` (0 to 2^53 - 1) as a varint. */
-function varintBytes(value: number): number {
+/** Number of bytes of `value`, a safe integer, as a varint. */
+export function varintBytes(value: number): number {
+  if (value < 0) return MAX_VARINT_BYTES;
   let bytes = 1;
   while (value >= 128) {
     value = Math.floor(value / 128);
@@ -134,14 +140,32 @@ export class MessageWriter {
 
   /** Like `presentBytes`, but copies a short value, which costs less than a reference to it. */
   compactBytes(field: number, value: Uint8Array): void {
-    if (value.length > MAX_COPIED_BYTES) {
-      this.presentBytes(field, value);
-      return;
+    this.compactRange(field, value, 0, value.length);
+  }
+
+  /** Like `compactBytes`, for `length` bytes of `source` from `from` on. */
+  compactRange(field: number, source: Uint8Array, from: number, length: number): void {
+    this.presentLength(field, length);
+    if (length <= MAX_COPIED_BYTES) this.encoded(source, from, length);
+    else {
+      this.#references.push({ at: this.#at, bytes: viewOf(source, from, length) });
+      this.#referencedBytes += length;
     }
-    this.#write(field * 8 + WIRE_BYTES, value.length);
-    this.#reserve(value.length);
-    this.#fields.set(value, this.#at);
-    this.#at += value.length;
+  }
+
+  /** Starts a field whose contents the caller writes next, and which have exactly this length. */
+  presentLength(field: number, length: number): void {
+    this.#write(field * 8 + WIRE_BYTES, length);
+  }
+
+  /** Copies bytes that are already in the wire format. */
+  encoded(source: Uint8Array, from: number, length: number): void {
+    this.#reserve(length);
+    const fields = this.#fields;
+    const at = this.#at;
+    if (length > MAX_LOOPED_BYTES) fields.set(viewOf(source, from, length), at);
+    else for (let index = 0; index < length; index++) fields[at + index] = source[from + index]!;
+    this.#at = at + length;
   }
 
   /** Writes one `bytes` field that consists of several parts, without copying them. */

@@ -139,9 +139,16 @@ func (g *grpcProtocol) consume(each func([]byte) bool) func() {
 			log.Fatal(lost.Error)
 		}
 		var ids [][]byte
+		whole := response.GetRecords().GetDeliveryId()
 		for _, record := range response.GetRecords().GetRecords() {
 			more = each(record.Value)
-			ids = append(ids, record.DeliveryId)
+			// A build that is measured for comparison may know only the IDs of records.
+			if whole == nil {
+				ids = append(ids, record.DeliveryId)
+			}
+		}
+		if whole != nil {
+			ids = [][]byte{whole}
 		}
 		if ids != nil {
 			acknowledge := &pb.ConsumeRecordsRequest_Acknowledge{Acknowledge: &pb.DeliveryIds{DeliveryIds: ids}}

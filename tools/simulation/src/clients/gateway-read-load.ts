@@ -1,6 +1,6 @@
 // Two readers and two consumers that have nothing but the protos. They resume on a random broker when a
-// stream ends or is silent, and at random times. The consumers finish records in any order, and also crash or
-// leave.
+// stream ends or is silent, and at random times. The consumers finish records or messages in any order, and
+// also crash or leave.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
@@ -26,7 +26,7 @@ export class GatewayReadLoad extends ApplicationLoad {
   readonly #read = READERS.map(() => new Map<string, string>());
   readonly #finished = new Map<string, string>();
   /** The keys are delivery IDs. */
-  readonly #delivered = new Map<string, Location>();
+  readonly #delivered = new Map<string, readonly Location[]>();
   /** The offset after the last stored acknowledgement, by partition. */
   readonly #acknowledged = new Map<number, number>();
 
@@ -87,6 +87,7 @@ export class GatewayReadLoad extends ApplicationLoad {
       const member = name === CONSUMERS[0] ? name : '';
       const join = { group: GROUP, topics: [TOPIC], member, resumeTimeoutMs: 2_000, liveness: LIVENESS };
       const consumer = new ResumingConsumer(process, join);
+      consumer.usesMessageIds = this.prng.chance(2);
       do {
         consumer.cancel();
         this.#observe(consumer);
@@ -117,16 +118,19 @@ export class GatewayReadLoad extends ApplicationLoad {
           );
       }
       if (revoked ?? lost) brought.clear();
-      for (const id of acknowledged?.deliveryIds ?? []) this.#onAcknowledged(this.#delivered.get(id.join())!);
+      for (const id of acknowledged?.deliveryIds ?? [])
+        for (const location of this.#delivered.get(id.join()) ?? []) this.#onAcknowledged(location);
       for (const record of records?.records ?? []) {
-        this.#delivered.set(record.deliveryId.join(), record);
         this.#checkOrder(name, next, record);
         if (brought.has(locate(record)))
           violations.report('duplicate', `${name} resumed with ${locate(record)}, and got it again`);
+      }
+      for (const part of records ? consumer.partsOf(records) : []) {
+        this.#delivered.set(part.deliveryId.join(), part.records);
         // Some records take much longer than the ones after them.
         clock.after(this.prng.below(this.prng.chance(10) ? 400 : 30), () => {
-          this.#finished.set(locate(record), decodeUtf8(record.value!));
-          consumer.acknowledge([record]);
+          for (const record of part.records) this.#finished.set(locate(record), decodeUtf8(record.value!));
+          consumer.acknowledge([part]);
         });
       }
     };

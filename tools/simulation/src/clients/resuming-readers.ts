@@ -97,10 +97,18 @@ export class ResumingReader extends ResumingStream<ReadRecordsRequest, ReadRecor
   }
 }
 
+export interface Delivered {
+  readonly deliveryId: Uint8Array;
+  readonly records: readonly ReceivedRecordOutput[];
+}
+
 export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, ConsumeRecordsResponseOutput> {
   readonly #join: ConsumeJoin;
-  readonly #held = new Map<string, ReceivedRecordOutput>();
-  readonly #processed = new Map<string, ReceivedRecordOutput>();
+  /** By the ID of a record or a message. */
+  readonly #held = new Map<string, Delivered>();
+  readonly #processed = new Map<string, Delivered>();
+  /** Whether the consumer holds and acknowledges messages instead of records. */
+  usesMessageIds = false;
   #isLeaving = false;
 
   constructor(process: ClientProcess, join: ConsumeJoin) {
@@ -110,17 +118,17 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
 
   /** The records that are not processed yet. */
   get held(): readonly ReceivedRecordOutput[] {
-    return [...this.#held.values()];
+    return [...this.#held.values()].flatMap(({ records }) => records);
   }
 
   /** The records whose acknowledgements have no response yet. */
   get processed(): readonly ReceivedRecordOutput[] {
-    return [...this.#processed.values()];
+    return [...this.#processed.values()].flatMap(({ records }) => records);
   }
 
   open(address: string, changes: ConsumeJoin = {}): this {
-    const heldDeliveryIds = this.held.map(({ deliveryId }) => deliveryId);
-    const processedDeliveryIds = this.processed.map(({ deliveryId }) => deliveryId);
+    const heldDeliveryIds = [...this.#held.values()].map(({ deliveryId }) => deliveryId);
+    const processedDeliveryIds = [...this.#processed.values()].map(({ deliveryId }) => deliveryId);
     const join = {
       ...this.#join,
       resumeToken: this.token,
@@ -133,12 +141,21 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
     return this.call(address, recordService.ConsumeRecords, { join });
   }
 
-  /** Leaves out the records that the client has lost meanwhile. */
-  acknowledge(records = this.held): void {
-    const held = records.filter(({ deliveryId }) => this.#held.delete(idKey(deliveryId)));
-    for (const record of held) this.#processed.set(idKey(record.deliveryId), record);
+  /** Takes records or messages, and leaves out those that the client has lost meanwhile. */
+  acknowledge(finished: readonly Pick<Delivered, 'deliveryId'>[] = [...this.#held.values()]): void {
+    const held = finished.flatMap(({ deliveryId }) => this.#held.get(idKey(deliveryId)) ?? []);
+    for (const each of held) {
+      this.#held.delete(idKey(each.deliveryId));
+      this.#processed.set(idKey(each.deliveryId), each);
+    }
     if (held.length > 0 && this.end === undefined && !this.#isLeaving)
       this.stream?.write({ acknowledge: { deliveryIds: held.map(({ deliveryId }) => deliveryId) } });
+  }
+
+  /** Returns what the consumer acknowledges separately. */
+  partsOf(message: Delivered): readonly Delivered[] {
+    if (this.usesMessageIds) return [message];
+    return message.records.map((record) => ({ deliveryId: record.deliveryId, records: [record] }));
   }
 
   leave(): void {
@@ -148,14 +165,16 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
 
   protected receive({ joined, records, acknowledged, lost, revoked }: ConsumeRecordsResponseOutput): void {
     this.token = joined?.resumeToken ?? this.token;
-    for (const record of records?.records ?? []) this.#held.set(idKey(record.deliveryId), record);
+    for (const each of records ? this.partsOf(records) : []) this.#held.set(idKey(each.deliveryId), each);
     for (const id of (acknowledged ?? lost)?.deliveryIds ?? []) {
       this.#processed.delete(idKey(id));
       this.#held.delete(idKey(id));
     }
-    for (const { topic, partition } of revoked?.positions ?? []) {
-      for (const [key, record] of this.#held)
-        if (record.topic === topic && record.partition === partition) this.#held.delete(key);
-    }
+    const isRevoked = (record: ReceivedRecordOutput): boolean =>
+      revoked!.positions.some(
+        ({ topic, partition }) => record.topic === topic && record.partition === partition,
+      );
+    if (revoked)
+      for (const [key, each] of this.#held) if (each.records.every(isRevoked)) this.#held.delete(key);
   }
 }

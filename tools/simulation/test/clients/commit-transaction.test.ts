@@ -1,7 +1,7 @@
 // CommitTransaction on three brokers: what a retry reports, what is refused, and how long a failure blocks
 // others.
 import { expect } from 'chai';
-import { decodeRecordDelivery, encodeRecordDelivery } from '@tidemark/api';
+import { decodeDelivery, encodeDelivery, type RecordDelivery } from '@tidemark/api';
 import { decodeUtf8, encodeUtf8, TidemarkError } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
 import type { CommitTransactionRequest, ReceivedRecordOutput } from '@tidemark/messages';
@@ -220,8 +220,8 @@ describe('CommitTransaction with consumed records', () => {
       await fixture.pause(3_000);
       const step = await Step.receive(fixture, 4);
       const { consumed } = step.copy('a');
-      const lost = encodeRecordDelivery({
-        ...decodeRecordDelivery('id', consumed.deliveryIds[0]!),
+      const lost = encodeDelivery({
+        ...decodeDelivery('id', consumed.deliveryIds[0]!),
         offset: 50,
       });
       expect(await commit(fixture, 1, { consumed: { ...consumed, deliveryIds: [lost] } })).to.include(
@@ -236,9 +236,9 @@ describe('CommitTransaction with consumed records', () => {
     scenario(async (fixture) => {
       const step = await Step.receive(fixture, 4);
       const { consumed } = step.copy('a');
-      const real = decodeRecordDelivery('id', consumed.deliveryIds[0]!);
+      const real = decodeDelivery('id', consumed.deliveryIds[0]!) as RecordDelivery;
       for (const [broker, leaderEpoch] of [real.leaderEpoch, -1, 99].entries()) {
-        const deliveryIds = [encodeRecordDelivery({ ...real, leaderEpoch, offset: 5 })];
+        const deliveryIds = [encodeDelivery({ ...real, leaderEpoch, offset: 5 })];
         expect(await commit(fixture, broker, { consumed: { ...consumed, deliveryIds } })).to.include(
           'ends at 5',
         );

@@ -2,8 +2,8 @@
 import { expect } from 'chai';
 import {
   consumerToken,
-  decodeRecordDelivery,
-  encodeRecordDelivery,
+  decodeDelivery,
+  encodeDelivery,
   jobDeliveryId,
   sealToken,
   watcherToken,
@@ -112,9 +112,7 @@ describe('a forged token @extended', () => {
       for (const [at, change] of changes.entries()) {
         const group = `step-${at}`;
         const step = await ann.consume(2, { group });
-        const deliveryIds = [
-          encodeRecordDelivery({ ...decodeRecordDelivery('', step.held[0]!.deliveryId), ...change }),
-        ];
+        const deliveryIds = [encodeDelivery({ ...decodeDelivery('', step.held[0]!.deliveryId), ...change })];
         const join = { group, topics: ['in'], resumeToken: step.token, processedDeliveryIds: deliveryIds };
         const { stream, responses } = ann.open(recordService.ConsumeRecords, { join });
         await fixture.pause(300);

@@ -8030,10 +8030,12 @@ export interface ReceivedRecordOutput {
 
 export interface ReceivedRecords {
   'records'?: (ReceivedRecord)[];
+  'deliveryId'?: (Uint8Array);
 }
 
 export interface ReceivedRecordsOutput {
   'records': (ReceivedRecordOutput)[];
+  'deliveryId': (Uint8Array);
 }
 
 export interface RecordGap {

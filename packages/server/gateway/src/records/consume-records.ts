@@ -7,17 +7,19 @@
 import {
   definePublicStream,
   HANDLER_BYTES,
+  MAX_DELIVERED_RECORDS,
+  recordCountOf,
   requirePermission,
   shuttingDownError,
+  type Delivery,
   type MessageStream,
-  type RecordDelivery,
   type StreamHandler,
 } from '@tidemark/api';
 import { sleep, withTimeout } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput, ConsumeRecordsRequestOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
-import { MAX_DELIVERY_IDS, parseDeliveryIds, parseJoin } from './consumer-join.ts';
+import { parseDeliveryIds, parseJoin } from './consumer-join.ts';
 import { GroupConsumer, isReplaced } from './group-consumer.ts';
 import { ReadingClient, type ReadingContext } from './reading-client.ts';
 import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
@@ -49,7 +51,7 @@ class ConsumerStream implements StreamHandler {
    * Buffer for acknowledgements that arrive before the consumer is created, while the topics of the join are
    * still being checked.
    */
-  #acknowledged: RecordDelivery[] = [];
+  #acknowledged: Delivery[] = [];
   #error: TidemarkError | undefined;
   #ending: Promise<void> | undefined;
 
@@ -113,11 +115,15 @@ class ConsumerStream implements StreamHandler {
     this.#starting = client.supervise(client.requireTopics(join.topics).then(start));
   }
 
-  #acknowledge(ids: readonly RecordDelivery[]): void {
-    if (this.#consumer !== undefined) this.#consumer.acknowledge(ids);
-    else if (this.#acknowledged.push(...ids) > MAX_DELIVERY_IDS)
+  #acknowledge(ids: readonly Delivery[]): void {
+    if (this.#consumer !== undefined) {
+      this.#consumer.acknowledge(ids);
+      return;
+    }
+    this.#acknowledged.push(...ids);
+    if (this.#acknowledged.reduce((sum, id) => sum + recordCountOf(id), 0) > MAX_DELIVERED_RECORDS)
       throw invalidRequest(
-        `more than ${MAX_DELIVERY_IDS} records were acknowledged before \`joined\`; wait for it`,
+        `more than ${MAX_DELIVERED_RECORDS} records were acknowledged before \`joined\`; wait for it`,
       );
   }
 

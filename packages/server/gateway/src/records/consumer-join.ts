@@ -2,10 +2,12 @@
 
 import {
   consumerToken,
-  decodeRecordDelivery,
+  decodeDelivery,
   fieldInRange,
   invalidTokenError,
-  type RecordDelivery,
+  MAX_DELIVERED_RECORDS,
+  recordCountOf,
+  type Delivery,
 } from '@tidemark/api';
 import { parseStreamMember, TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput } from '@tidemark/messages';
@@ -36,24 +38,24 @@ export interface ConsumerJoin extends ConsumerIdentity, MessageLimit, WindowLimi
   readonly resumeTimeoutMs: number;
 }
 
-const MAX_RECORDS = 10_000;
-/**
- * Maximum number of delivery IDs in a list. A consumer can hold `MAX_RECORDS` unacknowledged records, plus as
- * many acknowledged records that are not committed yet.
- */
-export const MAX_DELIVERY_IDS = 2 * MAX_RECORDS;
+/** A consumer can hold this many unacknowledged records, plus as many that are not committed yet. */
+const MAX_RECORDS = MAX_DELIVERED_RECORDS / 2;
 const MAX_TOPICS = 1_000;
 const MAX_MEMBER_LENGTH = 249;
 const MIB = 1024 * 1024;
 
 /**
  * Decodes the delivery IDs in the request field `field`. Throws INVALID_REQUEST if an ID is malformed or
- * there are too many.
+ * they name too many records.
  */
-export function parseDeliveryIds(field: string, ids: readonly Uint8Array[]): RecordDelivery[] {
-  if (ids.length > MAX_DELIVERY_IDS)
-    throw invalidRequest(`${field} has ${ids.length} IDs; send at most ${MAX_DELIVERY_IDS}`);
-  return ids.map((id) => decodeRecordDelivery(field, id));
+export function parseDeliveryIds(field: string, ids: readonly Uint8Array[]): Delivery[] {
+  let count = 0;
+  return ids.map((id) => {
+    const delivery = decodeDelivery(field, id);
+    count += recordCountOf(delivery);
+    if (count <= MAX_DELIVERED_RECORDS) return delivery;
+    throw invalidRequest(`${field} names more than ${MAX_DELIVERED_RECORDS} records; send fewer IDs`);
+  });
 }
 
 /**

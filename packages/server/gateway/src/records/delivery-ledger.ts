@@ -3,19 +3,26 @@
 // passes an unacknowledged record.
 
 import type { RecordDelivery } from '@tidemark/api';
-import type { SentRecord } from './delivery-window.ts';
+import type { PendingAnswer } from './delivery-answers.ts';
+import type { DeliveryRun, RecordState } from './delivery-run.ts';
+import type { SentRecords } from './delivery-window.ts';
 import type { LogPosition, PartitionPosition } from './reading-client.ts';
 
-export interface Delivery extends RecordDelivery, SentRecord {
-  /**
-   * `fromOffset` and `heldBytes` are encoded in the delivery ID. They are mutable because the client may
-   * acknowledge with an ID from an earlier stream that had other values, and the confirmation must echo that
-   * exact ID.
-   */
-  fromOffset: number;
-  heldBytes: number;
-  isAcknowledged: boolean;
+/** The records of an ID in this partition, which end before `endOffset`. */
+interface AnswerPart {
+  readonly endOffset: number;
+  readonly answer: PendingAnswer;
 }
+
+/** What has left a ledger. */
+export interface Removed {
+  /** The records that were not acknowledged. */
+  readonly open: SentRecords[];
+  readonly records: { readonly id: RecordDelivery; readonly state: RecordState }[];
+  readonly answers: PendingAnswer[];
+}
+
+const NONE: readonly never[] = [];
 
 export class DeliveryLedger {
   /**
@@ -25,82 +32,123 @@ export class DeliveryLedger {
   readonly position: PartitionPosition;
   committedOffset: number;
   /**
-   * The offset at which the previous delivery ended. The next delivery ID carries it as `fromOffset`, so that
-   * skipped offsets can be told from missing records.
-   */
-  nextFromOffset: number;
-  /**
    * The position to which the log was truncated. The field is set until the group's committed offset is known
    * not to lie beyond that position.
    */
   truncatedTo: LogPosition | undefined;
-  /** The uncommitted deliveries, sorted by offset. */
-  readonly #deliveries: Delivery[] = [];
+  /** The number of uncommitted records. */
+  count = 0;
+  /** The value of `nextFromOffset` while there are no runs. */
+  #idleFromOffset: number;
+  /** The uncommitted deliveries, sorted by offset. An idle ledger has no arrays. */
+  #runs: DeliveryRun[] | undefined;
+  #parts: AnswerPart[] | undefined;
 
   constructor(position: PartitionPosition, committedOffset: number) {
     this.position = position;
     this.committedOffset = committedOffset;
-    this.nextFromOffset = committedOffset;
+    this.#idleFromOffset = committedOffset;
   }
 
-  get size(): number {
-    return this.#deliveries.length;
+  get runs(): readonly DeliveryRun[] {
+    return this.#runs ?? NONE;
   }
 
-  get oldestUnacknowledged(): Delivery | undefined {
-    return this.#deliveries.find(({ isAcknowledged }) => !isAcknowledged);
+  get partCount(): number {
+    return this.#parts?.length ?? 0;
+  }
+
+  /**
+   * The offset at which the previous delivery ended. The next delivery ID carries it as `fromOffset`, so that
+   * skipped offsets can be told from missing records.
+   */
+  get nextFromOffset(): number {
+    return this.#runs?.at(-1)!.endOffset ?? this.#idleFromOffset;
+  }
+
+  get oldestUnacknowledgedOffset(): number | undefined {
+    return this.runs.find(({ openOffset, endOffset }) => openOffset < endOffset)?.openOffset;
   }
 
   get isDue(): boolean {
-    return this.#deliveries[0]?.isAcknowledged ?? this.position.offset > this.committedOffset;
+    const first = this.#runs?.[0];
+    return first === undefined
+      ? this.position.offset > this.committedOffset
+      : first.openOffset > first.offset;
   }
 
   get isIdle(): boolean {
-    return this.size === 0 && !this.isDue && this.truncatedTo === undefined;
+    return this.count === 0 && !this.isDue && this.truncatedTo === undefined;
   }
 
   /** Returns the position to commit, or undefined if it has not advanced. */
   due(): LogPosition | undefined {
-    const open = this.#deliveries.findIndex(({ isAcknowledged }) => !isAcknowledged);
-    if (open === 0) return undefined;
-    const last = open < 0 ? undefined : this.#deliveries[open - 1]!;
-    const offset = last === undefined ? this.position.offset : last.offset + 1;
-    return offset > this.committedOffset
-      ? { offset, leaderEpoch: (last ?? this.position).leaderEpoch }
-      : undefined;
+    let due: LogPosition | undefined;
+    for (const { offset, openOffset, endOffset, leaderEpoch } of this.runs) {
+      if (openOffset > offset) due = { offset: openOffset, leaderEpoch };
+      if (openOffset < endOffset) return due && due.offset > this.committedOffset ? due : undefined;
+    }
+    const { offset, leaderEpoch } = this.position;
+    return offset > this.committedOffset ? { offset, leaderEpoch } : undefined;
   }
 
-  add(delivery: Delivery): void {
-    this.#deliveries.push(delivery);
-    this.nextFromOffset = delivery.offset + 1;
+  add(run: DeliveryRun): void {
+    (this.#runs ??= []).push(run);
+    this.count += run.count;
   }
 
-  find({ offset, leaderEpoch }: RecordDelivery): Delivery | undefined {
-    const found = this.#deliveries[this.#countBelow(offset)];
-    return found?.offset === offset && found.leaderEpoch === leaderEpoch ? found : undefined;
+  /** Adds a record to the last run, which must exist. Returns false if the record does not continue it. */
+  extend(offset: number, leaderEpoch: number, bytes: number): boolean {
+    const last = this.#runs!.at(-1)!;
+    if (last.endOffset !== offset || last.leaderEpoch !== leaderEpoch) return false;
+    last.push(bytes);
+    this.count += 1;
+    return true;
   }
 
-  /**
-   * Records that the group has committed `offset`, and removes and returns the deliveries below that offset.
-   */
-  takeStored(offset: number): Delivery[] {
-    this.committedOffset = Math.max(this.committedOffset, offset);
-    return this.#deliveries.splice(0, this.#countBelow(offset));
+  /** Makes `answer` wait for the records before `endOffset`, of which the last must be in this ledger. */
+  addAnswer(answer: PendingAnswer, endOffset: number): void {
+    (this.#parts ??= []).push({ endOffset, answer: answer.addPart() });
   }
 
-  /** Removes and returns the deliveries from `offset` on. */
-  takeFrom(offset: number): Delivery[] {
-    this.nextFromOffset = Math.min(this.nextFromOffset, offset);
-    return this.#deliveries.splice(this.#countBelow(offset));
-  }
-
-  #countBelow(offset: number): number {
+  find(offset: number, leaderEpoch: number): DeliveryRun | undefined {
+    const { runs } = this;
     let low = 0;
-    for (let high = this.#deliveries.length; low < high;) {
+    for (let high = runs.length; low < high;) {
       const middle = (low + high) >>> 1;
-      if (this.#deliveries[middle]!.offset < offset) low = middle + 1;
+      if (runs[middle]!.endOffset <= offset) low = middle + 1;
       else high = middle;
     }
-    return low;
+    const run = runs[low];
+    return run !== undefined && run.offset <= offset && run.leaderEpoch === leaderEpoch ? run : undefined;
+  }
+
+  /** Records that the group has committed `offset`, and moves the deliveries below it to `removed`. */
+  takeStored(offset: number, removed: Removed): void {
+    this.committedOffset = Math.max(this.committedOffset, offset);
+    this.#idleFromOffset = this.nextFromOffset;
+    this.#take(0, offset, removed);
+  }
+
+  /** Moves the deliveries from `offset` on to `removed`. */
+  takeFrom(offset: number, removed: Removed): void {
+    this.#idleFromOffset = Math.min(this.nextFromOffset, offset);
+    this.#take(offset, Infinity, removed);
+  }
+
+  #take(offset: number, endOffset: number, removed: Removed): void {
+    const visit = (id: RecordDelivery, state: RecordState): void => void removed.records.push({ id, state });
+    for (const run of this.runs) {
+      const [from, to] = [Math.max(offset, run.offset), Math.min(endOffset, run.endOffset)];
+      if (from >= to) continue;
+      removed.open.push(run.remove(from, to, visit));
+      this.count -= to - from;
+    }
+    this.#runs = unlessEmpty(this.#runs?.filter(({ count }) => count > 0));
+    const isTaken = (part: AnswerPart): boolean => part.endOffset > offset && part.endOffset <= endOffset;
+    for (const part of this.#parts ?? NONE) if (isTaken(part)) removed.answers.push(part.answer);
+    this.#parts = unlessEmpty(this.#parts?.filter((part) => !isTaken(part)));
   }
 }
+
+const unlessEmpty = <T>(items: T[] | undefined): T[] | undefined => (items?.length === 0 ? undefined : items);

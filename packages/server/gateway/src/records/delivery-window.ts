@@ -16,10 +16,12 @@ export interface WindowLimits {
   readonly processingTimeoutMs: number;
 }
 
-export interface SentRecord {
+/** Records of one message. `bytes` is their total size. */
+export interface SentRecords {
+  readonly count: number;
   readonly bytes: number;
   readonly sentMs: number;
-  /** The window's `acknowledgedCount` when the record was sent. */
+  /** The window's `acknowledgedCount` when they were sent. */
   readonly acknowledgedBefore: number;
 }
 
@@ -97,9 +99,9 @@ export class DeliveryWindow {
     return { records: isWorthSending ? free : 0, bytes: this.#limits.maxBytes - this.#bytes };
   }
 
-  add({ bytes, sentMs }: SentRecord): void {
+  add({ count, bytes, sentMs }: Omit<SentRecords, 'acknowledgedBefore'>): void {
     if (this.#records === 0) this.#progressMs = sentMs;
-    this.#records += 1;
+    this.#records += count;
     this.#bytes += bytes;
     if (this.#records >= this.#size) this.#isRefilling = false;
     const last = this.#unanswered.at(-1);
@@ -107,9 +109,9 @@ export class DeliveryWindow {
     else if (this.#unanswered.push({ sentMs, bytes }) > MAX_SMALL_MESSAGES) this.#unanswered.shift();
   }
 
-  /** Frees the room of a record that will not be acknowledged. */
-  remove({ bytes }: SentRecord): void {
-    this.#records -= 1;
+  /** Frees the room of records that will not be acknowledged. */
+  remove({ count, bytes }: SentRecords): void {
+    this.#records -= count;
     this.#bytes -= bytes;
   }
 
@@ -117,13 +119,15 @@ export class DeliveryWindow {
    * Frees the room of records that the client acknowledged together, and resizes the window from their
    * latency.
    */
-  acknowledge(records: readonly SentRecord[], nowMs: number): void {
+  acknowledge(finished: readonly SentRecords[], nowMs: number): void {
+    const records = finished.filter(({ count }) => count > 0);
     if (records.length === 0) return;
     const held = this.#records;
     const isFirst = this.#acknowledgedCount === 0;
     const oldest = records.reduce((one, other) => (other.sentMs < one.sentMs ? other : one));
     for (const record of records) this.remove(record);
-    this.#acknowledgedCount += records.length;
+    const finishedCount = held - this.#records;
+    this.#acknowledgedCount += finishedCount;
     this.#progressMs = nowMs;
 
     const latencyMs = Math.max(1, nowMs - oldest.sentMs);
@@ -142,7 +146,7 @@ export class DeliveryWindow {
     const safe = (rate * this.#limits.processingTimeoutMs) / 2;
     const largest = Math.max(this.#size, MAX_GROWTH * held);
     this.#size = this.#clamp(
-      Math.max(this.#size - records.length, Math.floor(Math.min(wanted, safe, largest))),
+      Math.max(this.#size - finishedCount, Math.floor(Math.min(wanted, safe, largest))),
     );
     this.#isRefilling = this.#records <= this.#size / 2;
   }

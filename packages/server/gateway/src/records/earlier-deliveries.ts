@@ -3,10 +3,13 @@
 
 import type { RecordDelivery } from '@tidemark/api';
 import { logService } from '@tidemark/grpc';
+import type { PendingAnswer } from './delivery-answers.ts';
 import type { PartitionRef, ReadingClient } from './reading-client.ts';
 
 export interface EarlierDelivery extends RecordDelivery {
   readonly isAcknowledged: boolean;
+  /** Set if the record is a part of this answer, instead of being answered with its own ID. */
+  readonly answer: PendingAnswer | undefined;
 }
 
 interface PartitionId {
@@ -25,15 +28,16 @@ export class EarlierDeliveries {
     return this.#size;
   }
 
-  add(delivery: RecordDelivery, isAcknowledged: boolean): void {
+  add(delivery: RecordDelivery, isAcknowledged: boolean, answer: PendingAnswer | undefined): void {
     const key = partitionIdKey(delivery);
     const byOffset = this.#partitions.get(key) ?? new Map<number, EarlierDelivery>();
     if (!byOffset.has(delivery.offset)) this.#size += 1;
-    this.#partitions.set(key, byOffset.set(delivery.offset, { ...delivery, isAcknowledged }));
+    this.#partitions.set(key, byOffset.set(delivery.offset, { ...delivery, isAcknowledged, answer }));
   }
 
   /** Returns the deliveries of a partition in the order of their offsets. */
   list(at: PartitionId): EarlierDelivery[] {
+    if (this.#size === 0) return [];
     const deliveries = [...(this.#partitions.get(partitionIdKey(at))?.values() ?? [])];
     return deliveries.sort((one, other) => one.offset - other.offset);
   }
@@ -56,6 +60,13 @@ export class EarlierDeliveries {
     const found = byOffset?.get(offset);
     if (byOffset?.delete(offset) === true) this.#size -= 1;
     return found;
+  }
+
+  takePartition(at: PartitionId): EarlierDelivery[] {
+    const taken = this.list(at);
+    this.#partitions.delete(partitionIdKey(at));
+    this.#size -= taken.length;
+    return taken;
   }
 
   /** Removes and returns the deliveries of the partitions whose key matches. */

@@ -4,7 +4,14 @@
 // instance ID and a new member ID, so the coordinator hands the partitions to the new stream and rejects all
 // requests of the old stream.
 
-import { consumerToken, ownerOf, type RecordDelivery, type StoredPosition } from '@tidemark/api';
+import {
+  consumerToken,
+  MAX_RANGE_BYTES,
+  ownerOf,
+  type Delivery,
+  type RecordIdWriter,
+  type StoredPosition,
+} from '@tidemark/api';
 import { ScheduledClock, unlessAborted } from '@tidemark/async';
 import {
   ConsumerMembership,
@@ -14,6 +21,7 @@ import {
   type CoordinatorCaller,
 } from '@tidemark/client/internal';
 import { DeadlineTimer, formatStreamMember, TidemarkError, type Clock } from '@tidemark/core';
+import type { Trailer } from '@tidemark/grpc';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
 import { isRetriable, REQUEST_TIMEOUT_MS, RETRY_BACKOFF } from '../routed-calls.ts';
@@ -21,7 +29,7 @@ import type { ConsumerJoin } from './consumer-join.ts';
 import { GroupCalls } from './group-calls.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { OffsetCommitter } from './offset-committer.ts';
-import { OpenDeliveries } from './open-deliveries.ts';
+import { MAX_DELIVERY_BYTES, OpenDeliveries } from './open-deliveries.ts';
 import { OwnedPartitions } from './owned-partitions.ts';
 import type { PartitionFeed } from './partition-feed.ts';
 import { ProgressWatch } from './progress-watch.ts';
@@ -30,9 +38,8 @@ import { RecordFeed, type RecordSink, type Room } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 import { checkStartPartitions } from './start-position.ts';
 
-/** Deliveries are charged in blocks of this many. The price of a consumer includes the first block. */
-const DELIVERY_BLOCK = 64;
-const DELIVERY_BYTES = 128;
+/** Deliveries are charged in blocks of this size. The price of a consumer includes the first block. */
+const BLOCK_BYTES = 8 * 1024;
 
 export interface GroupConsumerOptions {
   readonly client: ReadingClient;
@@ -56,8 +63,8 @@ const SKIPPED_COMMIT_MS = 1_000;
  * client is making progress. `ProgressWatch` expels a stalled client instead.
  */
 const REBALANCE_TIMEOUT_MS = 2 ** 31 - 1;
-/** Before each message, the consumer reserves bookkeeping memory for up to this many more deliveries. */
-const MESSAGE_RECORDS = 1_000;
+/** A message has at most this many records, for each of which the consumer first reserves memory. */
+const MESSAGE_RECORDS = 2_000;
 const LEAVE_TIMEOUT_MS = 1_000;
 
 /** Each consumer replaces the group ID with its own. */
@@ -69,14 +76,15 @@ const GROUP_SETTINGS = {
 };
 
 export class GroupConsumer implements RecordSink {
-  readonly tokenBytes = 0;
+  /** The ID of a message takes the place of a token, and grows with its records. */
+  readonly tokenBytes = MAX_RANGE_BYTES + 8;
   readonly groupId: string;
   readonly #options: GroupConsumerOptions;
   readonly #instanceId: string;
   readonly #feed: RecordFeed;
   readonly #deliveries: OpenDeliveries;
-  /** The number of uncommitted deliveries that are paid for. */
-  #paidDeliveries = DELIVERY_BLOCK;
+  /** The heap for uncommitted deliveries that is paid for. */
+  #paidBytes = BLOCK_BYTES;
   readonly #partitions: OwnedPartitions;
   readonly #membership: ConsumerMembership;
   readonly #offsets: GroupOffsets;
@@ -145,17 +153,17 @@ export class GroupConsumer implements RecordSink {
   }
 
   /** Notes the records of an earlier stream that the client is still working on. */
-  addHeldDeliveries(ids: readonly RecordDelivery[]): void {
-    for (const id of ids) this.#deliveries.earlier.add(id, false);
+  addHeldDeliveries(ids: readonly Delivery[]): void {
+    this.#deliveries.addHeld(ids);
   }
 
   /**
    * Marks records as processed and schedules an offset commit. Throws THROTTLING_QUOTA_EXCEEDED if there is
    * no memory to track the deliveries from an earlier stream.
    */
-  acknowledge(ids: readonly RecordDelivery[]): void {
+  acknowledge(ids: readonly Delivery[]): void {
     this.#deliveries.acknowledge(ids);
-    const error = this.#payFor(this.#deliveryCount);
+    const error = this.#payFor(this.#deliveries.totals.heapBytes);
     if (error !== undefined) throw error;
     if (ids.length > 0) this.#committer.onAcknowledged();
     this.#commitSoon();
@@ -172,7 +180,7 @@ export class GroupConsumer implements RecordSink {
 
   room(): Room {
     const { client, join } = this.#options;
-    const { window, ledgers, size } = this.#deliveries;
+    const { window, ledgers } = this.#deliveries;
     const nowMs = client.context.clock.monotonicMs();
     this.#sendingMs = client.context.publicCalls.listening.monotonicMs();
     this.#partitions.announce();
@@ -183,14 +191,25 @@ export class GroupConsumer implements RecordSink {
     // other partitions keep resetting the timeout.
     if (nowMs >= this.#partitions.revokingSinceMs + join.processingTimeoutMs) return NO_ROOM;
     const { records, bytes } = window.room;
-    const wanted = Math.min(records, 2 * join.maxRecords - size);
-    this.#lacksMemory =
-      wanted > 0 && this.#payFor(this.#deliveryCount + Math.min(wanted, MESSAGE_RECORDS)) !== undefined;
-    return { records: Math.min(wanted, this.#paidDeliveries - this.#deliveryCount), bytes };
+    const { count, heapBytes } = this.#deliveries.totals;
+    const wanted = Math.min(records, 2 * join.maxRecords - count, MESSAGE_RECORDS);
+    this.#lacksMemory = wanted > 0 && this.#payFor(heapBytes + wanted * MAX_DELIVERY_BYTES) !== undefined;
+    return {
+      records: Math.min(wanted, Math.floor((this.#paidBytes - heapBytes) / MAX_DELIVERY_BYTES)),
+      bytes,
+    };
   }
 
-  deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): Uint8Array | undefined {
+  get trailerBytes(): number {
+    return this.#deliveries.messageIdBytes;
+  }
+
+  deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): RecordIdWriter | undefined {
     return this.#deliveries.deliver(partition, record, bytes, this.#sendingMs);
+  }
+
+  finishMessage(): Trailer {
+    return { deliveryId: this.#deliveries.finishMessage() };
   }
 
   onGap(gap: RecordGap, partition: PartitionFeed): void {
@@ -208,9 +227,9 @@ export class GroupConsumer implements RecordSink {
   onIdle(): void {
     this.#partitions.update();
     this.#progress.update();
-    this.#payFor(this.#deliveryCount);
+    this.#payFor(this.#deliveries.totals.heapBytes);
     const due = this.#deliveries.ledgers.filter((ledger) => ledger.isDue);
-    if (due.some(({ size }) => size > 0)) this.#commitSoon();
+    if (due.some(({ count }) => count > 0)) this.#commitSoon();
     else if (due.length > 0)
       this.#commitTimer.setAt(this.#options.client.context.clock.monotonicMs() + SKIPPED_COMMIT_MS);
   }
@@ -261,18 +280,11 @@ export class GroupConsumer implements RecordSink {
   }
 
   /** Sets the charge for the entries of uncommitted records. Returns the error if they do not fit. */
-  #payFor(count: number): TidemarkError | undefined {
-    const paid = Math.max(1, Math.ceil(count / DELIVERY_BLOCK)) * DELIVERY_BLOCK;
-    const error = this.#options.client.memory.tryResize(
-      'deliveries',
-      (paid - DELIVERY_BLOCK) * DELIVERY_BYTES,
-    );
-    if (error === undefined) this.#paidDeliveries = paid;
+  #payFor(heapBytes: number): TidemarkError | undefined {
+    const paidBytes = Math.max(1, Math.ceil(heapBytes / BLOCK_BYTES)) * BLOCK_BYTES;
+    const error = this.#options.client.memory.tryResize('deliveries', paidBytes - BLOCK_BYTES);
+    if (error === undefined) this.#paidBytes = paidBytes;
     return error;
-  }
-
-  get #deliveryCount(): number {
-    return this.#deliveries.size + this.#deliveries.earlier.size;
   }
 
   /**
@@ -288,7 +300,7 @@ export class GroupConsumer implements RecordSink {
    * delivery of further records is waiting for the commit.
    */
   #commitSoon(): void {
-    const isFull = this.#lacksMemory || this.#deliveries.size >= this.#options.join.maxRecords;
+    const isFull = this.#lacksMemory || this.#deliveries.totals.count >= this.#options.join.maxRecords;
     if (isFull || this.#partitions.revokingSinceMs < Infinity) void this.#committer.commit();
     else this.#committer.commitUnlessBusy();
   }
@@ -296,7 +308,7 @@ export class GroupConsumer implements RecordSink {
   #onProgress(): void {
     if (this.#isClosed) return;
     if (this.#blocked === undefined) this.#feed.onRoom();
-    else if (this.#deliveries.size === 0) this.#options.onExpelled(this.#blocked);
+    else if (this.#deliveries.totals.count === 0) this.#options.onExpelled(this.#blocked);
     else this.onIdle();
   }
 

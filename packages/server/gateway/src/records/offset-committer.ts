@@ -67,7 +67,7 @@ export class OffsetCommitter {
   refresh(): Promise<void> {
     return this.#enqueue(async () => {
       const { offsets, deliveries } = this.#options;
-      const ledgers = new Set(deliveries.ledgers.filter(({ size }) => size > 0));
+      const ledgers = new Set(deliveries.ledgers.filter(({ count }) => count > 0));
       const stored = await offsets.stored([...ledgers].map(({ position }) => position));
       deliveries.onStored(stored.filter((position) => ledgers.has(deliveries.ledger(position)!)));
     });

@@ -3,32 +3,45 @@
 //
 // Every delivery ID that the client acknowledges is answered in either an `acknowledged` or a `lost` message.
 
-import { encodeRecordDelivery, type RecordDelivery, type StoredPosition } from '@tidemark/api';
+import {
+  encodeDelivery,
+  MAX_DELIVERED_RECORDS,
+  MAX_RANGE_BYTES,
+  rangesOf,
+  RecordIdWriter,
+  recordIn,
+  type Delivery,
+  type DeliveryRange,
+  type RecordDelivery,
+  type StoredPosition,
+} from '@tidemark/api';
 import type { Clock } from '@tidemark/core';
-import { errorDetail } from '@tidemark/messages';
-import { MAX_DELIVERY_IDS, type ConsumerJoin } from './consumer-join.ts';
-import { DeliveryLedger, type Delivery } from './delivery-ledger.ts';
-import { DeliveryWindow } from './delivery-window.ts';
+import type { ConsumerJoin } from './consumer-join.ts';
+import { DeliveryAnswers, PendingAnswer, type Answer } from './delivery-answers.ts';
+import { DeliveryLedger, type Removed } from './delivery-ledger.ts';
+import { DeliveryRun } from './delivery-run.ts';
+import { DeliveryWindow, type SentRecords } from './delivery-window.ts';
 import { EarlierDeliveries, partitionIdKey, type EarlierDelivery } from './earlier-deliveries.ts';
 import type { LogPosition, PartitionPosition, PartitionRef } from './reading-client.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 
-/**
- * Maximum number of delivery IDs in one response, chosen so that the response fits into the smallest allowed
- * `max_message_bytes`.
- */
-const IDS_PER_MESSAGE = 1_000;
-const LOST = errorDetail(
-  'INVALID_RECORD_STATE',
-  'this consumer no longer holds these records, because their partition was reassigned, moved or truncated; they may be delivered again',
-);
+/** The heap of a record in a run, of a run with a part of a `PendingAnswer`, and of an earlier delivery. */
+const RECORD_BYTES = 16;
+const RUN_BYTES = 512;
+const EARLIER_BYTES = 192;
+/** A record may begin a run of its own. */
+export const MAX_DELIVERY_BYTES = RECORD_BYTES + RUN_BYTES;
+
+const nothingRemoved = (): Removed => ({ open: [], records: [], answers: [] });
 
 export class OpenDeliveries {
   readonly window: DeliveryWindow;
   readonly earlier = new EarlierDeliveries();
   readonly #clock: Clock;
-  readonly #outbox: Pick<RecordOutbox, 'send'>;
-  readonly #ledgers = new Map<string, DeliveryLedger>();
+  readonly #answers: DeliveryAnswers;
+  readonly #idWriter = new RecordIdWriter();
+  /** By topic ID and partition. */
+  readonly #ledgers = new Map<string, Map<number, DeliveryLedger>>();
   /** Includes all ledgers that are not idle, so that idle partitions cause no work. */
   readonly #active = new Set<DeliveryLedger>();
   /**
@@ -36,16 +49,14 @@ export class OpenDeliveries {
    * its assignment is known.
    */
   #inherited: Set<string> | undefined;
-  /**
-   * Caches the ledger that was looked up last. Consecutive records usually belong to the same partition, so
-   * the cache saves most map lookups.
-   */
-  #recent: DeliveryLedger | undefined;
-  #size = 0;
+  /** The runs of the message that is being built. */
+  #sending: DeliveryRun[] = [];
+  /** The ledger of the last of them, if the next record may extend it. */
+  #extending: DeliveryLedger | undefined;
 
   constructor(clock: Clock, outbox: Pick<RecordOutbox, 'send'>, join: ConsumerJoin) {
     this.#clock = clock;
-    this.#outbox = outbox;
+    this.#answers = new DeliveryAnswers(outbox);
     this.window = new DeliveryWindow(join);
     this.#inherited = join.resumes ? undefined : new Set();
   }
@@ -56,16 +67,36 @@ export class OpenDeliveries {
     return [...this.#active];
   }
 
-  /** The number of deliveries in all ledgers. */
-  get size(): number {
-    return this.#size;
+  /** The number of records in all ledgers, and an upper bound for the heap of all deliveries. */
+  get totals(): { readonly count: number; readonly heapBytes: number } {
+    let [count, runCount, partCount] = [0, 0, 0];
+    for (const ledger of this.#active) {
+      count += ledger.count;
+      runCount += ledger.runs.length;
+      partCount += ledger.partCount;
+    }
+    const ledgerBytes = count * RECORD_BYTES + Math.max(runCount, partCount) * RUN_BYTES;
+    return { count, heapBytes: ledgerBytes + this.earlier.size * EARLIER_BYTES };
   }
 
-  ledger(at: Omit<StoredPosition, 'offset'>): DeliveryLedger | undefined {
-    const recent = this.#recent?.position;
-    if (recent?.partition !== at.partition || recent.topicId !== at.topicId)
-      this.#recent = this.#ledgers.get(partitionIdKey(at));
-    return this.#recent;
+  /** An upper bound for the ID of the message that is being built, without its next record. */
+  get messageIdBytes(): number {
+    return this.#sending.length * MAX_RANGE_BYTES;
+  }
+
+  ledger({ topicId, partition }: Omit<StoredPosition, 'offset'>): DeliveryLedger | undefined {
+    return this.#ledgers.get(topicId)?.get(partition);
+  }
+
+  /** Notes the records of an earlier stream that the client is still working on. */
+  addHeld(ids: readonly Delivery[]): void {
+    for (const id of ids) {
+      const answer = 'ranges' in id ? new PendingAnswer(id) : undefined;
+      for (const range of rangesOf(id))
+        for (let { offset } = range; offset < range.offset + range.count; offset++)
+          this.earlier.add(recordIn(range, offset), false, answer?.addPart());
+      if (answer !== undefined) this.#answers.add('acknowledged', answer);
+    }
   }
 
   /**
@@ -74,10 +105,8 @@ export class OpenDeliveries {
    */
   inherit(partitions: readonly PartitionRef[]): void {
     const inherited = (this.#inherited ??= new Set(partitions.map(partitionIdKey)));
-    this.#report(
-      'lost',
-      this.earlier.takeAll((key) => !inherited.has(key)),
-    );
+    for (const each of this.earlier.takeAll((key) => !inherited.has(key))) this.#answerEarlier('lost', each);
+    this.#answers.flush();
   }
 
   /**
@@ -86,102 +115,94 @@ export class OpenDeliveries {
    */
   open(position: PartitionPosition, committedOffset: number, kept: readonly EarlierDelivery[]): void {
     const ledger = new DeliveryLedger(position, committedOffset);
-    const key = partitionIdKey(position);
-    const sent = {
-      sentMs: this.#clock.monotonicMs(),
-      acknowledgedBefore: this.window.acknowledgedCount,
-    };
-    this.#ledgers.set(key, ledger);
+    const ofTopic = this.#ledgers.get(position.topicId) ?? new Map<number, DeliveryLedger>();
+    this.#ledgers.set(position.topicId, ofTopic.set(position.partition, ledger));
     if (!ledger.isIdle) this.#active.add(ledger);
+    if (this.earlier.size === 0) return;
     // Prefer the current entry in `earlier`, because the client may have acknowledged the record since `kept`
     // was computed.
-    for (const each of kept)
-      this.#add(ledger, {
-        ...(this.earlier.take(each, each.offset) ?? each),
-        ...sent,
-        bytes: each.heldBytes,
-      });
-    const rest = this.earlier.takeAll((other) => other === key);
-    this.#report(
-      'acknowledged',
-      rest.filter(({ offset }) => offset < committedOffset),
-    );
-    this.#report(
-      'lost',
-      rest.filter(({ offset }) => offset >= committedOffset),
-    );
+    for (const each of kept) this.#keep(ledger, this.earlier.take(each, each.offset) ?? each);
+    for (const each of this.earlier.takePartition(position))
+      this.#answerEarlier(each.offset < committedOffset ? 'acknowledged' : 'lost', each);
+    this.#answers.flush();
   }
 
   close(at: PartitionRef): void {
-    const key = partitionIdKey(at);
     const ledger = this.ledger(at);
-    this.#abandon(ledger?.takeFrom(0) ?? []);
-    if (ledger !== undefined) this.#active.delete(ledger);
-    this.#report(
-      'lost',
-      this.earlier.takeAll((other) => other === key),
-    );
-    this.#ledgers.delete(key);
-    this.#inherited?.delete(key);
-    this.#recent = undefined;
+    if (ledger !== undefined) {
+      this.#abandon(ledger, 0);
+      this.#active.delete(ledger);
+      const ofTopic = this.#ledgers.get(at.topicId)!;
+      if (ofTopic.delete(at.partition) && ofTopic.size === 0) this.#ledgers.delete(at.topicId);
+    }
+    for (const each of this.earlier.takePartition(at)) this.#answerEarlier('lost', each);
+    this.#inherited?.delete(partitionIdKey(at));
+    this.#answers.flush();
   }
 
   /**
-   * Registers a record that is about to be sent, and returns its delivery ID. Returns undefined if the client
-   * has already acknowledged the record, which must then be skipped.
+   * Registers a record of the message that is being built, and returns its delivery ID, which is valid until
+   * the next call. Returns undefined if the client has already acknowledged the record, which must then be
+   * skipped.
    */
-  deliver(
-    at: PartitionRef,
-    { offset, leaderEpoch }: LogPosition,
-    bytes: number,
-    sentMs: number,
-  ): Uint8Array | undefined {
+  deliver(at: PartitionRef, record: LogPosition, bytes: number, sentMs: number): RecordIdWriter | undefined {
+    const { offset, leaderEpoch } = record;
+    const extending = this.#extending;
+    if (extending?.position === at && this.earlier.size === 0 && extending.extend(offset, leaderEpoch, bytes))
+      return this.#idWriter.write(offset, offset, bytes);
     const ledger = this.ledger(at)!;
-    if (offset < ledger.committedOffset) {
-      this.#active.add(ledger);
+    this.#extending = undefined;
+    this.#active.add(ledger);
+    if (offset < ledger.committedOffset) return undefined;
+    const earlier = this.earlier.take(at, offset);
+    if (earlier?.leaderEpoch === leaderEpoch) {
+      this.#keep(ledger, { ...earlier, isAcknowledged: true });
       return undefined;
     }
-    const earlier = this.earlier.take(at, offset);
-    const isAcknowledged = earlier?.leaderEpoch === leaderEpoch;
-    if (earlier !== undefined && !isAcknowledged) this.#report('lost', [earlier]);
+    if (earlier !== undefined) this.#answerEarlier('lost', earlier);
     const { topicId, partition } = at;
-    const fromOffset = isAcknowledged ? earlier.fromOffset : ledger.nextFromOffset;
-    const acknowledgedBefore = this.window.acknowledgedCount;
-    const delivery = {
+    const first = {
       topicId,
       partition,
       offset,
       leaderEpoch,
-      fromOffset,
-      heldBytes: isAcknowledged ? earlier.heldBytes : bytes,
-      isAcknowledged,
-      bytes,
-      sentMs,
-      acknowledgedBefore,
+      fromOffset: ledger.nextFromOffset,
+      heldBytes: bytes,
     };
-    this.#add(ledger, delivery);
-    return isAcknowledged ? undefined : encodeRecordDelivery(delivery);
+    const run = new DeliveryRun(first, sentMs, this.window.acknowledgedCount);
+    ledger.add(run);
+    this.#sending.push(run);
+    this.#extending = ledger;
+    this.#idWriter.use(first);
+    return this.#idWriter.write(offset, first.fromOffset, bytes);
   }
 
-  acknowledge(ids: readonly RecordDelivery[]): void {
-    const finished: Delivery[] = [];
-    const stored: RecordDelivery[] = [];
-    const lost: RecordDelivery[] = [];
+  /** Completes a message, and returns its delivery ID. The ID is undefined if the message has no records. */
+  finishMessage(): Uint8Array | undefined {
+    const runs = this.#sending;
+    this.#sending = [];
+    this.#extending = undefined;
+    this.#answers.flush();
+    const ranges = runs.map(({ range }) => range);
+    for (const [at, { count, heldBytes: bytes }] of ranges.entries())
+      this.window.add({ count, bytes, sentMs: runs[at]!.sentMs });
+    return ranges.length === 0 ? undefined : encodeDelivery({ ranges });
+  }
+
+  acknowledge(ids: readonly Delivery[]): void {
+    const finished: SentRecords[] = [];
     for (const id of ids) {
-      const ledger = this.ledger(id);
-      const delivery = ledger?.find(id);
-      if (delivery !== undefined) {
-        if (!delivery.isAcknowledged) finished.push(delivery);
-        delivery.isAcknowledged = true;
-        delivery.fromOffset = id.fromOffset;
-        delivery.heldBytes = id.heldBytes;
-      } else if (id.offset < (ledger?.committedOffset ?? 0)) stored.push(id);
-      else if (this.#mayBeEarlier(id, ledger)) this.earlier.add(id, true);
-      else lost.push(id);
+      const run = 'ranges' in id ? undefined : this.ledger(id)?.find(id.offset, id.leaderEpoch);
+      if (run !== undefined && !('ranges' in id) && run.hasId(id))
+        finished.push(run.acknowledge(id.offset, id.offset + 1, 'single'));
+      else {
+        const answer = new PendingAnswer(id);
+        for (const range of rangesOf(id)) this.#acknowledgeRange(range, answer, finished);
+        this.#answers.add('acknowledged', answer);
+      }
     }
     this.window.acknowledge(finished, this.#clock.monotonicMs());
-    this.#report('acknowledged', stored);
-    this.#report('lost', lost);
+    this.#answers.flush();
   }
 
   /**
@@ -189,13 +210,12 @@ export class OpenDeliveries {
    * committed.
    */
   onStored(positions: readonly StoredPosition[]): void {
-    const stored = positions.flatMap((position) => this.ledger(position)?.takeStored(position.offset) ?? []);
-    this.#size -= stored.length;
-    this.window.acknowledge(
-      stored.filter(({ isAcknowledged }) => !isAcknowledged),
-      this.#clock.monotonicMs(),
-    );
-    this.#report('acknowledged', stored);
+    const removed = nothingRemoved();
+    for (const position of positions) this.ledger(position)?.takeStored(position.offset, removed);
+    this.window.acknowledge(removed.open, this.#clock.monotonicMs());
+    for (const { id } of removed.records) this.#answers.add('acknowledged', id);
+    for (const answer of removed.answers) this.#answers.add('acknowledged', answer);
+    this.#answers.flush();
   }
 
   /**
@@ -207,7 +227,8 @@ export class OpenDeliveries {
     const ledger = this.ledger(position)!;
     ledger.truncatedTo = { offset, leaderEpoch };
     this.#active.add(ledger);
-    this.#abandon(ledger.takeFrom(offset));
+    this.#abandon(ledger, offset);
+    this.#answers.flush();
   }
 
   /** Call this when a partition has advanced without a delivery. */
@@ -215,35 +236,63 @@ export class OpenDeliveries {
     this.#active.add(this.ledger(at)!);
   }
 
+  #acknowledgeRange(range: DeliveryRange, answer: PendingAnswer, finished: SentRecords[]): void {
+    const ledger = this.ledger(range);
+    const endOffset = range.offset + range.count;
+    for (let { offset } = range; offset < endOffset;) {
+      const run = ledger?.find(offset, range.leaderEpoch);
+      const nextOffset = run === undefined ? offset + 1 : Math.min(endOffset, run.endOffset);
+      if (run !== undefined) {
+        finished.push(run.acknowledge(offset, nextOffset, 'covered'));
+        ledger!.addAnswer(answer, nextOffset);
+      } else if (offset >= (ledger?.committedOffset ?? 0)) {
+        const record = recordIn(range, offset);
+        if (this.#mayBeEarlier(record, ledger)) this.#acknowledgeEarlier(record, answer);
+        else answer.answer = 'lost';
+      }
+      offset = nextOffset;
+    }
+  }
+
+  /** A repeated ID gets one answer. If a record and its message are both named, the first has no effect. */
+  #acknowledgeEarlier(record: RecordDelivery, answer: PendingAnswer): void {
+    const replaced = this.earlier.take(record, record.offset);
+    const isOtherKind =
+      replaced?.answer !== undefined && 'ranges' in replaced.answer.id !== 'ranges' in answer.id;
+    if (isOtherKind && replaced.isAcknowledged) this.#answerEarlier('lost', replaced);
+    this.earlier.add(record, true, answer.addPart());
+  }
+
   #mayBeEarlier(id: RecordDelivery, ledger: DeliveryLedger | undefined): boolean {
     const isAhead = id.offset >= (ledger?.position.offset ?? 0);
-    return (
-      isAhead && this.#inherited?.has(partitionIdKey(id)) !== false && this.earlier.size < MAX_DELIVERY_IDS
-    );
+    const hasRoom = this.earlier.size < MAX_DELIVERED_RECORDS;
+    return isAhead && hasRoom && this.#inherited?.has(partitionIdKey(id)) !== false;
   }
 
-  #add(ledger: DeliveryLedger, delivery: Delivery): void {
-    if (ledger.size === 0) this.#active.add(ledger);
-    ledger.add(delivery);
-    this.#size += 1;
-    if (!delivery.isAcknowledged) this.window.add(delivery);
-  }
-
-  #abandon(deliveries: readonly Delivery[]): void {
-    this.#size -= deliveries.length;
-    for (const delivery of deliveries) if (!delivery.isAcknowledged) this.window.remove(delivery);
-    this.#report(
-      'lost',
-      deliveries.filter(({ isAcknowledged }) => isAcknowledged),
-    );
-  }
-
-  #report(kind: 'acknowledged' | 'lost', deliveries: readonly RecordDelivery[]): void {
-    for (let at = 0; at < deliveries.length; at += IDS_PER_MESSAGE) {
-      const deliveryIds = deliveries.slice(at, at + IDS_PER_MESSAGE).map(encodeRecordDelivery);
-      const message =
-        kind === 'lost' ? { lost: { deliveryIds, error: LOST } } : { acknowledged: { deliveryIds } };
-      this.#outbox.send(message, deliveryIds.length * deliveryIds[0]!.length);
+  /** Moves a delivery of an earlier stream into the ledger. */
+  #keep(ledger: DeliveryLedger, earlier: EarlierDelivery): void {
+    const { offset, isAcknowledged, answer } = earlier;
+    const run = new DeliveryRun(earlier, this.#clock.monotonicMs(), this.window.acknowledgedCount);
+    ledger.add(run);
+    this.#active.add(ledger);
+    if (!isAcknowledged) this.window.add({ count: 1, bytes: earlier.heldBytes, sentMs: run.sentMs });
+    else if (answer === undefined) run.acknowledge(offset, offset + 1, 'single');
+    else {
+      run.acknowledge(offset, offset + 1, 'covered');
+      ledger.addAnswer(answer, offset + 1);
+      this.#answers.add('acknowledged', answer);
     }
+  }
+
+  #answerEarlier(answer: Answer, earlier: EarlierDelivery): void {
+    this.#answers.add(answer, earlier.answer ?? earlier);
+  }
+
+  #abandon(ledger: DeliveryLedger, offset: number): void {
+    const removed = nothingRemoved();
+    ledger.takeFrom(offset, removed);
+    for (const records of removed.open) this.window.remove(records);
+    for (const { id, state } of removed.records) if (state !== 'open') this.#answers.add('lost', id);
+    for (const answer of removed.answers) this.#answers.add('lost', answer);
   }
 }

@@ -182,7 +182,7 @@ export class OwnedPartitions implements AssignmentHandler {
     };
     // A partition without a ledger has sent no records on this stream yet, so only deliveries from an earlier
     // stream can be outstanding.
-    return (deliveries.ledger(at)?.size ?? deliveries.earlier.list(at).length) === 0;
+    return (deliveries.ledger(at)?.count ?? deliveries.earlier.list(at).length) === 0;
   }
 
   #followTopics(): void {

@@ -89,16 +89,18 @@ export class ProgressWatch {
       nowMs >= window.stalledSinceMs + WARNING_MS;
     if (!isStuck || this.#hasWarned) return;
     this.#hasWarned = true;
-    const text = `the consumer has acknowledged none of its first ${deliveries.size} records, and gets no more until it does; set join.min_unacknowledged if it waits for more`;
+    const text = `the consumer has acknowledged none of its first ${deliveries.totals.count} records, and gets no more until it does; set join.min_unacknowledged if it waits for more`;
     onWarning(new TidemarkError('REQUEST_TIMED_OUT', text));
   }
 
   #timeoutError(): TidemarkError {
     const { deliveries, timeoutMs } = this.#options;
-    const { position, oldestUnacknowledged } = deliveries.ledgers.find((each) => each.oldestUnacknowledged)!;
+    const { position, oldestUnacknowledgedOffset: offset } = deliveries.ledgers.find(
+      (each) => each.oldestUnacknowledgedOffset !== undefined,
+    )!;
     return new TidemarkError(
       'REQUEST_TIMED_OUT',
-      `the consumer has acknowledged nothing for ${timeoutMs} ms while it had offset ${oldestUnacknowledged!.offset} of ${partitionKey(position)}, so it has left the group; ` +
+      `the consumer has acknowledged nothing for ${timeoutMs} ms while it had offset ${offset!} of ${partitionKey(position)}, so it has left the group; ` +
         'raise join.processing_timeout_ms if a record takes longer, or join.min_unacknowledged if it waits for more records',
     );
   }

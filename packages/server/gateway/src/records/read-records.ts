@@ -3,6 +3,7 @@
 
 import { definePublicStream, HANDLER_BYTES, type MessageStream, type StreamHandler } from '@tidemark/api';
 import type { TidemarkError } from '@tidemark/core';
+import type { IdBytes, Trailer } from '@tidemark/grpc';
 import type { ReadRecordsRequestOutput, RecordGap } from '@tidemark/messages';
 import type { PartitionFeed } from './partition-feed.ts';
 import { deletedTopicError, maxTokenBytes, planRead, readerToken, type ReadPlan } from './read-plan.ts';
@@ -12,7 +13,7 @@ import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
 
 type Stream = MessageStream<ReadRecordsRequestOutput, RecordsResponse>;
 
-const NO_DELIVERY_ID = new Uint8Array(0);
+const NO_DELIVERY_ID: IdBytes = { bytes: new Uint8Array(0), length: 0 };
 
 export const readRecords = definePublicStream({
   name: 'ReadRecords',
@@ -42,6 +43,7 @@ export const readRecords = definePublicStream({
 });
 
 class TopicReader implements RecordSink {
+  readonly trailerBytes = 0;
   readonly #client: ReadingClient;
   readonly #outbox: RecordOutbox;
   readonly #plan: ReadPlan;
@@ -92,12 +94,16 @@ class TopicReader implements RecordSink {
     return { records: this.#plan.limit - this.#recordCount, bytes: Infinity };
   }
 
-  deliver(): Uint8Array {
+  deliver(): IdBytes {
     this.#recordCount += 1;
     return NO_DELIVERY_ID;
   }
 
-  token(): Uint8Array {
+  finishMessage(): Trailer {
+    return { resumeToken: this.#token() };
+  }
+
+  #token(): Uint8Array {
     const { follows, progress } = this.#plan;
     const ranges = [...this.#feed.partitions].map(({ partition, offset, leaderEpoch, endOffset }) => {
       return { partition, offset, leaderEpoch, length: follows ? 0 : Math.max(0, endOffset! - offset) };
@@ -131,7 +137,7 @@ class TopicReader implements RecordSink {
   }
 
   #send(message: RecordsResponse): void {
-    const resumeToken = this.token();
+    const resumeToken = this.#token();
     this.#outbox.send({ ...message, resumeToken }, resumeToken.length);
   }
 

@@ -6,7 +6,7 @@
 import { longWork } from '@tidemark/api';
 import type { LongWork } from '@tidemark/async';
 import type { BufferLease, TidemarkError } from '@tidemark/core';
-import { ReceivedRecordsWriter, receivedRecordBytes } from '@tidemark/grpc';
+import { ReceivedRecordsWriter, receivedRecordBytes, type IdBytes, type Trailer } from '@tidemark/grpc';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
 import { oversizedError, type MessageLimit } from './message-limit.ts';
@@ -28,11 +28,14 @@ export interface Room {
 export interface RecordSink {
   /** The number of bytes to leave free in each message for the resume token. */
   readonly tokenBytes: number;
+  /** What the end of the current message has grown by, beyond `tokenBytes`. */
+  readonly trailerBytes: number;
   /** Returns how many records and bytes may be sent to the client now. */
   room(): Room;
   /** Returns the delivery ID of a record that is about to be sent, or undefined to leave the record out. */
-  deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): Uint8Array | undefined;
-  token?(): Uint8Array;
+  deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): IdBytes | undefined;
+  /** Called after the last `deliver` of a message, even if that has no records. */
+  finishMessage(): Trailer;
   onGap(gap: RecordGap, partition: PartitionFeed): void;
   /** The partition has advanced without a delivery, for example over a transaction marker. */
   onSkipped?(partition: PartitionFeed): void;
@@ -76,6 +79,8 @@ const READ_ITEMS = 4;
 
 /** A message is written without a pause, so it has at most this many records. */
 const MAX_MESSAGE_RECORDS = 8_192;
+
+const NO_HEADERS: ReturnType<RecordCursor['headers']> = [];
 
 export class RecordFeed implements FetchListener {
   readonly #client: ReadingClient;
@@ -293,8 +298,9 @@ export class RecordFeed implements FetchListener {
       if (fetched.delete(partition)) fetched.add(partition);
       if (writer.count >= room.records || writer.sizeBytes >= bytes) break;
     }
+    const trailer = this.#sink.finishMessage();
     if (writer.count === 0) return 0;
-    const encoded = writer.finish(this.#sink.token?.());
+    const encoded = writer.finish(trailer);
     // Messages refer to the bytes of their batches, and the transport takes them in order.
     const spent = this.#fetcher.takeSpent();
     this.#outbox.send({ encoded }, encoded.byteLength, () => release(spent));
@@ -313,9 +319,9 @@ export class RecordFeed implements FetchListener {
     while (writer.count < upTo.records && writer.sizeBytes < upTo.bytes) {
       const record = this.#peek(partition);
       if (record === undefined) break;
-      const headers = record.headers();
+      const headers = record.headerCount === 0 ? NO_HEADERS : record.headers();
       const bytes = receivedRecordBytes(partition.topic, record, headers);
-      if (writer.count > 0 && writer.sizeBytes + bytes > maxBytes) return false;
+      if (writer.count > 0 && writer.sizeBytes + bytes + this.#sink.trailerBytes > maxBytes) return false;
       const isOversized = bytes > maxBytes;
       if (isOversized && !this.#options.omitOversized) {
         this.#oversized = oversizedError(partition, record.offset, bytes + tokenBytes, this.#options);

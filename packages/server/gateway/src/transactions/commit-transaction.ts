@@ -3,6 +3,7 @@
 import {
   checkedByHandler,
   defineRequest,
+  maxRangeCount,
   longWork,
   RECORDS_PER_FLUSH,
   requirePermission,
@@ -32,7 +33,8 @@ const ITEM_BYTES = 256;
 const allRecords = ({ writes }: CommitTransactionRequestOutput) => writes.flatMap(({ records }) => records);
 
 const bytesBesidesRecords = ({ writes, consumed }: CommitTransactionRequestOutput): number =>
-  CALL_BYTES + ITEM_BYTES * (writes.length + (consumed?.deliveryIds.length ?? 0));
+  CALL_BYTES +
+  ITEM_BYTES * (consumed?.deliveryIds ?? []).reduce((sum, id) => sum + maxRangeCount(id), writes.length);
 
 export const commitTransaction = defineRequest({
   name: 'CommitTransaction',

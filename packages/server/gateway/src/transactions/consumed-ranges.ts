@@ -1,6 +1,6 @@
 // Turns the delivery IDs of a transaction into one range of records for each partition.
 
-import { decodeRecordDelivery, type RecordDelivery } from '@tidemark/api';
+import { decodeDelivery, rangesOf, recordIn, type RecordDelivery } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 
 export interface ConsumedRange {
@@ -18,21 +18,23 @@ export function consumedRanges(deliveryIds: readonly Uint8Array[]): readonly Con
   if (deliveryIds.length === 0)
     throw invalid('is empty; use sequence for a transaction that consumes nothing');
   const ranges: { first: RecordDelivery; last: RecordDelivery }[] = [];
-  for (const delivery of deliveryIds.map((id) => decodeRecordDelivery(FIELD, id)).sort(compareDeliveries)) {
-    const { topicId, partition, offset, fromOffset } = delivery;
+  const delivered = deliveryIds.flatMap((id) => rangesOf(decodeDelivery(FIELD, id)));
+  for (const each of delivered.sort(compareDeliveries)) {
+    const { topicId, partition, offset, fromOffset, count } = each;
+    const last = recordIn(each, offset + count - 1);
     const range = ranges.at(-1);
     if (range?.last.topicId !== topicId || range.last.partition !== partition) {
-      ranges.push({ first: delivery, last: delivery });
+      ranges.push({ first: recordIn(each, offset), last });
       continue;
     }
-    if (offset === range.last.offset) throw invalid(`names offset ${offset} of partition ${partition} twice`);
+    if (offset <= range.last.offset) throw invalid(`names offset ${offset} of partition ${partition} twice`);
     if (fromOffset > range.last.offset + 1) {
       throw invalid(
         `omits a record between the offsets ${range.last.offset} and ${offset} of partition ${partition}; ` +
           'include the records that have no output, too',
       );
     }
-    range.last = delivery;
+    range.last = last;
   }
   return ranges;
 }

@@ -33,6 +33,8 @@ export {
   receivedRecordBytes,
   ReceivedRecordsWriter,
   type EncodedResponse,
+  type IdBytes,
+  type Trailer,
 } from './received-records-codec.ts';
 export { nodeEventLoop } from './node-event-loop.ts';
 export { encodeInSlices } from './sliced-response.ts';

@@ -1,7 +1,7 @@
 // Writes the `records` of ReadRecords and ConsumeRecords straight from a cursor over a batch.
 
 import type { MethodDefinition } from '@grpc/grpc-js';
-import { MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
+import { MessageWriter, varintBytes, type GatheredMessage } from '../protobuf-wire.ts';
 
 /** The part of a `RecordCursor` that is sent. */
 interface RecordSource {
@@ -9,8 +9,22 @@ interface RecordSource {
   readonly timestampMs: number;
   readonly keyLength: number;
   readonly valueLength: number;
-  key(): Uint8Array | null;
-  value(): Uint8Array | null;
+  /** The key and the value are in these bytes, at `keyAt` and `valueAt`. */
+  readonly source: Uint8Array;
+  readonly keyAt: number;
+  readonly valueAt: number;
+}
+
+/** A delivery ID, which is in the first `length` bytes. */
+export interface IdBytes {
+  readonly bytes: Uint8Array;
+  readonly length: number;
+}
+
+/** What follows the records: a delivery ID in ConsumeRecords, and a resume token in ReadRecords. */
+export interface Trailer {
+  readonly deliveryId?: Uint8Array | undefined;
+  readonly resumeToken?: Uint8Array;
 }
 
 type Headers = readonly { readonly key: string; readonly value: Uint8Array | null }[];
@@ -26,6 +40,8 @@ export interface EncodedResponse {
 /** Field number of `records` in the responses of both ReadRecords and ConsumeRecords. */
 const RECORDS_FIELD = 2;
 const RESUME_TOKEN_FIELD = 7;
+/** Field number of `ReceivedRecords.delivery_id`. */
+const DELIVERY_ID_FIELD = 2;
 /**
  * Upper bounds for the encoding overhead of a record and of a header: numeric fields, the delivery ID, and
  * all protobuf tags and lengths.
@@ -43,8 +59,8 @@ export function receivedRecordBytes(topic: string, record: RecordSource, headers
 
 export class ReceivedRecordsWriter {
   readonly #writer = new MessageWriter();
-  #topic: Uint8Array | undefined;
-  #partition = 0;
+  /** The encoded fields `topic` and `partition`. */
+  #location: Uint8Array = new Uint8Array(0);
   #count = 0;
   #contentBytes = 0;
 
@@ -67,15 +83,27 @@ export class ReceivedRecordsWriter {
 
   /** Sets the partition of the following records. */
   usePartition({ topic, partition }: { readonly topic: string; readonly partition: number }): void {
-    this.#topic = Buffer.from(topic);
-    this.#partition = partition;
+    const writer = new MessageWriter();
+    writer.string(2, topic);
+    writer.int(3, partition);
+    this.#location = writer.finish().toBuffer();
   }
 
-  add(deliveryId: Uint8Array, record: RecordSource, headers: Headers): void {
-    const writer = this.#begin(deliveryId, record);
-    if (record.keyLength >= 0) writer.compactBytes(6, record.key()!);
-    if (record.valueLength >= 0) writer.compactBytes(7, record.value()!);
-    this.#contentBytes += Math.max(0, record.keyLength) + Math.max(0, record.valueLength);
+  add(id: IdBytes, record: RecordSource, headers: Headers): void {
+    const writer = this.#writer;
+    const { keyLength, valueLength } = record;
+    // Most records have no headers. Their length is known in advance, which saves moving their fields.
+    if (headers.length > 0) writer.begin(1);
+    else
+      writer.presentLength(
+        1,
+        this.#positionBytes(id, record) + fieldBytes(keyLength) + fieldBytes(valueLength),
+      );
+    this.#writePosition(id, record);
+    if (keyLength >= 0) writer.compactRange(6, record.source, record.keyAt, keyLength);
+    if (valueLength >= 0) writer.compactRange(7, record.source, record.valueAt, valueLength);
+    this.#contentBytes += Math.max(0, keyLength) + Math.max(0, valueLength);
+    if (headers.length === 0) return;
     for (const { key, value } of headers) {
       this.#contentBytes += key.length + (value?.length ?? 0);
       writer.begin(8);
@@ -87,31 +115,37 @@ export class ReceivedRecordsWriter {
   }
 
   /** Adds a record without its key, value and headers. */
-  addOmitted(deliveryId: Uint8Array, record: RecordSource, omittedBytes: number): void {
-    const writer = this.#begin(deliveryId, record);
-    writer.int(9, omittedBytes);
-    writer.end();
+  addOmitted(id: IdBytes, record: RecordSource, omittedBytes: number): void {
+    this.#writer.begin(1);
+    this.#writePosition(id, record);
+    this.#writer.int(9, omittedBytes);
+    this.#writer.end();
   }
 
-  /** Only ReadRecords has a `resumeToken`. */
-  finish(resumeToken: Uint8Array | undefined): GatheredMessage {
+  finish({ deliveryId, resumeToken }: Trailer): GatheredMessage {
+    if (deliveryId !== undefined) this.#writer.compactBytes(DELIVERY_ID_FIELD, deliveryId);
     this.#writer.end();
     if (resumeToken !== undefined) this.#writer.compactBytes(RESUME_TOKEN_FIELD, resumeToken);
     return this.#writer.finish();
   }
 
-  #begin(deliveryId: Uint8Array, record: RecordSource): MessageWriter {
+  #positionBytes(id: IdBytes, { offset, timestampMs }: RecordSource): number {
+    const idBytes = id.length === 0 ? 0 : fieldBytes(id.length);
+    return idBytes + this.#location.length + 2 + varintBytes(offset) + varintBytes(timestampMs);
+  }
+
+  #writePosition(id: IdBytes, record: RecordSource): void {
     const writer = this.#writer;
     this.#count += 1;
-    writer.begin(1);
-    if (deliveryId.length > 0) writer.compactBytes(1, deliveryId);
-    writer.compactBytes(2, this.#topic!);
-    writer.int(3, this.#partition);
-    writer.int(4, record.offset);
-    writer.int(5, record.timestampMs);
-    return writer;
+    if (id.length > 0) writer.compactRange(1, id.bytes, 0, id.length);
+    writer.encoded(this.#location, 0, this.#location.length);
+    writer.presentInt(4, record.offset);
+    writer.presentInt(5, record.timestampMs);
   }
 }
+
+/** The size of a `bytes` field with a number below 16. A negative length stands for an absent field. */
+const fieldBytes = (length: number): number => (length < 0 ? 0 : 1 + varintBytes(length) + length);
 
 /** Lets the handler of a method send an `EncodedResponse`. */
 export function withEncodedResponses(definition: object): MethodDefinition<unknown, unknown> {

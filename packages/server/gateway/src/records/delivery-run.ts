@@ -1,0 +1,118 @@
+// Records at consecutive offsets of one partition and leader epoch, which were sent in one message and are
+// not committed yet. A run keeps one number for each record, and no object.
+
+import type { DeliveryRange, RecordDelivery } from '@tidemark/api';
+import type { SentRecords } from './delivery-window.ts';
+
+/**
+ * `single` means that the client has acknowledged the record with the ID that `idAt` returns. With `covered`,
+ * it has used another ID, for which a `PendingAnswer` exists.
+ */
+export type RecordState = 'covered' | 'open' | 'single';
+
+const STATES = ['open', 'single', 'covered'] as const;
+
+export class DeliveryRun {
+  readonly topicId: RecordDelivery['topicId'];
+  readonly partition: number;
+  readonly leaderEpoch: number;
+  readonly sentMs: number;
+  readonly acknowledgedBefore: number;
+  offset: number;
+  fromOffset: number;
+  /** For each record, four times its size plus the index of its state. */
+  readonly #entries: number[];
+  /** No record before this index is open. */
+  #openFrom = 0;
+
+  /** The run begins with `first` as an open record. */
+  constructor(first: RecordDelivery, sentMs: number, acknowledgedBefore: number) {
+    this.topicId = first.topicId;
+    this.partition = first.partition;
+    this.leaderEpoch = first.leaderEpoch;
+    this.offset = first.offset;
+    this.fromOffset = first.fromOffset;
+    this.sentMs = sentMs;
+    this.acknowledgedBefore = acknowledgedBefore;
+    this.#entries = [4 * first.heldBytes];
+  }
+
+  get count(): number {
+    return this.#entries.length;
+  }
+
+  get endOffset(): number {
+    return this.offset + this.#entries.length;
+  }
+
+  /** The offset of the first open record, or `endOffset`. */
+  get openOffset(): number {
+    const entries = this.#entries;
+    while (this.#openFrom < entries.length && entries[this.#openFrom]! % 4 !== 0) this.#openFrom += 1;
+    return this.offset + this.#openFrom;
+  }
+
+  get range(): DeliveryRange {
+    const { topicId, partition, leaderEpoch, offset, fromOffset, count } = this;
+    let heldBytes = 0;
+    for (const entry of this.#entries) heldBytes += Math.floor(entry / 4);
+    return { topicId, partition, leaderEpoch, offset, fromOffset, count, heldBytes };
+  }
+
+  /** Adds an open record at `endOffset`. */
+  push(bytes: number): void {
+    this.#entries.push(4 * bytes);
+  }
+
+  idAt(offset: number): RecordDelivery {
+    const { topicId, partition, leaderEpoch } = this;
+    const fromOffset = offset === this.offset ? this.fromOffset : offset;
+    const heldBytes = Math.floor(this.#entries[offset - this.offset]! / 4);
+    return { topicId, partition, offset, leaderEpoch, fromOffset, heldBytes };
+  }
+
+  /** Returns false for an ID of the same record that an earlier stream has issued. */
+  hasId({ offset, fromOffset, heldBytes }: RecordDelivery): boolean {
+    const ownFromOffset = offset === this.offset ? this.fromOffset : offset;
+    return fromOffset === ownFromOffset && heldBytes === Math.floor(this.#entries[offset - this.offset]! / 4);
+  }
+
+  /**
+   * Acknowledges the records from `offset` to before `endOffset`, and returns those that were open. A record
+   * that was acknowledged by itself still gets its own answer.
+   */
+  acknowledge(offset: number, endOffset: number, state: Exclude<RecordState, 'open'>): SentRecords {
+    const [entries, code] = [this.#entries, STATES.indexOf(state)];
+    let [count, bytes] = [0, 0];
+    for (let at = offset - this.offset; at < endOffset - this.offset; at++) {
+      const entry = entries[at]!;
+      const before = entry % 4;
+      if (before === 0) {
+        count += 1;
+        bytes += entry / 4;
+      }
+      if (before === 0 || state === 'single') entries[at] = entry - before + code;
+    }
+    return { count, bytes, sentMs: this.sentMs, acknowledgedBefore: this.acknowledgedBefore };
+  }
+
+  /**
+   * Removes the records from `offset` to before `endOffset`, which must be at one end of the run. Calls
+   * `visit` for each that is not `covered`, and returns those that were open.
+   */
+  remove(
+    offset: number,
+    endOffset: number,
+    visit: (id: RecordDelivery, state: RecordState) => void,
+  ): SentRecords {
+    for (let each = offset; each < endOffset; each++) {
+      const state = STATES[this.#entries[each - this.offset]! % 4]!;
+      if (state !== 'covered') visit(this.idAt(each), state);
+    }
+    const open = this.acknowledge(offset, endOffset, 'covered');
+    this.#entries.splice(offset - this.offset, endOffset - offset);
+    this.#openFrom = 0;
+    if (offset === this.offset) this.offset = this.fromOffset = endOffset;
+    return open;
+  }
+}

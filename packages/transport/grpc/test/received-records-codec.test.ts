@@ -1,0 +1,52 @@
+import { expect } from 'chai';
+import fc from 'fast-check';
+import { recordService } from '../src/definitions.ts';
+import { receivedRecordBytes, ReceivedRecordsWriter } from '../src/server/received-records-codec.ts';
+
+const bytes = (maxLength: number) =>
+  fc.uint8Array({ maxLength, size: 'max' }).map((each) => Buffer.from(each));
+const content = fc.option(fc.oneof(bytes(3), bytes(400)), { nil: undefined });
+const record = fc.record({
+  deliveryId: bytes(50),
+  topic: fc.stringMatching(/^[a-z]{1,200}$/),
+  partition: fc.oneof(fc.constant(0), fc.nat()),
+  offset: fc.oneof(fc.nat(200), fc.maxSafeNat()),
+  timestampMs: fc.oneof(fc.constantFrom(-1, 0), fc.maxSafeNat()),
+  key: content,
+  value: content,
+  headers: fc.array(fc.record({ key: fc.string(), value: content }), { maxLength: 2 }),
+});
+
+describe('the writer of received records', () => {
+  const { responseSerialize, responseDeserialize } = recordService.ConsumeRecords;
+
+  it('writes what protobufjs reads, within the size that it announces', () => {
+    fc.assert(
+      fc.property(fc.array(record, { minLength: 1, maxLength: 5 }), bytes(300), (records, deliveryId) => {
+        const writer = new ReceivedRecordsWriter();
+        for (const each of records) {
+          const { key, value } = each;
+          const source = {
+            ...each,
+            source: Buffer.concat([Buffer.alloc(2), key ?? Buffer.alloc(0), value ?? Buffer.alloc(0)]),
+            keyAt: 2,
+            keyLength: key?.length ?? -1,
+            valueAt: 2 + (key?.length ?? 0),
+            valueLength: value?.length ?? -1,
+          };
+          const headers = each.headers.map((header) => ({ key: header.key, value: header.value ?? null }));
+          const { sizeBytes } = writer;
+          writer.usePartition(each);
+          writer.add({ bytes: each.deliveryId, length: each.deliveryId.length }, source, headers);
+          expect(writer.sizeBytes - sizeBytes).to.be.at.most(
+            receivedRecordBytes(each.topic, source, headers),
+          );
+        }
+        const expected = responseSerialize({ records: { records, deliveryId } } as never);
+        expect(responseDeserialize(writer.finish({ deliveryId }).toBuffer())).to.deep.equal(
+          responseDeserialize(expected),
+        );
+      }),
+    );
+  });
+});
