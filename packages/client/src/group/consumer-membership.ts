@@ -310,7 +310,12 @@ export class ConsumerMembership implements GroupMembership {
     }
     if (assignment === null) return;
     if (this.#reported !== undefined) this.#reported = { ...this.#reported, owned: undefined };
-    this.#target = assignment.partitions.map(({ topic, partition }) => ({ topic, partition }));
+    // Neighbors share the name of their topic, instead of keeping a string each.
+    let name = '';
+    this.#target = assignment.partitions.map(({ topic, partition }) => {
+      if (topic !== name) name = topic;
+      return { topic: name, partition };
+    });
     this.#wake?.();
   }
 

@@ -98,7 +98,9 @@ async function findOffset(
   const endOffset =
     request.isolationLevel === 'read_committed' ? log.lastStableOffset(highWatermark) : highWatermark;
   const at = (offset: number, epoch: number = leaderEpoch): ListOffsetsOutcome => ({
-    ...named(partition),
+    topic: partition.topic,
+    topicId: partition.topicId,
+    partition: partition.index,
     offset,
     timestampMs: -1,
     leaderEpoch: epoch,

@@ -129,7 +129,7 @@ export class GroupConsumer implements RecordSink {
       outbox,
       feed,
       deliveries,
-      findCommitted: (at) => this.#offsets.position(at),
+      offsets: () => this.#offsets,
     });
     this.#membership = this.#createMembership(calls, clock);
     this.#offsets = new GroupOffsets(client, groupId, calls, this.#membership);

@@ -74,6 +74,30 @@ export class GroupOffsets {
     }
   }
 
+  /**
+   * Returns the committed positions with one request. A position is undefined if `position` must be asked
+   * instead, for example because of an open transaction or an error.
+   */
+  async stablePositions(
+    wanted: readonly PartitionRef[],
+  ): Promise<readonly (PartitionPosition | undefined)[]> {
+    const offsets = await this.#request(wanted, true).catch((thrown: unknown) => {
+      if (thrown instanceof TidemarkError) return [];
+      throw thrown;
+    });
+    return wanted.map(({ topic, topicId, partition }, at) => {
+      const found = offsets[at];
+      if (
+        found?.error !== null ||
+        found.topicId !== topicId ||
+        found.partition !== partition ||
+        found.offset < 0
+      )
+        return undefined;
+      return { topic, topicId, partition, offset: found.offset, leaderEpoch: found.leaderEpoch ?? -1 };
+    });
+  }
+
   async stored(partitions: readonly PartitionRef[]): Promise<readonly StoredPosition[]> {
     return (await this.#fetch(partitions)).filter(({ offset }) => offset >= 0);
   }
@@ -89,8 +113,10 @@ export class GroupOffsets {
       groupId: this.#groupId,
       memberId: identity.memberId,
       generationId: identity.generation,
-      offsets: positions.map(({ leaderEpoch, ...rest }) =>
-        leaderEpoch < 0 ? rest : { ...rest, leaderEpoch },
+      offsets: positions.map(({ topic, topicId, partition, offset, leaderEpoch }) =>
+        leaderEpoch < 0
+          ? { topic, topicId, partition, offset }
+          : { topic, topicId, partition, offset, leaderEpoch },
       ),
     };
     const response = await this.#calls.call(groupService.CommitOffsets, () => request, this.#callOptions());
@@ -125,16 +151,21 @@ export class GroupOffsets {
   }
 
   async #fetch(wanted: readonly PartitionRef[]) {
+    const offsets = await this.#request(wanted, false);
+    for (const offset of offsets) throwFromDetail(offset.error);
+    return offsets;
+  }
+
+  async #request(wanted: readonly PartitionRef[], requireStable: boolean) {
     if (wanted.length === 0) return [];
     const partitions = wanted.map(({ topic, topicId, partition }) => ({ topic, topicId, partition }));
-    const request = { groupId: this.#groupId, partitions };
+    const request = { groupId: this.#groupId, partitions, requireStable };
     const { error, offsets } = await this.#calls.call(
       groupService.FetchOffsets,
       () => request,
       this.#callOptions(),
     );
     throwFromDetail(error);
-    for (const offset of offsets) throwFromDetail(offset.error);
     return offsets;
   }
 

@@ -5,53 +5,49 @@
 // committed, so that two members never process the same key at once. Partitions start independently, so a
 // leaderless partition does not delay the rest.
 
+import { longWork } from '@tidemark/api';
 import { unlessAborted } from '@tidemark/async';
 import type { TopicPartition } from '@tidemark/client';
 import type { AssignmentHandler } from '@tidemark/client/internal';
 import type { TopicId } from '@tidemark/core';
 import type { RecordPosition } from '@tidemark/messages';
 import { stillInLog, type EarlierDelivery } from './earlier-deliveries.ts';
+import type { GroupOffsets } from './group-offsets.ts';
 import type { OpenDeliveries } from './open-deliveries.ts';
-import type { PartitionFeed } from './partition-feed.ts';
+import { PartitionFeed } from './partition-feed.ts';
 import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-client.ts';
 import type { RecordFeed } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
-import { partitionKey } from './start-position.ts';
 
 export interface OwnedPartitionsOptions {
   readonly client: ReadingClient;
   readonly outbox: RecordOutbox;
   readonly feed: RecordFeed;
   readonly deliveries: OpenDeliveries;
-  readonly findCommitted: (at: PartitionRef) => Promise<PartitionPosition>;
+  readonly offsets: () => Pick<GroupOffsets, 'position' | 'stablePositions'>;
 }
 
-/** A partition that is being read, or is about to be. */
-interface Reading {
-  readonly at: PartitionRef;
-  /**
-   * The source of the partition's records, or undefined while the committed offset is still being looked up.
-   */
-  feed: PartitionFeed | undefined;
+/** A partition that the group has assigned to this member, now or until recently. */
+interface Assigned extends TopicPartition {
+  /** The topic's ID in the coordinator's latest assignment with this partition. */
+  topicId: TopicId;
+  isOwned: boolean;
+  /** The partition that is being read. It becomes a feed when its committed offset has been looked up. */
+  reading: PartitionFeed | PartitionRef | undefined;
 }
 
 interface Revocation {
-  readonly keys: ReadonlySet<string>;
+  readonly partitions: ReadonlySet<Assigned>;
   readonly sinceMs: number;
   readonly resolve: () => void;
 }
 
 export class OwnedPartitions implements AssignmentHandler {
   readonly #options: OwnedPartitionsOptions;
-  /**
-   * The partitions that the group has assigned to this member. This map and the next two are keyed by
-   * partition name.
-   */
-  readonly #owned = new Map<string, TopicPartition>();
-  /** The values of `#owned`. The member skips work while it gets the same array. */
-  #ownedList: readonly TopicPartition[] = [];
-  readonly #assignedTopicIds = new Map<string, string>();
-  readonly #readings = new Map<string, Reading>();
+  /** By topic and partition. A member can have thousands, so they have no keys of their own. */
+  readonly #assigned = new Map<string, Map<number, Assigned>>();
+  /** The member skips work while it gets the same array. */
+  #owned: readonly Assigned[] = [];
   readonly #starting = new Set<Promise<void>>();
   /**
    * Map from each subscribed topic to its current ID, or to undefined if the topic was deleted. The map is
@@ -76,7 +72,7 @@ export class OwnedPartitions implements AssignmentHandler {
     for (const topic of topics) this.#topicIds.set(topic, client.topicId(topic));
     client.watchTopics(topics, () => this.#followTopics());
     this.#reconcile();
-    deliveries.inherit([...this.#readings.values()].map(({ at }) => at));
+    deliveries.inherit(this.#owned.flatMap(({ reading }) => reading ?? []));
   }
 
   async whenStarted(): Promise<void> {
@@ -88,7 +84,10 @@ export class OwnedPartitions implements AssignmentHandler {
    * name, so it would not notice that a topic was deleted and created again.
    */
   onAssignment(partitions: readonly (TopicPartition & { readonly topicId: string })[]): void {
-    for (const each of partitions) this.#assignedTopicIds.set(partitionKey(each), each.topicId);
+    const current = new Set(partitions.map((each) => this.#note(each)));
+    for (const ofTopic of this.#assigned.values())
+      for (const each of ofTopic.values())
+        if (!each.isOwned && !current.has(each)) ofTopic.delete(each.partition);
     this.#reconcile();
   }
 
@@ -112,7 +111,7 @@ export class OwnedPartitions implements AssignmentHandler {
     const { feed, outbox } = this.#options;
     const revocation = this.#revocation;
     this.announce();
-    if (revocation !== undefined && [...revocation.keys].every((key) => this.#isFinished(key)))
+    if (revocation !== undefined && [...revocation.partitions].every((each) => this.#isFinished(each)))
       revocation.resolve();
     if (!this.#owesCaughtUp || this.#starting.size > 0 || feed.partitions.size === 0 || !feed.isCaughtUp)
       return;
@@ -121,23 +120,24 @@ export class OwnedPartitions implements AssignmentHandler {
   }
 
   owned(): readonly TopicPartition[] {
-    return this.#ownedList;
+    return this.#owned;
   }
 
   assign(added: readonly TopicPartition[]): Promise<void> {
-    for (const each of added) this.#owned.set(partitionKey(each), each);
-    this.#ownedList = [...this.#owned.values()];
+    // A later assignment may lack some of them. The member then revokes those next.
+    const entries = added.map((each) => this.#find(each) ?? this.#note({ ...each, topicId: '' }));
+    for (const each of entries) each.isOwned = true;
+    this.#owned = [...this.#owned, ...entries];
     this.#reconcile();
     return Promise.resolve();
   }
 
   async revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
     const { client, feed } = this.#options;
-    const keys = new Set(partitions.map(partitionKey));
-    for (const [key, reading] of this.#readings)
-      if (keys.has(key) && reading.feed !== undefined) feed.remove(reading.feed);
+    const revoked = new Set(partitions.map((each) => this.#find(each)!));
+    for (const { reading } of revoked) if (reading instanceof PartitionFeed) feed.remove(reading);
     const finished = new Promise<void>((resolve) => {
-      this.#revocation = { keys, resolve, sinceMs: client.context.clock.monotonicMs() };
+      this.#revocation = { partitions: revoked, resolve, sinceMs: client.context.clock.monotonicMs() };
     });
     this.update();
     try {
@@ -145,15 +145,14 @@ export class OwnedPartitions implements AssignmentHandler {
     } finally {
       this.#revocation = undefined;
     }
-    for (const key of keys) this.#owned.delete(key);
-    this.#ownedList = [...this.#owned.values()];
-    this.#end([...keys], false);
+    this.#release(
+      [...revoked].filter(({ isOwned }) => isOwned),
+      false,
+    );
   }
 
   lose(): Promise<void> {
-    this.#owned.clear();
-    this.#ownedList = [];
-    this.#end([...this.#readings.keys()], true);
+    this.#release(this.#owned, true);
     return Promise.resolve();
   }
 
@@ -174,12 +173,36 @@ export class OwnedPartitions implements AssignmentHandler {
     return Promise.resolve();
   }
 
-  #isFinished(key: string): boolean {
-    const { deliveries } = this.#options;
-    const at = {
-      topicId: this.#assignedTopicIds.get(key) ?? '',
-      partition: this.#owned.get(key)?.partition ?? -1,
+  #find({ topic, partition }: TopicPartition): Assigned | undefined {
+    return this.#assigned.get(topic)?.get(partition);
+  }
+
+  #note({ topic, partition, topicId }: TopicPartition & { readonly topicId: string }): Assigned {
+    const ofTopic = this.#assigned.get(topic) ?? new Map<number, Assigned>();
+    // All partitions of a topic share its strings, instead of keeping those of the response.
+    const other = ofTopic.values().next().value;
+    const sharedId = other?.topicId === topicId ? other.topicId : (topicId as TopicId);
+    const known = ofTopic.get(partition);
+    const entry = known ?? {
+      topic: other?.topic ?? topic,
+      partition,
+      topicId: sharedId,
+      isOwned: false,
+      reading: undefined,
     };
+    entry.topicId = sharedId;
+    this.#assigned.set(topic, ofTopic.set(partition, entry));
+    return entry;
+  }
+
+  #release(partitions: readonly Assigned[], lost: boolean): void {
+    for (const each of partitions) each.isOwned = false;
+    this.#owned = this.#owned.filter(({ isOwned }) => isOwned);
+    this.#end(partitions, lost);
+  }
+
+  #isFinished(at: Assigned): boolean {
+    const { deliveries } = this.#options;
     // A partition without a ledger has sent no records on this stream yet, so only deliveries from an earlier
     // stream can be outstanding.
     return (deliveries.ledger(at)?.count ?? deliveries.earlier.list(at).length) === 0;
@@ -201,36 +224,48 @@ export class OwnedPartitions implements AssignmentHandler {
    * topic is deleted or created again.
    */
   #reconcile(): void {
-    const { client, outbox, feed } = this.#options;
-    const isCurrent = (at: PartitionRef): boolean =>
-      at.topicId === this.#topicIds.get(at.topic) &&
-      at.topicId === this.#assignedTopicIds.get(partitionKey(at));
-    this.#end(
-      [...this.#readings].filter(([, { at }]) => !isCurrent(at)).map(([key]) => key),
-      true,
-    );
-    for (const [key, { topic, partition }] of this.#owned) {
-      const at = { topic, partition, topicId: this.#assignedTopicIds.get(key) as TopicId };
-      if (this.#readings.has(key) || !isCurrent(at)) continue;
-      const reading = { at, feed: undefined };
-      this.#readings.set(key, reading);
-      const begun = client.retryUntilClosed(
-        () => this.#begin(key, reading),
-        (error) => outbox.warn(error),
-      );
-      const starting = client.supervise(begun).then(() => {
-        this.#starting.delete(starting);
-        feed.wake();
-      });
-      this.#starting.add(starting);
-    }
+    const isCurrent = ({ topic, topicId }: Assigned): boolean => topicId === this.#topicIds.get(topic);
+    const isOutdated = (each: Assigned): boolean =>
+      each.reading !== undefined && !(isCurrent(each) && each.reading.topicId === each.topicId);
+    this.#end(this.#owned.filter(isOutdated), true);
+    const added = this.#owned.filter((each) => each.reading === undefined && isCurrent(each));
+    for (const entry of added)
+      entry.reading = { topic: entry.topic, partition: entry.partition, topicId: entry.topicId };
+    if (added.length > 0) this.#track(this.#beginAll(added));
   }
 
-  async #begin(key: string, reading: Reading): Promise<void> {
-    const { client, feed, deliveries, findCommitted } = this.#options;
-    const { at } = reading;
-    if (this.#readings.get(key) !== reading) return;
-    const committed = await findCommitted(at);
+  #track(work: Promise<void>): void {
+    const { client, feed } = this.#options;
+    const starting = client.supervise(work).then(() => {
+      this.#starting.delete(starting);
+      feed.wake();
+    });
+    this.#starting.add(starting);
+  }
+
+  /** Most partitions only need their committed offset, and start together. The others continue alone. */
+  async #beginAll(entries: readonly Assigned[]): Promise<void> {
+    const { client, outbox, deliveries, offsets } = this.#options;
+    const wanted = entries.map(({ reading }) => reading!);
+    const positions = await offsets().stablePositions(wanted);
+    const alone: Promise<void>[] = [];
+    await longWork(client.context, client.caller).forEach(entries.entries(), ([index, entry]) => {
+      const [at, committed] = [wanted[index]!, positions[index]];
+      if (entry.reading !== at) return;
+      if (committed !== undefined && deliveries.earlier.list(at).length === 0)
+        this.#open(entry, committed, []);
+      else {
+        const begin = (): Promise<void> => this.#begin(entry, at);
+        alone.push(client.supervise(client.retryUntilClosed(begin, (error) => outbox.warn(error))));
+      }
+    });
+    await Promise.all(alone);
+  }
+
+  async #begin(entry: Assigned, at: PartitionRef): Promise<void> {
+    const { client, deliveries, offsets } = this.#options;
+    if (entry.reading !== at) return;
+    const committed = await offsets().position(at);
     const { earlier } = deliveries;
     let checked: readonly EarlierDelivery[] = [];
     let kept = checked;
@@ -240,34 +275,36 @@ export class OwnedPartitions implements AssignmentHandler {
       checked = earlier.contiguous(at, committed.offset);
       kept = await stillInLog(client, at, checked);
     }
-    if (this.#readings.get(key) !== reading) return;
-    const last = kept.at(-1);
-    reading.feed = feed.add(
-      last === undefined ? committed : { ...at, offset: last.offset + 1, leaderEpoch: last.leaderEpoch },
-    );
-    deliveries.open(reading.feed, committed.offset, kept);
-    this.#unannounced.push({ topic: at.topic, partition: at.partition, offset: reading.feed.offset });
-    if (this.#revocation?.keys.has(key) === true) feed.remove(reading.feed);
+    if (entry.reading === at) this.#open(entry, committed, kept);
   }
 
-  #end(keys: readonly string[], lost: boolean): void {
+  #open(entry: Assigned, committed: PartitionPosition, kept: readonly EarlierDelivery[]): void {
+    const { feed, deliveries } = this.#options;
+    const last = kept.at(-1);
+    const reading = feed.add(
+      last === undefined
+        ? committed
+        : { ...committed, offset: last.offset + 1, leaderEpoch: last.leaderEpoch },
+    );
+    entry.reading = reading;
+    deliveries.open(reading, committed.offset, kept);
+    this.#unannounced.push({ topic: entry.topic, partition: entry.partition, offset: reading.offset });
+    if (this.#revocation?.partitions.has(entry) === true) feed.remove(reading);
+  }
+
+  #end(partitions: readonly Assigned[], lost: boolean): void {
     const { feed, deliveries, outbox } = this.#options;
     const positions: RecordPosition[] = [];
     this.announce();
-    for (const key of keys) {
-      const reading = this.#readings.get(key);
+    for (const entry of partitions) {
+      const { topic, partition, reading } = entry;
       if (reading === undefined) continue;
-      const { at } = reading;
-      if (reading.feed !== undefined) {
-        positions.push({
-          topic: at.topic,
-          partition: at.partition,
-          offset: deliveries.ledger(at)!.committedOffset,
-        });
-        feed.remove(reading.feed);
+      if (reading instanceof PartitionFeed) {
+        positions.push({ topic, partition, offset: deliveries.ledger(reading)!.committedOffset });
+        feed.remove(reading);
       }
-      deliveries.close(at);
-      this.#readings.delete(key);
+      deliveries.close(reading);
+      entry.reading = undefined;
     }
     if (positions.length > 0) outbox.send({ revoked: { positions, lost } });
     feed.wake();
