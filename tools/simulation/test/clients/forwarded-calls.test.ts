@@ -5,18 +5,16 @@ import { clusterService } from '@tidemark/grpc';
 import type { SimListener } from '../../src/clients/sim-listener.ts';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
-const request = { allowStale: true };
-
 /** Returns a function that lets the first broker ask the second one for a client. */
 async function forwarding(fixture: ClientFixture) {
   const [own, other] = fixture.network.addresses;
-  await fixture.main.options.transport(own!).unary(clusterService.GetMetadata, request);
+  await fixture.main.options.transport!(own!).unary(clusterService.GetMetadata, {});
   const { gateway } = (fixture.hosts[0]!.node!.serving!.clients as SimListener).context;
   return (caller: Caller, name: string) =>
     gateway
       .connect(caller)
       .transport(other!)
-      .unary(clusterService.GetMetadata, { ...request, topics: [{ name }] });
+      .unary(clusterService.GetMetadata, { topics: [{ name }] });
 }
 
 describe('forwarded calls', () => {

@@ -136,6 +136,9 @@ const groups: readonly IntendedDifference[] = [
     ],
   },
   {
+    text: 'A member of a share group keeps its epoch while its partitions stay the same. With Kafka, every member gets each new epoch of the group.',
+  },
+  {
     text: 'Topic patterns of such consumers have [limits](groups.md#limits). They are normally evaluated before the first response, and match internal topics only if they contain `__`.',
   },
   {
