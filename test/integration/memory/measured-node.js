@@ -43,13 +43,14 @@ RequestServer.prototype.serve = function (...parameters) {
   serve.apply(this, parameters);
 };
 
+const isUsingDisk = () => process.getActiveResourcesInfo().some((type) => type.startsWith('FSReq'));
+
 /**
- * Collects garbage when the node has finished its work. With `isClosed`, it first waits until no client is
- * connected.
+ * Resolves when the node has finished its work. That includes its work on the disk, which needs hardly any
+ * CPU time: the log of a deleted partition stays in the heap until its directory is renamed.
  */
-async function measure({ isClosed, isThorough }) {
-  const { heap, buffers } = context.memory.total;
-  if (isClosed) while (clientCount > 0) await delay(1);
+async function whenCalm() {
+  const { heap } = context.memory.total;
   const untilMs = performance.now() + 3000;
   for (let calmCount = 0, last; calmCount < 2;) {
     const before = performance.eventLoopUtilization();
@@ -57,9 +58,16 @@ async function measure({ isClosed, isThorough }) {
     // A handler that divides its work over turns changes no charge meanwhile.
     const isIdle = performance.eventLoopUtilization(before).utilization < 0.5 || performance.now() > untilMs;
     const state = `${heap.usedBytes} ${startedCount}`;
-    calmCount = isIdle && state === last ? calmCount + 1 : 0;
+    calmCount = isIdle && !isUsingDisk() && state === last ? calmCount + 1 : 0;
     last = state;
   }
+}
+
+/** Collects garbage when the node is calm. With `isClosed`, it first waits until no client is connected. */
+async function measure({ isClosed, isThorough }) {
+  const { heap, buffers } = context.memory.total;
+  if (isClosed) while (clientCount > 0) await delay(1);
+  await whenCalm();
   globalThis.gc();
   // Node frees the objects of closed streams only in the turns after a collection.
   if (isThorough) {

@@ -7,7 +7,7 @@ import { failureDetail, type RemoveQueueRequestOutput, type RemoveQueueResponse 
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
 import type { Caller } from '../../access/caller.ts';
-import { withResponseOf } from '../../cost.ts';
+import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
@@ -16,8 +16,7 @@ import { chargeMutations, onQueue } from './queue-requests.ts';
 
 export const removeQueue = defineRequest({
   name: 'RemoveQueue',
-  // About this much heap of a deleted queue was measured to be still in use while the call runs.
-  cost: withResponseOf(96 * 1024),
+  cost: perEntry,
   allow: onQueue('delete'),
   async handle(
     context: NodeContext,
