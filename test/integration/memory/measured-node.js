@@ -63,12 +63,23 @@ async function whenCalm() {
   }
 }
 
-/** Collects garbage when the node is calm. With `isClosed`, it first waits until no client is connected. */
-async function measure({ isClosed, isThorough }) {
+/** Collects only the young generation, and returns true if at most `maxBytes` are then left uncharged. */
+function isCoveredWithGarbage(maxBytes) {
+  globalThis.gc({ type: 'minor' });
+  return getHeapStatistics().used_heap_size - context.memory.total.heap.usedBytes <= maxBytes;
+}
+
+/**
+ * Collects garbage when the node is calm. With `isClosed`, it first waits until no client is connected.
+ *
+ * A full collection takes longer than most loads. It is left out if the heap exceeds the charge by at most
+ * `maxUnchargedBytes` anyway. The result then includes garbage, so it can only be too high.
+ */
+async function measure({ isClosed, isThorough, maxUnchargedBytes }) {
   const { heap, buffers } = context.memory.total;
   if (isClosed) while (clientCount > 0) await delay(1);
   await whenCalm();
-  globalThis.gc();
+  if (maxUnchargedBytes === undefined || !isCoveredWithGarbage(maxUnchargedBytes)) globalThis.gc();
   // Node frees the objects of closed streams only in the turns after a collection.
   if (isThorough) {
     await delay(20);

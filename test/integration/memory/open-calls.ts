@@ -15,6 +15,12 @@ export interface OpenCalls {
   close(): void;
 }
 
+/** Most loads repeat one large request, which is encoded only once. */
+export function encodeEach<Bytes>(requests: readonly object[], encode: (request: object) => Bytes): Bytes[] {
+  const encoded = new Map([...new Set(requests)].map((request) => [request, encode(request)]));
+  return requests.map((request) => encoded.get(request)!);
+}
+
 /** The client announces a window of 0, so the node cannot send it any response. */
 export async function openGrpcCalls(
   sockets: readonly Socket[],
@@ -28,8 +34,8 @@ export async function openGrpcCalls(
     ),
   );
   const outcomes: Promise<string>[] = [];
-  const written = requests.map((request, at) => {
-    const frame = Buffer.concat([Buffer.alloc(5), method.requestSerialize(request)]);
+  const written = encodeEach(requests, method.requestSerialize).map((message, at) => {
+    const frame = Buffer.concat([Buffer.alloc(5), message]);
     frame.writeUInt32BE(frame.length - 5, 1);
     const headers = { ':method': 'POST', ':path': method.path, 'content-type': 'application/grpc' };
     const stream = sessions[at % sessions.length]!.request(headers).on('error', ignore);

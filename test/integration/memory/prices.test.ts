@@ -3,7 +3,8 @@
 // The heap that is freed when they end must be at most the charge that is released. A rejected request
 // would pass trivially, so the test also requires that the node accepts one of the loads.
 //
-// With PRICES=show in the environment, the test prints the heap and the charge of each load.
+// With PRICES=show in the environment, the test prints the heap and the charge of each load. It then collects
+// all garbage before each measurement, and takes longer.
 
 import { rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -15,13 +16,15 @@ import { handlers } from '../../../packages/server/kafka/src/requests/index.ts';
 import { encoded } from '../../../packages/server/kafka/test/raw-client.ts';
 import { grpcRequest, kafkaRequest, PARTITION_COUNT, QUEUE, TOPIC, type Filling } from './filled-requests.ts';
 import { MeasuredProcess, type Measurement } from './measured-process.ts';
-import { ACCEPTED, ignore, openGrpcCalls, openKafkaCalls, type OpenCalls } from './open-calls.ts';
+import { ACCEPTED, encodeEach, ignore, openGrpcCalls, openKafkaCalls, type OpenCalls } from './open-calls.ts';
 import { methodOf, Scene } from './scene.ts';
 import { VALID_GRPC_REQUESTS, type ValidRequest } from './valid-grpc-requests.ts';
 import { VALID_KAFKA_REQUESTS } from './valid-kafka-requests.ts';
 
 /** What the heap of an idle node changes between two measurements, for example by compiling code. */
 const NOISE_BYTES = 400 * 1024;
+
+const IS_SHOWN = process.env['PRICES'] === 'show';
 
 interface Load extends Omit<Filling, 'topicId'> {
   readonly callCount: number;
@@ -92,6 +95,8 @@ describe('the prices of calls @extended', () => {
   const folder = temporaryFolder();
   let node: MeasuredProcess;
   let scene: Scene;
+  /** The heap beyond the charges when the previous load had ended. */
+  let restingBytes = 0;
 
   before(async () => {
     node = await MeasuredProcess.start('SASL_PLAINTEXT', {
@@ -133,15 +138,19 @@ describe('the prices of calls @extended', () => {
    */
   async function measure({ requests, open, mustBeAccepted }: Calls, isThorough: boolean) {
     const prepared = await requests();
+    // This only decides how much garbage the node collects. The result is compared with this load's own end.
+    const options =
+      isThorough || IS_SHOWN ? { isThorough } : { maxUnchargedBytes: restingBytes + NOISE_BYTES / 2 };
     await node.command('closeGate');
     const calls = await open(prepared);
-    const running = await node.command<Measurement>('measure', { isThorough });
+    const running = await node.command<Measurement>('measure', options);
     await node.command('openGate');
-    const unread = await node.command<Measurement>('measure', { isThorough });
+    const unread = await node.command<Measurement>('measure', options);
     const outcome = mustBeAccepted === true ? await calls.readOutcome() : ACCEPTED;
     calls.close();
     scene.disconnect();
     const rest = await node.command<Measurement>('measure', { isClosed: true, isThorough });
+    restingBytes = rest.heapBytes - rest.chargedBytes;
     const phases = [running, unread].map(({ heapBytes, chargedBytes, stateBytes }) => ({
       heapBytes: heapBytes - rest.heapBytes,
       // A request that deletes something also frees the heap of stored state.
@@ -164,7 +173,7 @@ describe('the prices of calls @extended', () => {
         ({ heapBytes, chargedBytes }, at) =>
           `${label}, ${at === 0 ? 'running' : 'unread'}: ${heapBytes >> 10} KiB of heap, ${chargedBytes >> 10} KiB charged`,
       );
-      if (process.env['PRICES'] === 'show') process.stdout.write(`${texts.join('\n')}\n`);
+      if (IS_SHOWN) process.stdout.write(`${texts.join('\n')}\n`);
       faults = texts.filter((_, at) => {
         const { heapBytes, chargedBytes } = phases[at]!;
         return heapBytes > chargedBytes + NOISE_BYTES || (at === 1 && chargedBytes < minChargedBytes);
@@ -274,7 +283,7 @@ describe('the prices of calls @extended', () => {
       openKafkaCalls(
         socketsTo(LOGINS.test(api.name) ? 'KAFKA_SECURE' : 'KAFKA', requests.length),
         api,
-        requests.map((request) => encoded(api, api.versions[1], request as never)),
+        encodeEach(requests, (request) => encoded(api, api.versions[1], request as never)),
       );
     const filled = (filling: Filling): object => kafkaRequest(api.request.field, filling) as object;
     itCovers(`Kafka's ${api.name}`, api.name, open, filled, VALID_KAFKA_REQUESTS[api.name]);
