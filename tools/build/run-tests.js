@@ -28,6 +28,7 @@ const SIMULATED =
  * that run the same code are neighbors, so that only one process has to optimize it.
  */
 const FIRST = [
+  'test/integration/memory/prices.test.ts',
   'tools/simulation/test/**/*.test.ts',
   'packages/engine/{node,tiering,coordinators,delivery,replica,quorum}/test/**/*.test.ts',
   'packages/engine/log/test/**/*.test.ts',
