@@ -39,14 +39,20 @@ export class PartitionRecordIds {
   readonly #seed: number;
   #state: 'loading' | 'ready' | Failure = 'loading';
 
-  constructor(partition: Partition, options: PartitionRecordIdsOptions, onResize: (bytes: number) => void) {
+  /** The log has no new IDs from `endOffset` on. */
+  constructor(
+    partition: Partition,
+    endOffset: number,
+    options: PartitionRecordIdsOptions,
+    onResize: (bytes: number) => void,
+  ) {
     this.#partition = partition;
     this.#options = options;
     this.#sleeper = new Sleeper(options.clock);
     this.#window = new FingerprintWindow(onResize);
     this.#seed = options.newSeed();
     partition.appendListeners.add(this.#appended);
-    this.loaded = this.#load().catch(options.onFatal);
+    this.loaded = this.#load(endOffset).catch(options.onFatal);
   }
 
   get state(): 'loading' | 'ready' | Failure {
@@ -94,10 +100,13 @@ export class PartitionRecordIds {
    * Loads the IDs of the current window. It reads only the local log, because producing must not depend on
    * the object store.
    */
-  async #load(): Promise<void> {
+  async #load(endOffset: number): Promise<void> {
     const partition = this.#partition;
     const { localLog } = partition;
-    const range = { from: localLog.firstOffsetWrittenSince(this.#windowStartMs), to: localLog.nextOffset };
+    const range = {
+      from: localLog.firstOffsetWrittenSince(this.#windowStartMs),
+      to: Math.min(endOffset, localLog.nextOffset),
+    };
     const failed = await replayBatches({ ...this.#options, partition }, range, this.#sleeper, (batch) =>
       this.#addBatch(batch, 'replayed'),
     );

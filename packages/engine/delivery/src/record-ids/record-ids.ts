@@ -23,6 +23,11 @@ const TOPIC_FACTOR = 3;
 export class RecordIds implements RecordIdIndexes, LeadershipListener {
   readonly #options: RecordIdsOptions;
   readonly #led = new Map<Partition, PartitionRecordIds>();
+  /**
+   * Where the current leadership began, for each partition that has had no write with IDs since. The first
+   * such write need not wait for a replay of the later records.
+   */
+  readonly #withoutIdsFrom = new Map<Partition, number>();
   readonly #topicBytes = new Map<string, number>();
   #sizeBytes = 0;
   #expiry: Timer | undefined;
@@ -36,13 +41,15 @@ export class RecordIds implements RecordIdIndexes, LeadershipListener {
     return this.#sizeBytes;
   }
 
-  began(): void {
+  began(partition: Partition): void {
     // IDs are loaded when they are first needed.
+    this.#withoutIdsFrom.set(partition, partition.localLog.nextOffset);
   }
 
   ended(partition: Partition): void {
     this.#led.get(partition)?.close();
     this.#led.delete(partition);
+    this.#withoutIdsFrom.delete(partition);
   }
 
   close(): void {
@@ -55,7 +62,11 @@ export class RecordIds implements RecordIdIndexes, LeadershipListener {
     if (this.#isClosed) return undefined;
     let ids = this.#led.get(partition);
     if (ids === undefined || ids.isClosed) {
-      ids = new PartitionRecordIds(partition, this.#options, (bytes) => this.#charge(partition.topic, bytes));
+      const endOffset = this.#withoutIdsFrom.get(partition) ?? Infinity;
+      this.#withoutIdsFrom.delete(partition);
+      ids = new PartitionRecordIds(partition, endOffset, this.#options, (bytes) =>
+        this.#charge(partition.topic, bytes),
+      );
       this.#led.set(partition, ids);
     }
     return ids.state === 'ready' ? undefined : settledWithin(this.#options.clock, [ids.loaded], MAX_WAIT_MS);
