@@ -2,13 +2,16 @@ import { expect } from 'chai';
 import { SimClock } from '@tidemark/simulation';
 import {
   BACKLOG_MS,
-  BURST_REFUSALS,
+  BURST_MS,
   HeldConnections,
   HOLD_MS,
-  REFUSALS_PER_TURN,
+  REFUSAL_MS_PER_TURN,
 } from '../src/server/held-connections.ts';
 
 const TURN_MS = 50;
+const REFUSALS_PER_TURN = 200;
+const REFUSAL_MS = REFUSAL_MS_PER_TURN / REFUSALS_PER_TURN;
+const BURST_REFUSALS = BURST_MS / REFUSAL_MS;
 
 class Session {
   readonly destroyed = false;
@@ -32,11 +35,16 @@ describe('connections whose calls are refused', () => {
   const sessions = (length: number): Session[] => Array.from({ length }, () => new Session());
   const open = (all: readonly Session[]): Session[] => all.filter(({ maxStreams }) => maxStreams > 0);
 
-  async function turns(count: number, all: readonly Session[], refusals: (session: Session) => number) {
+  async function turns(
+    count: number,
+    all: readonly Session[],
+    refusals: (session: Session) => number,
+    eachMs = REFUSAL_MS,
+  ) {
     for (let turn = 0; turn < count; turn++) {
       for (const session of open(all)) {
         session.openTurns += 1;
-        for (let at = 0; at < refusals(session); at++) held.onRefused(session);
+        for (let at = 0; at < refusals(session); at++) held.onRefused(session, eachMs);
       }
       await clock.advance(TURN_MS);
     }
@@ -63,6 +71,20 @@ describe('connections whose calls are refused', () => {
     expect(light.openTurns).to.equal(count + 20);
   });
 
+  it('are held after fewer refusals on a node that lacks CPU time', async () => {
+    const all = sessions(20);
+    await turns(40, all, () => REFUSALS_PER_TURN / 20, 5 * REFUSAL_MS);
+    expect(open(all).length).to.be.within(3, 5);
+  });
+
+  it('stay open if the process pauses during one refusal', async () => {
+    const all = sessions(20);
+    await turns(5, all, () => 1);
+    held.onRefused(all[0]!, 1_000);
+    await turns(5, all, () => 1);
+    expect(all.map(({ openTurns }) => openTurns)).to.deep.equal(all.map(() => 10));
+  });
+
   it('are released one after the other, soon after the overload has ended', async () => {
     const all = sessions(20);
     await turns(20, all, () => REFUSALS_PER_TURN);
@@ -86,7 +108,7 @@ describe('connections whose calls are refused', () => {
     const [member, flooding] = all as [Session, Session];
     held.onUrgent(member);
     held.onUrgent(flooding);
-    held.onRefused(flooding, true);
+    held.onRefused(flooding, REFUSAL_MS, true);
     await turns(20, all, () => REFUSALS_PER_TURN);
     expect([member.openTurns, flooding.maxStreams]).to.deep.equal([20, 0]);
   });

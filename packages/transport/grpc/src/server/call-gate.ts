@@ -58,6 +58,11 @@ const REFUSALS = PUSHBACKS_MS.map((pushbackMs) => {
   return { status, headers: trailersOnly(status) };
 });
 const END_STREAM = { endStream: true, sendDate: false };
+/**
+ * The response takes about this part of the time of a refusal. Node spends the rest on opening and closing
+ * the stream, where it cannot be measured.
+ */
+const RESPONSE_PART = 1 / 7;
 const ignore = (): void => undefined;
 
 /** The place of one call in the scheduler, which its requests use after the call has started. */
@@ -128,6 +133,7 @@ export class CallGate {
   readonly scheduler: WorkScheduler;
   readonly #scheduling: CallScheduling;
   readonly #held: HeldConnections;
+  readonly #clock: Clock;
   readonly #methods = new Map<string, GatedMethod>();
   readonly #connectionIds = new WeakMap<PeerConnection, number>();
   #connectionCount = 0;
@@ -140,6 +146,7 @@ export class CallGate {
     clock: Clock = nodeClock,
   ) {
     this.#held = held;
+    this.#clock = clock;
     this.scheduler = scheduling.scheduler;
     this.#scheduling = scheduling;
     for (const [name, method] of services.flatMap((each) => Object.entries(each)))
@@ -166,8 +173,10 @@ export class CallGate {
     stream.on('error', ignore);
     const refuse = (): void => {
       if (stream.closed || stream.destroyed || stream.headersSent) return;
-      this.#held.onRefused(stream.session!, priority === 'urgent');
+      const [session, startMs] = [stream.session!, this.#clock.monotonicMs()];
       stream.respond(this.nextRefusal().headers, END_STREAM);
+      const usedMs = (this.#clock.monotonicMs() - startMs) / RESPONSE_PART;
+      this.#held.onRefused(session, usedMs, priority === 'urgent');
     };
     const start = (waitedMs: number): void => {
       if (stream.closed || stream.destroyed) return;

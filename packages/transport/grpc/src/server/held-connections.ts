@@ -1,7 +1,7 @@
 // Limits the time that a node spends on refusing calls. Even a bare HTTP/2 stream costs tens of microseconds,
 // so enough refusals would fill every turn of the event loop, and leave no time for the accepted calls.
 //
-// Contract: beyond `REFUSALS_PER_TURN`, some of the refused connections may open no streams for a while.
+// Contract: beyond `REFUSAL_MS_PER_TURN`, some of the refused connections may open no streams for a while.
 // The calls of a held connection wait in the client at no cost, and its open streams continue. Lowering
 // the limit of all connections a little would not do: every call would then use up its deadline in the
 // client's queue. For the same reason, one connection is always left open. A hold would also stop commits and
@@ -9,17 +9,20 @@
 
 import type { Clock, Timer } from '@tidemark/core';
 
-/** These refusals take about as long as the scheduler's part of a turn. */
-export const REFUSALS_PER_TURN = 200;
-/** The refusals above the limit may add up to this number, so that one long turn holds no connection. */
-export const BURST_REFUSALS = 1_000;
+/**
+ * Refusals may take about as long as the scheduler's part of a turn. Both limits are times, so a node that
+ * lacks CPU time refuses fewer calls, just as it starts fewer.
+ */
+export const REFUSAL_MS_PER_TURN = 15;
+/** The time above the limit may add up to this much, so that one long turn holds no connection. */
+export const BURST_MS = 75;
 /**
  * While the overload lasts, connections take turns at this interval. It must be several times a usual
  * deadline, because a released connection sends all calls that have not expired yet.
  */
 export const HOLD_MS = 10_000;
 /** With so few refusals in a turn, the node has room for more connections. */
-const CALM_REFUSALS = REFUSALS_PER_TURN / 20;
+const CALM_REFUSAL_MS = REFUSAL_MS_PER_TURN / 20;
 /** Connections are released a few at a time, so that their waiting calls do not arrive in one turn. */
 const RELEASE_PART = 1 / 100;
 const RELEASE_MS = { overloaded: 250, calm: 20 };
@@ -33,16 +36,20 @@ export interface HeldSession {
   settings(settings: { readonly maxConcurrentStreams: number }): void;
 }
 
+const countOf = (refusals: readonly (readonly [HeldSession, number])[]): number =>
+  refusals.reduce((sum, [, each]) => sum + each, 0);
+
 export class HeldConnections {
   readonly #clock: Clock;
   readonly #maxStreams: number;
   /** The refusals of this turn. */
   readonly #refusals = new Map<HeldSession, number>();
+  #refusalMs = 0;
   /** When each connection was held, oldest first. */
   readonly #held = new Map<HeldSession, number>();
   readonly #releasedMs = new WeakMap<HeldSession, number>();
   readonly #urgentMs = new WeakMap<HeldSession, number>();
-  #excess = 0;
+  #excessMs = 0;
   #overloadedMs = -Infinity;
   #timer: Timer | undefined;
 
@@ -57,7 +64,10 @@ export class HeldConnections {
     this.#urgentMs.set(session, this.#clock.monotonicMs());
   }
 
-  onRefused(session: HeldSession, isUrgent = false): void {
+  /** `usedMs` is the time that the refusal has taken. */
+  onRefused(session: HeldSession, usedMs: number, isUrgent = false): void {
+    // One pause of the process, such as a garbage collection, must not hold a connection.
+    this.#refusalMs += Math.min(usedMs, BURST_MS);
     if (isUrgent) this.#urgentMs.delete(session);
     if (this.#refusals.size === 0) this.#clock.setTimer(0, () => this.#endTurn());
     this.#refusals.set(session, (this.#refusals.get(session) ?? 0) + 1);
@@ -77,17 +87,19 @@ export class HeldConnections {
   }
 
   #endTurn(): void {
-    const refusals = [...this.#refusals].filter(
-      ([session]) => !session.destroyed && !this.#held.has(session),
-    );
-    const count = refusals.reduce((sum, [, each]) => sum + each, 0);
+    const all = [...this.#refusals];
+    const meanMs = this.#refusalMs / countOf(all);
+    const refusals = all.filter(([session]) => !session.destroyed && !this.#held.has(session));
+    const count = countOf(refusals);
+    const usedMs = count * meanMs;
     this.#refusals.clear();
-    if (this.#isCalm) this.#excess = 0;
+    this.#refusalMs = 0;
+    if (this.#isCalm) this.#excessMs = 0;
     const nowMs = this.#clock.monotonicMs();
-    if (count > CALM_REFUSALS) this.#overloadedMs = nowMs;
-    this.#excess = Math.max(0, this.#excess + count - REFUSALS_PER_TURN);
-    if (this.#excess <= BURST_REFUSALS) return;
-    this.#excess = 0;
+    if (usedMs > CALM_REFUSAL_MS) this.#overloadedMs = nowMs;
+    this.#excessMs = Math.max(0, this.#excessMs + usedMs - REFUSAL_MS_PER_TURN);
+    if (this.#excessMs <= BURST_MS) return;
+    this.#excessMs = 0;
     const releasedMs = (session: HeldSession): number => this.#releasedMs.get(session) ?? 0;
     const heavy = refusals
       .filter(([, each]) => 2 * each >= count / refusals.length)
@@ -96,7 +108,7 @@ export class HeldConnections {
     // Fewer refusals also make the turns shorter, so halving their number has more than twice the effect.
     let left = count;
     for (const [session, each] of heavy.slice(0, -1)) {
-      if (left <= Math.max(REFUSALS_PER_TURN, count / 2)) break;
+      if (left <= Math.max(REFUSAL_MS_PER_TURN / meanMs, count / 2)) break;
       left -= each;
       session.settings({ maxConcurrentStreams: 0 });
       this.#held.set(session, nowMs);
