@@ -5,6 +5,8 @@
 // Contract: the time by which an owner's work exceeds `USUAL_WORK_MS` is free, up to `MAX_FREE_MS` at once
 // and `FREE_PART` of all time. An owner whose work really is long has soon used that up, and pays in full.
 
+import { TokenBucket } from './token-bucket.ts';
+
 /** Nearly all pieces of work are shorter. */
 const USUAL_WORK_MS = 5;
 /** This covers a full garbage collection on a slow machine. */
@@ -12,24 +14,24 @@ export const MAX_FREE_MS = 300;
 export const FREE_PART = 1 / 20;
 
 export class PauseAllowance {
-  /** When each owner has its whole allowance again. The owner that used it last is at the end. */
-  readonly #fullAtMs = new Map<string, number>();
+  /** The free milliseconds of each owner that has used some. The owner that used them last is at the end. */
+  readonly #buckets = new Map<string, TokenBucket>();
 
   /** Returns the part of `usedMs` that the owner must pay. `nowMs` is on the monotonic clock. */
   owedMs(owner: string, usedMs: number, nowMs: number): number {
     if (usedMs <= USUAL_WORK_MS) return usedMs;
-    const fullAtMs = Math.max(nowMs, this.#fullAtMs.get(owner) ?? nowMs);
-    const freeMs = Math.min(usedMs - USUAL_WORK_MS, MAX_FREE_MS - (fullAtMs - nowMs) * FREE_PART);
-    this.#fullAtMs.delete(owner);
+    const bucket =
+      this.#buckets.get(owner) ?? TokenBucket.full(1000 * FREE_PART, MAX_FREE_MS / FREE_PART, nowMs);
+    this.#buckets.delete(owner);
     this.#forgetFull(nowMs);
-    this.#fullAtMs.set(owner, fullAtMs + freeMs / FREE_PART);
-    return usedMs - freeMs;
+    this.#buckets.set(owner, bucket);
+    return usedMs - bucket.take(usedMs - USUAL_WORK_MS, nowMs);
   }
 
   #forgetFull(nowMs: number): void {
-    for (const [owner, fullAtMs] of this.#fullAtMs) {
-      if (fullAtMs > nowMs) return;
-      this.#fullAtMs.delete(owner);
+    for (const [owner, bucket] of this.#buckets) {
+      if (!bucket.isFull(nowMs)) return;
+      this.#buckets.delete(owner);
     }
   }
 }

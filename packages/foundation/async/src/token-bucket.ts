@@ -48,6 +48,15 @@ export class TokenBucket {
     this.#tokens -= tokens;
   }
 
+  /** Takes up to `tokens` without overdrawing the bucket, and returns how many it took. */
+  take(tokens: number, nowMs: number): number {
+    if (!this.isLimited) return tokens;
+    this.#fill(nowMs);
+    const taken = Math.min(tokens, Math.max(0, this.#tokens));
+    this.#tokens -= taken;
+    return taken;
+  }
+
   /** The number of tokens by which the bucket is overdrawn. */
   debt(nowMs: number): number {
     if (!this.isLimited) return 0;

@@ -22,6 +22,14 @@ describe('TokenBucket', () => {
     expect(taken / 10_000_000).to.be.within(0.98, 1.05);
   });
 
+  it('lets a caller take what is left, without a debt', () => {
+    const bucket = TokenBucket.full(1_000, 100, 0);
+    expect([bucket.take(70, 0), bucket.take(70, 0), bucket.take(70, 10)]).to.deep.equal([70, 30, 10]);
+    expect(bucket.debt(10)).to.equal(0);
+    bucket.charge(50, 10);
+    expect(bucket.take(70, 10)).to.equal(0);
+  });
+
   it('allows only a short burst, and then waits', () => {
     const bucket = new TokenBucket();
     bucket.setRate(1_000, 0);
