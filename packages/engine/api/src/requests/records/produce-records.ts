@@ -16,19 +16,12 @@ import { recordsCost } from '../../cost.ts';
 import { timeLeftMs } from '../../public/call-deadline.ts';
 import { deadlineRefusal } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { longWork } from '../../scheduling.ts';
-import { RECORDS_PER_FLUSH } from './leader-router.ts';
-import { partitionRecords, partitionRecordsInTurns, type PartitionRecords } from './new-records.ts';
+import { assignPartitions } from './assign-partitions.ts';
+import type { PartitionRecords } from './new-records.ts';
 import type { PartitionWriter } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
 import type { RecordsContext } from './record-writers.ts';
-import {
-  availablePartition,
-  checkWrite,
-  findWritableTopic,
-  requestedAcks,
-  resolveWritableTopic,
-} from './writable-topic.ts';
+import { checkWrite, findWritableTopic, requestedAcks, resolveWritableTopic } from './writable-topic.ts';
 import { WriteMemory } from './write-memory.ts';
 
 /** The limit for a call without a deadline. It equals the default of `delivery.timeout.ms`. */
@@ -48,20 +41,10 @@ export const produceRecords = defineRequest({
     call: ApiCall,
   ): Promise<ProduceRecordsResponse> {
     const acks = requestedAcks(request.acks);
-    const work = request.records.length > RECORDS_PER_FLUSH ? longWork(context, call.caller) : undefined;
-    if (work !== undefined) await work.pause();
     let topic = findWritableTopic(context, call.caller, request);
     checkWrite(request);
     topic ??= await resolveWritableTopic(context, call, request);
-    const partitioning = {
-      partitionCount: topic.partitions.length,
-      keylessPartition: availablePartition(topic, context.recordWriters.router.turn),
-      allowsIds: true,
-    };
-    const groups =
-      work === undefined
-        ? partitionRecords(request, partitioning)
-        : await partitionRecordsInTurns(work, request, partitioning);
+    const groups = await assignPartitions(context, call.caller, request, { topic, allowsIds: true });
     if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
     const receipts = await store(context, request, call, topic, acks, groups);
     if (receipts.some(({ error }) => error == null)) return { receipts };

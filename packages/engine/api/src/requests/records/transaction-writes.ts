@@ -7,13 +7,13 @@ import { errorName, TidemarkError } from '@tidemark/core';
 import type { NewRecordOutput, RecordReceipt, TopicRecordsOutput } from '@tidemark/messages';
 import type { ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
-import { RECORDS_PER_FLUSH } from './leader-router.ts';
-import { partitionRecords, partitionRecordsInTurns, type PartitionRecords } from './new-records.ts';
+import { assignPartitions } from './assign-partitions.ts';
+import type { PartitionRecords } from './new-records.ts';
 import { PartitionWriter } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
 import type { PartitionProducer } from './producer-pool.ts';
 import type { RecordsContext } from './record-writers.ts';
-import { availablePartition, checkWrite, findWritableTopic, resolveWritableTopic } from './writable-topic.ts';
+import { checkWrite, findWritableTopic, resolveWritableTopic } from './writable-topic.ts';
 
 /** Assigning this many records to partitions counts as one item of `LongWork`. */
 const RECORDS_PER_ITEM = 128;
@@ -55,15 +55,10 @@ export class TransactionWrites {
         if (write.records.length > 0) checkWrite(write);
         const known = findWritableTopic(this.#context, this.#call.caller, write);
         const topic = known ?? (await resolveWritableTopic(this.#context, this.#call, write));
-        const partitioning = {
-          partitionCount: topic.partitions.length,
-          keylessPartition: availablePartition(topic, this.#context.recordWriters.router.turn),
+        const groups = await assignPartitions(this.#context, this.#call.caller, write, {
+          topic,
           allowsIds: false,
-        };
-        const groups =
-          write.records.length > RECORDS_PER_FLUSH
-            ? await partitionRecordsInTurns(work, write, partitioning)
-            : partitionRecords(write, partitioning);
+        });
         this.#assign(write, topic, groups);
       } catch (error) {
         throw error instanceof TidemarkError

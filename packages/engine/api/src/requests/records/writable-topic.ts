@@ -11,7 +11,6 @@ import { autoCreateTopics } from '../cluster/get-metadata.ts';
 import { syncMetadata } from '../linearizable-reads.ts';
 import { acksLevel } from '../log/produce-partitions.ts';
 import { checkTopicName } from '../partition-validation.ts';
-import { spreadPartition } from './new-records.ts';
 
 type Target = Pick<TopicRecordsOutput, 'partition' | 'topic'>;
 
@@ -72,15 +71,4 @@ export async function resolveWritableTopic(
       ? `topic ${target.topic} does not exist; create it first`
       : `topic ${target.topic} has partitions 0 to ${count - 1}, but no partition ${target.partition}`,
   );
-}
-
-/**
- * Chooses the partition for records without a key, preferring partitions that have a leader. Calls that the
- * router flushes together (the same `turn`) get the same partition, so that they can share a batch.
- */
-export function availablePartition({ partitions }: TopicImage, turn: number): number {
-  const chosen = spreadPartition(turn, partitions.length);
-  if (partitions[chosen]!.leader >= 0) return chosen;
-  const available = partitions.filter(({ leader }) => leader >= 0);
-  return available[spreadPartition(turn, available.length)]?.partition ?? chosen;
 }
