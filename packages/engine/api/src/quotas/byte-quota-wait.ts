@@ -10,8 +10,9 @@ export async function waitForByteQuota(
   context: BrokerContext,
   call: WaitingCall,
   name: 'producer_byte_rate' | 'consumer_byte_rate',
+  deadlineMs = call.deadlineMs,
 ): Promise<CallerQuotas> {
   const quota = context.quotas.of(call.caller);
-  if (quota.waitMs(name) > 0) await waitForQuota(context, name, call);
+  if (quota.waitMs(name) > 0) await waitForQuota(context, name, call, deadlineMs);
   return quota;
 }

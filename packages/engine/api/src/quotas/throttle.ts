@@ -2,12 +2,13 @@
 // measure each message themselves.
 
 import type { QuotaName } from '@tidemark/controller';
-import { ThrottledError, TidemarkError } from '@tidemark/core';
+import { TidemarkError } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import { topicNameResolver } from '../access/topic-permission.ts';
 import { resultsResponse } from '../message-fields.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
+import { deadlineRefusal, outlastsDeadline } from './quota-deadline.ts';
 
 /**
  * Processing time that is not charged for a keep-alive request that runs despite an exhausted
@@ -36,7 +37,7 @@ export async function throttleRequest<Context extends NodeContext, Request, Resp
       return resultsResponse<Response>(allow.response, results);
     }
     // The mutations of a call that is about to be refused are not charged.
-    if (!missesDeadline(context, quota.waitMs('request_percentage'), call))
+    if (!missesDeadline(context, quota.waitMs('request_percentage'), call.deadlineMs))
       quota.use('controller_mutation_rate', mutations(request, context));
   }
   if (quota.waitMs('request_percentage') > 0) await waitForQuota(context, 'request_percentage', call);
@@ -48,33 +49,28 @@ export type WaitingCall = Pick<ApiCall, 'caller' | 'deadlineMs' | 'isClosed'>;
 const missesDeadline = (
   { clock }: Pick<NodeContext, 'clock'>,
   waitMs: number,
-  { deadlineMs = Infinity }: WaitingCall,
-): boolean => waitMs > 0 && clock.monotonicMs() + waitMs >= deadlineMs;
+  deadlineMs: number | undefined,
+): boolean => waitMs > 0 && outlastsDeadline(clock.monotonicMs() + waitMs, deadlineMs);
 
 /**
  * Waits until the quota allows the call. Throws THROTTLING_QUOTA_EXCEEDED if the call ends first, or as soon
- * as the wait would outlast its deadline. That error invites a retry, so the call must have had no effect.
+ * as the wait would outlast `deadlineMs`. That error invites a retry, so a call that may have had an effect
+ * must pass Infinity.
  */
 export async function waitForQuota(
   context: Pick<NodeContext, 'clock' | 'quotas'>,
   name: QuotaName,
   call: WaitingCall,
+  deadlineMs = call.deadlineMs,
 ): Promise<void> {
   const quota = context.quotas.of(call.caller);
   // Other calls of the client can prolong the wait, so the deadline is checked repeatedly.
-  const isTooLate = (): boolean => missesDeadline(context, quota.waitMs(name), call);
+  const isTooLate = (): boolean => missesDeadline(context, quota.waitMs(name), deadlineMs);
   await quota.ready(name, () => call.isClosed || isTooLate());
   // A client must not get past its quota by cancelling its calls.
   if (call.isClosed) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
   if (isTooLate()) throw deadlineRefusal(`the quota ${name}`, quota.waitMs(name));
 }
-
-/** The error for a call whose throttle time, `waitMs`, ends after its deadline. */
-export const deadlineRefusal = (quota: string, waitMs: number): ThrottledError =>
-  new ThrottledError(
-    `${quota} is exceeded for another ${Math.ceil(waitMs)} ms, which is beyond the deadline of the call; try again later`,
-    waitMs,
-  );
 
 const busy = errorDetail(
   'THROTTLING_QUOTA_EXCEEDED',

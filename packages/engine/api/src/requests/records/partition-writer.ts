@@ -12,6 +12,7 @@ import { addSequence } from '@tidemark/replica';
 import type { AcksOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
+import { outlastsDeadline } from '../../quotas/quota-deadline.ts';
 import { catchUp } from '../linearizable-reads.ts';
 import { judgeBatch, judgeUnsentBatch, type BatchVerdict } from './batch-verdict.ts';
 import { RECORDS_PER_FLUSH, type LeaderRouter } from './leader-router.ts';
@@ -107,7 +108,7 @@ export class PartitionWriter {
     // A write that can wait for the next attempt gets that chance, because the quota may have been raised.
     else if (
       this.#throttled !== undefined &&
-      (write.options.deadlineMs ?? Infinity) <= this.#throttled.retryAtMs
+      outlastsDeadline(this.#throttled.retryAtMs, write.options.deadlineMs)
     ) {
       const { untilMs } = this.#throttled;
       this.#context.recordWriters.router.schedule(() => this.#refuseIfLate(write, untilMs));
@@ -289,7 +290,7 @@ export class PartitionWriter {
   }
 
   #refuseIfLate(write: PendingWrite, throttledUntilMs: number): void {
-    if ((write.options.deadlineMs ?? Infinity) > throttledUntilMs) return;
+    if (!outlastsDeadline(throttledUntilMs, write.options.deadlineMs)) return;
     write.throttleMs = Math.max(write.throttleMs, throttledUntilMs - this.#context.clock.monotonicMs());
     this.withdraw(write);
   }

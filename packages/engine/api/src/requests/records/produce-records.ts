@@ -14,7 +14,7 @@ import {
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { recordsCost } from '../../cost.ts';
 import { timeLeftMs } from '../../public/call-deadline.ts';
-import { deadlineRefusal } from '../../quotas/throttle.ts';
+import { deadlineRefusal } from '../../quotas/quota-deadline.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { assignPartitions } from './assign-partitions.ts';
 import type { PartitionRecords } from './new-records.ts';

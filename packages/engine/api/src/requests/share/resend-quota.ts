@@ -18,20 +18,15 @@ export async function chargeResendQuota(
 ): Promise<void> {
   if (context.quotas.isOff) return;
   // Other partitions may already have been resent, so the call can no longer be refused for its deadline.
-  const patient = {
-    caller: call.caller,
-    get isClosed() {
-      return call.isClosed;
-    },
-  };
-  await waitForByteQuota(context, patient, 'producer_byte_rate');
+  const wait = () => waitForByteQuota(context, call, 'producer_byte_rate', Infinity);
+  await wait();
   let bytes = 0;
   for (const { address, offsets } of records) {
     const partition = context.replicas.findPartition(address);
     if (!isFailure(partition)) bytes += await sizeOfBatchesAt(partition, offsets);
   }
   // Other calls may have used up the quota in the meantime.
-  const quota = await waitForByteQuota(context, patient, 'producer_byte_rate');
+  const quota = await wait();
   if (call.isClosed)
     throw new TidemarkError(
       'THROTTLING_QUOTA_EXCEEDED',
