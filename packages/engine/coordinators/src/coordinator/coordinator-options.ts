@@ -11,7 +11,7 @@ export interface CoordinatorLimits {
   readonly maxWaitingRequests: number;
   /** Maximum number of written but uncommitted bytes per partition. */
   readonly maxUncommittedBytes: number;
-  /** Approximate size of one read when a partition is loaded, in bytes. */
+  /** Approximate size of one read when a partition is loaded, in bytes. It is replayed in one turn. */
   readonly loadChunkBytes: number;
   /**
    * `group.coordinator.append.linger.ms`: maximum time to collect records for the next batch while a batch is
@@ -60,7 +60,7 @@ const MIB = 1024 * 1024;
 export const defaultCoordinatorLimits: CoordinatorLimits = {
   maxWaitingRequests: 10_000,
   maxUncommittedBytes: 16 * MIB,
-  loadChunkBytes: MIB / 4,
+  loadChunkBytes: MIB / 16,
   appendLingerMs: 5,
   retryMs: 1_000,
 };
