@@ -245,6 +245,11 @@ export class MessageReader {
     this.#end = end;
   }
 
+  /** The index of the next byte to read. */
+  get position(): number {
+    return this.#at;
+  }
+
   next(): boolean {
     if (this.#at >= this.#end) return false;
     const tag = this.#uint32();

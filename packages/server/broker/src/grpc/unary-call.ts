@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import type { handleUnaryCall, Metadata, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
 import {
   ANONYMOUS_CALLER,
+  longWork,
   ownerOf,
   runRequest,
   type ApiCall,
@@ -19,6 +20,7 @@ import {
   errorStatus,
   grpcStatus,
   resetCall,
+  takeLongRequest,
   takeRequest,
   encodeInSlices,
   acceptsEncoded,
@@ -118,6 +120,17 @@ export function slicedEncoder<Response extends object>(
     }) as Promise<Response>;
 }
 
+/**
+ * Returns a function that lets other work run, and rejects once the call has ended and released its memory.
+ */
+function pausesOf(context: ProcessContext, call: ApiCall): () => Promise<void> {
+  let work: LongWork | undefined;
+  return async () => {
+    await (work ??= longWork(context, call.caller)).pause();
+    if (call.isClosed) throw new TidemarkError('REQUEST_TIMED_OUT', 'the call has ended');
+  };
+}
+
 /** `onDenied` is called once for each call of which at least one part is denied. */
 export function unaryCallHandler<Context extends ProcessContext, Request, Response extends object>(
   context: Context,
@@ -131,7 +144,9 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
     const info = new UnaryCall(call, context);
     const respond = async (): Promise<void> => {
       try {
-        const response = await runRequest(context, definition, takeRequest(call), info, onDenied, encode);
+        const decoding = takeLongRequest(call, pausesOf(context, info));
+        const request = decoding === undefined ? takeRequest(call) : await decoding;
+        const response = await runRequest(context, definition, request, info, onDenied, encode);
         const startedMs = clock.monotonicMs();
         callback(null, response);
         chargeEncoding(context, info, startedMs);

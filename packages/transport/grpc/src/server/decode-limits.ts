@@ -7,7 +7,9 @@ import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
 import { entryLimits, type EntryLimits } from '@tidemark/net';
 import { requestShape } from '../definitions.ts';
+import type { MessageShape } from '../service-codecs.ts';
 import { requestSizer, type RequestSize } from './request-size.ts';
+import { decodeInSlices, SLICE_FIELDS, type DecodingSteps } from './sliced-request.ts';
 
 /** Maximum size of a request other than a produce request, in bytes. Enough for about 10,000 partitions. */
 export const MAX_CONTROL_REQUEST_BYTES = 1024 * 1024;
@@ -38,6 +40,16 @@ type AnyMethod = MethodDefinition<unknown, unknown>;
 export interface PricedMethod extends AnyMethod {
   /** May stop counting above `maxBytes`. Throws INVALID_REQUEST if the request is malformed. */
   readonly requestHeapBytes?: (request: Buffer, maxBytes: number) => number;
+  /**
+   * Returns a replacement for `requestDeserialize` if `requestHeapBytes` has found long lists in a request.
+   */
+  readonly requestSteps?: (request: Buffer) => DecodingSteps | undefined;
+}
+
+/** The request of one of the `recordMethods` is decoded in slices only if it has this check. */
+export interface RecordMethod extends AnyMethod {
+  /** Applies the limits of the method's decoder to a whole request, and throws like the decoder. */
+  readonly checkRequest?: (request: Buffer, size: RequestSize) => void;
 }
 
 export interface DecodeLimits {
@@ -89,10 +101,12 @@ export function withDecodeLimits(
   service: object,
   { entries = () => SMALLEST_LIMITS, recordMethods = [], contentMethods = [] }: DecodeLimits = {},
 ): ServiceDefinition {
-  const limited = (name: string, method: AnyMethod): PricedMethod => {
+  const limited = (name: string, method: RecordMethod): PricedMethod => {
+    let shape: MessageShape | undefined;
+    const shapeOf = (): MessageShape => (shape ??= requestShape(method.path.replace('.v1alpha.', '.v1.')));
     let sizer: ReturnType<typeof requestSizer> | undefined;
     const measure = (request: Buffer, maxBytes: number): RequestSize =>
-      (sizer ??= requestSizer(requestShape(method.path.replace('.v1alpha.', '.v1.'))))(request, maxBytes);
+      (sizer ??= requestSizer(shapeOf()))(request, maxBytes);
     const hasRecords = recordMethods.includes(name);
     const hasContent = contentMethods.includes(name);
     const maxBytes = hasRecords
@@ -101,6 +115,9 @@ export function withDecodeLimits(
         ? MAX_CONTENT_REQUEST_BYTES
         : MAX_CONTROL_REQUEST_BYTES;
     const hasCheckedStructure = (request: Buffer): boolean => !hasRecords && request.length > UNCHECKED_BYTES;
+    const isDivisible = !method.requestStream && (!hasRecords || method.checkRequest !== undefined);
+    const isLong = ({ topEntryCount }: RequestSize): boolean =>
+      isDivisible && topEntryCount > 2 * SLICE_FIELDS;
     /** A large request is priced before it is decoded, and its check reuses that measurement. */
     const measured = new WeakMap<Buffer, RequestSize>();
     const check = (request: Buffer): void => {
@@ -111,13 +128,27 @@ export function withDecodeLimits(
       measured.delete(request);
       checkStructure(request, size, entries(), hasContent);
     };
+    function* steps(request: Buffer, size: RequestSize): DecodingSteps {
+      try {
+        check(request);
+        method.checkRequest?.(request, size);
+        return yield* decodeInSlices(request, shapeOf(), method.requestDeserialize);
+      } catch (thrown) {
+        return new UndecodableRequest(thrown);
+      }
+    }
     return {
       ...guarded(method, check),
+      requestSteps(request) {
+        const size = measured.get(request);
+        return size !== undefined && isLong(size) ? steps(request, size) : undefined;
+      },
       requestHeapBytes(request, maxHeapBytes) {
         if (request.length > maxBytes) return 0;
         const size = measure(request, maxHeapBytes);
         // A measurement that has stopped at the limit lacks entries.
-        if (hasCheckedStructure(request) && size.heapBytes <= maxHeapBytes) measured.set(request, size);
+        if ((hasCheckedStructure(request) || isLong(size)) && size.heapBytes <= maxHeapBytes)
+          measured.set(request, size);
         return size.heapBytes;
       },
     };

@@ -27,7 +27,7 @@ export {
   type DirectCall,
   type RequestSource,
 } from '../grpc-internals/server-call.ts';
-export { takeRequest } from './single-request.ts';
+export { takeLongRequest, takeRequest } from './single-request.ts';
 export * from './share-fetch-codec.ts';
 export {
   receivedRecordBytes,

@@ -34,8 +34,8 @@ export interface ItemBudget {
 export const newItemBudget = (): ItemBudget => ({ left: MAX_PRODUCE_ITEMS });
 
 /** Throws INVALID_REQUEST if the request has too many items. */
-export function chargeItemBudget(allowance: ItemBudget): void {
-  allowance.left -= 1;
+export function chargeItemBudget(allowance: ItemBudget, count = 1): void {
+  allowance.left -= count;
   if (allowance.left < 0) {
     throw new TidemarkError(
       'INVALID_REQUEST',

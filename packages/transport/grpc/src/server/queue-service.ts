@@ -1,12 +1,12 @@
 // The definition of QueueService for servers. AddJobs may be larger than other requests, so its items are
 // counted before they are decoded.
 
-import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
+import type { ServiceDefinition } from '@grpc/grpc-js';
 import { TidemarkError } from '@tidemark/core';
 import type { AddJobsRequestOutput } from '@tidemark/messages';
 import { queueService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
-import { withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
+import { withDecodeLimits, type DecodeLimits, type RecordMethod } from './decode-limits.ts';
 import { MAX_PRODUCE_ITEMS } from './produce-codec.ts';
 
 /** Maximum size of an AddJobs request. It equals the default message size limit of gRPC clients. */
@@ -17,6 +17,11 @@ const JOBS_FIELD = 2;
 const HEADERS_FIELD = 5;
 
 export function decodeAddJobsRequest(bytes: Buffer): AddJobsRequestOutput {
+  checkAddJobsRequest(bytes);
+  return queueService.AddJobs.requestDeserialize(bytes);
+}
+
+function checkAddJobsRequest(bytes: Buffer): void {
   requireAtMost(bytes.length, 'bytes', MAX_REQUEST_BYTES);
   let jobs = 0;
   let headers = 0;
@@ -35,7 +40,6 @@ export function decodeAddJobsRequest(bytes: Buffer): AddJobsRequestOutput {
   }
   requireAtMost(jobs, 'jobs', MAX_JOBS);
   requireAtMost(headers, 'headers', MAX_PRODUCE_ITEMS);
-  return queueService.AddJobs.requestDeserialize(bytes);
 }
 
 function requireAtMost(count: number, unit: string, max: number): void {
@@ -48,7 +52,8 @@ export function serverQueueService(entries?: DecodeLimits['entries']): ServiceDe
   const AddJobs = {
     ...queueService.AddJobs,
     requestDeserialize: decodeAddJobsRequest,
-  } as MethodDefinition<unknown, unknown>;
+    checkRequest: checkAddJobsRequest,
+  } as RecordMethod;
   return withDecodeLimits(
     { ...queueService, AddJobs },
     { entries, recordMethods: ['AddJobs'], contentMethods: ['AddFlow'] },

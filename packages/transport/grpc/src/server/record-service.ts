@@ -22,6 +22,7 @@ import {
   encodeProduceRecordStreamResponse,
 } from './receipts-codec.ts';
 import { withEncodedResponses } from './received-records-codec.ts';
+import type { RequestSize } from './request-size.ts';
 
 /** The size limit of a transaction. Other requests with records are limited by the listener. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
@@ -172,7 +173,11 @@ export function serverRecordService(entries?: DecodeLimits['entries']): ServiceD
       ...recordService.CommitTransaction,
       responseSerialize: encodeCommitTransactionResponse,
     },
-    ProduceRecords: { ...recordService.ProduceRecords, responseSerialize: encodeProduceRecordsResponse },
+    ProduceRecords: {
+      ...recordService.ProduceRecords,
+      responseSerialize: encodeProduceRecordsResponse,
+      checkRequest: (_: Buffer, { entryCount }: RequestSize) => chargeItemBudget(newItemBudget(), entryCount),
+    },
     ProduceRecordStream: {
       ...recordService.ProduceRecordStream,
       responseSerialize: encodeProduceRecordStreamResponse,

@@ -56,6 +56,7 @@ export function requestReaders(
       onUpload,
       maxBytes: maxRequestBytes,
       decode: method.requestDeserialize,
+      stepsOf: method.requestSteps,
       timeoutMs: beginTimeoutMs,
       isSingle: !method.requestStream,
       heapBytesOf: method.requestHeapBytes,
@@ -75,6 +76,7 @@ interface RequestReaderOptions {
   readonly onUpload: OnUpload;
   readonly maxBytes: number;
   readonly decode: (bytes: Buffer) => unknown;
+  readonly stepsOf: PricedMethod['requestSteps'];
   /**
    * The call has a single request message, which the handler receives only after the end of the request
    * stream.
@@ -333,7 +335,7 @@ class RequestReader implements RequestSource {
   };
 
   #passOn({ bytes, occupiedBytes }: AssembledMessage): void {
-    const { decode, isSingle } = this.#options;
+    const { decode, stepsOf, isSingle } = this.#options;
     this.#queuedBytes -= occupiedBytes;
     if (isSingle) {
       this.#keptBytes += occupiedBytes;
@@ -343,7 +345,7 @@ class RequestReader implements RequestSource {
     this.#isFirst = false;
     let message: unknown;
     try {
-      message = isSingle ? new EncodedRequest(bytes, decode) : decode(bytes);
+      message = isSingle ? new EncodedRequest(bytes, decode, stepsOf) : decode(bytes);
     } catch {
       this.#fail({ code: status.INTERNAL, details: 'Error deserializing request' });
     }

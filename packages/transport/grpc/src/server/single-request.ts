@@ -1,13 +1,16 @@
 // The request of a call without a request stream stays encoded until its handler takes it. Decoded, it can be
 // a hundred times larger, and it may have to wait for the end of its stream or for the check of a password.
 
-import { UndecodableRequest } from './decode-limits.ts';
+import { UndecodableRequest, type PricedMethod } from './decode-limits.ts';
+import type { DecodingSteps } from './sliced-request.ts';
 
 export class EncodedRequest {
   readonly decode: () => unknown;
+  readonly steps: () => DecodingSteps | undefined;
 
-  constructor(bytes: Buffer, decode: (bytes: Buffer) => unknown) {
+  constructor(bytes: Buffer, decode: (bytes: Buffer) => unknown, stepsOf: PricedMethod['requestSteps']) {
     this.decode = () => decode(bytes);
+    this.steps = () => stepsOf?.(bytes);
   }
 }
 
@@ -20,4 +23,26 @@ export function takeRequest<Request>(call: { request: Request | undefined }): Re
   call.request = undefined;
   if (request instanceof UndecodableRequest) throw request.error;
   return request as Request;
+}
+
+/**
+ * Like `takeRequest`, but awaits `pause` between the slices of a request with long lists. For any other
+ * request, it returns undefined and does nothing.
+ */
+export function takeLongRequest<Request>(
+  call: { request: Request | undefined },
+  pause: () => Promise<void>,
+): Promise<Request> | undefined {
+  const steps = call.request instanceof EncodedRequest ? call.request.steps() : undefined;
+  if (steps === undefined) return undefined;
+  call.request = undefined;
+  return runSteps(steps, pause);
+}
+
+async function runSteps<Request>(steps: DecodingSteps, pause: () => Promise<void>): Promise<Request> {
+  for (;;) {
+    await pause();
+    const { done, value } = steps.next();
+    if (done === true) return takeRequest({ request: value as Request });
+  }
 }
