@@ -77,11 +77,17 @@ describe('connections whose calls are refused', () => {
     expect(open(all).length).to.be.within(3, 5);
   });
 
+  it('stay open if a few refusals are slow', async () => {
+    const all = sessions(20);
+    await turns(40, all, () => 1, 50 * REFUSAL_MS);
+    expect(all.map(({ openTurns }) => openTurns)).to.deep.equal(all.map(() => 40));
+  });
+
   it('stay open if the process pauses during one refusal', async () => {
     const all = sessions(20);
     await turns(5, all, () => 1);
     held.onRefused(all[0]!, 1_000);
-    await turns(5, all, () => 1);
+    await turns(5, all, () => REFUSALS_PER_TURN / 20 - 1);
     expect(all.map(({ openTurns }) => openTurns)).to.deep.equal(all.map(() => 10));
   });
 

@@ -21,8 +21,10 @@ export const BURST_MS = 75;
  * deadline, because a released connection sends all calls that have not expired yet.
  */
 export const HOLD_MS = 10_000;
+/** A turn can always afford this many refusals. The time of so few is mostly chance, or code that is cold. */
+const MIN_AFFORDABLE_REFUSALS = 40;
 /** With so few refusals in a turn, the node has room for more connections. */
-const CALM_REFUSAL_MS = REFUSAL_MS_PER_TURN / 20;
+const CALM_REFUSALS = 10;
 /** Connections are released a few at a time, so that their waiting calls do not arrive in one turn. */
 const RELEASE_PART = 1 / 100;
 const RELEASE_MS = { overloaded: 250, calm: 20 };
@@ -88,7 +90,7 @@ export class HeldConnections {
 
   #endTurn(): void {
     const all = [...this.#refusals];
-    const meanMs = this.#refusalMs / countOf(all);
+    const meanMs = Math.min(this.#refusalMs / countOf(all), REFUSAL_MS_PER_TURN / MIN_AFFORDABLE_REFUSALS);
     const refusals = all.filter(([session]) => !session.destroyed && !this.#held.has(session));
     const count = countOf(refusals);
     const usedMs = count * meanMs;
@@ -96,7 +98,7 @@ export class HeldConnections {
     this.#refusalMs = 0;
     if (this.#isCalm) this.#excessMs = 0;
     const nowMs = this.#clock.monotonicMs();
-    if (usedMs > CALM_REFUSAL_MS) this.#overloadedMs = nowMs;
+    if (count > CALM_REFUSALS) this.#overloadedMs = nowMs;
     this.#excessMs = Math.max(0, this.#excessMs + usedMs - REFUSAL_MS_PER_TURN);
     if (this.#excessMs <= BURST_MS) return;
     this.#excessMs = 0;
