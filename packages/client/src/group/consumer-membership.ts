@@ -58,6 +58,11 @@ interface Options extends Omit<MembershipOptions, 'calls' | 'subscription'> {
  * The fraction of a hosted member's session timeout for which the coordinator may hold a heartbeat response.
  */
 const HOSTED_WAIT_SHARE = 0.6;
+/**
+ * The heartbeats of hosted members return at multiples of this time. Those of one broker then share their
+ * messages and turns of the event loop, which makes an idle member much cheaper.
+ */
+const HOSTED_STEP_MS = 250;
 
 export class ConsumerMembership implements GroupMembership {
   readonly #options: Options;
@@ -294,7 +299,11 @@ export class ConsumerMembership implements GroupMembership {
   #hostedFields(epoch: number) {
     if (this.#options.hosted === undefined) return {};
     const { sessionTimeoutMs, resumes } = this.#options.hosted;
-    if (epoch !== JOIN_EPOCH) return { maxWaitMs: Math.floor(HOSTED_WAIT_SHARE * sessionTimeoutMs) };
+    if (epoch !== JOIN_EPOCH) {
+      const longestMs = Math.min(HOSTED_WAIT_SHARE * sessionTimeoutMs, MAX_WAIT_MS);
+      const earlierMs = (this.#options.clock.monotonicMs() + longestMs) % HOSTED_STEP_MS;
+      return { maxWaitMs: Math.ceil(longestMs - earlierMs) };
+    }
     const takesOver = this.#identity === NO_MEMBER;
     return { sessionTimeoutMs, takesOver, resumes: takesOver && resumes, maxWaitMs: 0 };
   }
