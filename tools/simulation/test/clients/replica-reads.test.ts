@@ -194,3 +194,29 @@ describe('idle streams @extended', () => {
     ),
   );
 });
+
+describe('idle consumers @extended', () => {
+  it(
+    'send their heartbeats together',
+    withTopic(
+      1,
+      async (s) => {
+        const consumers = [];
+        for (const group of numbers(20)) {
+          consumers.push(s.consume({ group }));
+          await s.fixture.pause(12);
+        }
+        await s.fixture.pause(10_000);
+        const arrivalsMs: number[] = [];
+        s.fixture.network.observers.push({
+          arrived: (_broker, path) => void (path.endsWith('Heartbeat') && arrivalsMs.push(s.fixture.nowMs)),
+        });
+        await s.fixture.pause(3_000);
+        const gaps = arrivalsMs.filter((ms, at) => at > 0 && ms - arrivalsMs[at - 1]! > 8);
+        expect(arrivalsMs.length).to.be.at.least(consumers.length);
+        expect(gaps.length).to.be.at.most(4);
+      },
+      { hasDefaultTimeouts: true },
+    ),
+  );
+});
