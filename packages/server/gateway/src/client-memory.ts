@@ -14,7 +14,14 @@ export const QUEUE_BYTES = 8 * KIB;
 /** The metadata of a partition of a topic that the client uses. */
 export const KNOWN_PARTITION_BYTES = 512;
 /** The position, the cursor and the deliveries of a partition that a stream reads. */
-export const READ_PARTITION_BYTES = { reader: 384, consumer: 1024 };
+const READ_PARTITION_BYTES = { reader: 384, consumer: 768 };
+/** What a consumer keeps for a partition of its assignment, even if it does not read it yet. */
+export const ASSIGNED_PARTITION_BYTES = 384;
+/** The requests and responses with which a stream finds its first offset in a partition. */
+export const STARTING_PARTITION_BYTES = { reader: 768, consumer: 2048 };
+/** A stream reads or holds the batches of at most this many partitions, each with a cursor of this size. */
+export const MAX_FETCHED_PARTITIONS = 32;
+const FETCHED_PARTITION_BYTES = 1536;
 /** The name of a topic that a stream reads, and its entries in the subscription. */
 export const WATCHED_TOPIC_BYTES = KIB;
 /** What all readers of a partition share. */
@@ -23,6 +30,10 @@ export const SOURCE_BYTES = KIB;
 export const LEADER_FETCH_BYTES = 8 * KIB;
 /** What a worker keeps for each partition of its queue. */
 export const WORKED_PARTITION_BYTES = 2 * KIB;
+
+/** Returns the price of the partitions that a stream reads. */
+export const readPartitionsBytes = (role: 'consumer' | 'reader', count: number): number =>
+  count * READ_PARTITION_BYTES[role] + Math.min(count, MAX_FETCHED_PARTITIONS) * FETCHED_PARTITION_BYTES;
 
 /** The price of each kind of client: a fixed one, and one for each other broker to which it may connect. */
 const PRICES = {

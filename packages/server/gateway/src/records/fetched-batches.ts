@@ -13,9 +13,6 @@ import {
 } from '@tidemark/record';
 import type { Fetched } from './leader-fetch.ts';
 
-/** The heap of this object with its cursor. */
-const OVERHEAD_BYTES = 1024;
-
 export class FetchedBatches {
   /** Keeps the buffers of the batches from being reused. */
   readonly lease: BufferLease | undefined;
@@ -40,7 +37,7 @@ export class FetchedBatches {
     // The log has verified its batches.
     this.cursor = new RecordCursor({ codecs, checkCrcs: fetched.remote !== undefined });
     this.#parts = fetched.parts;
-    this.#sizeBytes = fetched.sizeBytes + OVERHEAD_BYTES;
+    this.#sizeBytes = fetched.sizeBytes;
     this.#aborted = fetched.aborted.length === 0 ? undefined : new AbortedFilter(fetched.aborted);
     this.peakBytes = Math.max(this.#sizeBytes, reservedBytes);
   }

@@ -343,7 +343,10 @@ export class GroupConsumer implements RecordSink {
         // the join.
         if (start.kind !== 'earliest' || !isRetriable(thrown)) throw thrown;
       });
-    await client.retryUntilClosed(initialize, (error) => outbox.warn(error));
+    const count = topics.reduce((sum, topic) => sum + client.partitionCount(topic), 0);
+    await client.whileStarting(count, () =>
+      client.retryUntilClosed(initialize, (error) => outbox.warn(error)),
+    );
     if (this.#isClosed) return;
     this.#unregister = publicCalls.consumers.add(memberId, this);
     const resumeToken = consumerToken.encode(clusterId, {

@@ -11,6 +11,7 @@ import type { TopicPartition } from '@tidemark/client';
 import type { AssignmentHandler } from '@tidemark/client/internal';
 import type { TopicId } from '@tidemark/core';
 import type { RecordPosition } from '@tidemark/messages';
+import { ASSIGNED_PARTITION_BYTES } from '../client-memory.ts';
 import { stillInLog, type EarlierDelivery } from './earlier-deliveries.ts';
 import type { GroupOffsets } from './group-offsets.ts';
 import type { OpenDeliveries } from './open-deliveries.ts';
@@ -84,6 +85,13 @@ export class OwnedPartitions implements AssignmentHandler {
    * name, so it would not notice that a topic was deleted and created again.
    */
   onAssignment(partitions: readonly (TopicPartition & { readonly topicId: string })[]): void {
+    const { client } = this.#options;
+    const count = Math.max(partitions.length, this.#owned.length);
+    const error = client.memory.tryResize('assignment', count * ASSIGNED_PARTITION_BYTES);
+    if (error !== undefined) {
+      client.fail(error);
+      return;
+    }
     const current = new Set(partitions.map((each) => this.#note(each)));
     for (const ofTopic of this.#assigned.values())
       for (const each of ofTopic.values())
@@ -231,7 +239,8 @@ export class OwnedPartitions implements AssignmentHandler {
     const added = this.#owned.filter((each) => each.reading === undefined && isCurrent(each));
     for (const entry of added)
       entry.reading = { topic: entry.topic, partition: entry.partition, topicId: entry.topicId };
-    if (added.length > 0) this.#track(this.#beginAll(added));
+    if (added.length > 0)
+      this.#track(this.#options.client.whileStarting(added.length, () => this.#beginAll(added)));
   }
 
   #track(work: Promise<void>): void {

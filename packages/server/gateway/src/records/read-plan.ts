@@ -102,10 +102,12 @@ export async function planRead(client: ReadingClient, request: ReadRecordsReques
 
   const partitions = wanted.length === 0 ? all : wanted.map(requirePartition);
   checkStartPartitions(start, partitions);
-  const [starts, ends] = await Promise.all([
-    findStart(client, start, partitions),
-    follows ? undefined : client.lookUp(partitions, 'end'),
-  ]);
+  const [starts, ends] = await client.whileStarting(partitions.length, () =>
+    Promise.all([
+      findStart(client, start, partitions),
+      follows ? undefined : client.lookUp(partitions, 'end'),
+    ]),
+  );
   const ranges = starts.map((first, at) => ({
     partition: first.partition,
     offset: first.offset,

@@ -23,7 +23,12 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
-import { chargeClient, READ_PARTITION_BYTES, WATCHED_TOPIC_BYTES } from '../client-memory.ts';
+import {
+  chargeClient,
+  readPartitionsBytes,
+  STARTING_PARTITION_BYTES,
+  WATCHED_TOPIC_BYTES,
+} from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
 import { isRetriable, RETRY_BACKOFF, RoutedCalls } from '../routed-calls.ts';
 import type { PartitionSources } from './partition-sources.ts';
@@ -65,10 +70,11 @@ export class ReadingClient {
   /** The timers of this clock take turns in the node's scheduler. */
   readonly clock: Clock;
   readonly calls: RoutedCalls;
-  readonly #partitionBytes: number;
+  readonly #role: 'consumer' | 'reader';
   readonly #closing = new AbortController();
   readonly #onFailed: (thrown: unknown) => void;
   readonly #stopWatching: () => void;
+  #startingCount = 0;
   #image: ReadingContext['metadata']['image'];
   #watch: { readonly topics: readonly string[]; readonly onChange: () => void } | undefined;
 
@@ -83,7 +89,7 @@ export class ReadingClient {
     onFailed: (thrown: unknown) => void,
   ) {
     this.memory = chargeClient(context, stream, role);
-    this.#partitionBytes = READ_PARTITION_BYTES[role];
+    this.#role = role;
     this.stream = stream;
     const { caller } = stream;
     this.context = context;
@@ -108,7 +114,23 @@ export class ReadingClient {
 
   /** Sets the number of partitions that the stream reads. Throws THROTTLING_QUOTA_EXCEEDED. */
   chargePartitions(count: number): void {
-    this.memory.resize('partitions', count * this.#partitionBytes);
+    this.memory.resize('partitions', readPartitionsBytes(this.#role, count));
+  }
+
+  /**
+   * Charges the lookups for `count` partitions until `work` has settled. Rejects with
+   * THROTTLING_QUOTA_EXCEEDED if there is no memory for them.
+   */
+  async whileStarting<T>(count: number, work: () => Promise<T>): Promise<T> {
+    const price = STARTING_PARTITION_BYTES[this.#role];
+    this.memory.resize('starting', (this.#startingCount + count) * price);
+    this.#startingCount += count;
+    try {
+      return await work();
+    } finally {
+      this.#startingCount -= count;
+      this.memory.resize('starting', this.#startingCount * price);
+    }
   }
 
   /** Ends the stream if `work` fails. The returned promise never rejects. */

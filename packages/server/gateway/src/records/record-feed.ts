@@ -151,7 +151,7 @@ export class RecordFeed implements FetchListener {
     const client = this.#client;
     const attempt = async (): Promise<void> => {
       const behind = [...this.#behind].filter(({ isCaughtUp }) => !isCaughtUp);
-      const ends = await client.lookUp(behind, 'end');
+      const ends = await client.whileStarting(behind.length, () => client.lookUp(behind, 'end'));
       for (const [at, partition] of behind.entries()) partition.limitEnd(ends[at]!.offset);
       this.wake();
     };

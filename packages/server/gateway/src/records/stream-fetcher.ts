@@ -8,6 +8,7 @@ import { Backoff } from '@tidemark/async';
 import { BufferLease, DeadlineTimer, errorTable, TidemarkError, type Failure } from '@tidemark/core';
 import type { RecordGap } from '@tidemark/messages';
 import { DownloadQueue } from '@tidemark/replica';
+import { MAX_FETCHED_PARTITIONS } from '../client-memory.ts';
 import { RETRY_BACKOFF } from '../routed-calls.ts';
 import { FetchWindow } from './fetch-window.ts';
 import { FetchedBatches } from './fetched-batches.ts';
@@ -119,7 +120,7 @@ export class StreamFetcher implements FeedOwner {
     const isWelcome =
       fetched !== undefined &&
       (fetched.sizeBytes > 0 || fetched.movedTo !== undefined) &&
-      this.#heldBytes < this.#windowBytes() &&
+      this.#hasRoom(this.#windowBytes()) &&
       this.#quota.waitMs === 0;
     if (isWelcome) this.#receiveLater(partition, fetched, undefined);
     else {
@@ -223,9 +224,14 @@ export class StreamFetcher implements FeedOwner {
     return this.#readAhead.cover(this.#heldBytes + this.#pendingBytes + moreBytes);
   }
 
+  #hasRoom(windowBytes: number): boolean {
+    const count = this.fetched.size + this.#pendingCount;
+    return count < MAX_FETCHED_PARTITIONS && this.#heldBytes + this.#pendingBytes < windowBytes;
+  }
+
   #mayRead(windowBytes: number, nowMs: number): boolean {
     if (this.#pendingCount >= MAX_PENDING_READS || this.error !== undefined) return false;
-    if (this.#heldBytes + this.#pendingBytes >= windowBytes) return false;
+    if (!this.#hasRoom(windowBytes)) return false;
     const { waitMs } = this.#quota;
     if (waitMs > 0) this.#timer.setAt(nowMs + Math.min(waitMs, QUOTA_CHECK_MS));
     return waitMs === 0;
