@@ -209,7 +209,10 @@ describe('idle consumers @extended', () => {
         await s.fixture.pause(10_000);
         const arrivalsMs: number[] = [];
         s.fixture.network.observers.push({
-          arrived: (_broker, path) => void (path.endsWith('Heartbeat') && arrivalsMs.push(s.fixture.nowMs)),
+          arrived: (_broker, path) => {
+            if (path.endsWith('Heartbeat')) arrivalsMs.push(s.fixture.nowMs);
+            return undefined;
+          },
         });
         await s.fixture.pause(3_000);
         const gaps = arrivalsMs.filter((ms, at) => at > 0 && ms - arrivalsMs[at - 1]! > 8);
