@@ -31,6 +31,8 @@ export class PartitionFeed implements PartitionPosition, SourceReader {
   batches: FetchedBatches | undefined;
   /** A cursor on the next record to send, or undefined if no batch is open. */
   record: RecordCursor | undefined;
+  /** The partition waits for a download from the object store, or for its turn to start one. */
+  awaitsStore = false;
   isClosed = false;
 
   constructor(owner: FeedOwner, source: PartitionSource, position: PartitionPosition) {

@@ -280,6 +280,7 @@ export class StreamFetcher implements FeedOwner {
     if (partition.isClosed) return;
     if (scan !== undefined) this.#quota.charge(scan.workedMs, scan.removedBytes);
     const awaitsStore = download !== undefined || fetched.isPostponed === true;
+    partition.awaitsStore = awaitsStore;
     if (awaitsStore) this.#downloads ??= new DownloadQueue((next) => this.#makeDue(next));
     this.#downloads?.update(partition, fetched);
     void download?.then(() => this.#makeDue(partition));
@@ -327,8 +328,10 @@ export class StreamFetcher implements FeedOwner {
     else partition.source.wait(partition);
   }
 
+  /** The download queue also calls this for a partition that it has woken before, and that is being read. */
   #makeDue(partition: PartitionFeed): void {
-    if (partition.isClosed) return;
+    if (partition.isClosed || !partition.awaitsStore) return;
+    partition.awaitsStore = false;
     this.#due.add(partition);
     this.#listener.wake();
   }
