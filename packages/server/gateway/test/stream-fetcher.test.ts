@@ -62,4 +62,19 @@ describe('a partition whose download was postponed', () => {
     for (const partition of [0, 1]) await stream.respond(partition);
     expect(stream.reading).to.deep.equal([2]);
   });
+
+  it('is read again if the other downloads have ended before that result arrives', async () => {
+    const stream = new Stream(2);
+    await stream.respond(0, { download: Promise.resolve() });
+    await stream.respond(0);
+    await stream.respond(1, POSTPONED);
+    expect(stream.reading).to.deep.equal([1]);
+  });
+
+  it('is read again if its own download has begun, and it has shared the read of another stream', async () => {
+    const stream = new Stream(1);
+    await stream.respond(0, { download: Promise.resolve() });
+    await stream.respond(0, POSTPONED);
+    expect(stream.reading).to.deep.equal([0]);
+  });
 });

@@ -279,6 +279,12 @@ export class StreamFetcher implements FeedOwner {
     if (partition.isClosed || fetched.sizeBytes === 0) lease?.release();
     if (partition.isClosed) return;
     if (scan !== undefined) this.#quota.charge(scan.workedMs, scan.removedBytes);
+    // The read may have been postponed for downloads that have ended since, or for those of another stream
+    // that shares it. The download queue would then never wake the partition.
+    if (fetched.isPostponed === true && (this.#downloads?.earlierDownloads(partition) ?? 0) === 0) {
+      this.#due.add(partition);
+      return;
+    }
     const awaitsStore = download !== undefined || fetched.isPostponed === true;
     partition.awaitsStore = awaitsStore;
     if (awaitsStore) this.#downloads ??= new DownloadQueue((next) => this.#makeDue(next));
