@@ -28,6 +28,8 @@ export interface ClientConnectionOptions {
   /** The time of each round trip that a new connection needs before its first call. */
   readonly handshakeTripMs: () => number;
   readonly roundTripMs: () => number;
+  /** Returns how long a response of this size occupies the link, after the earlier ones. */
+  readonly transferMs: (bytes: number) => number;
   readonly isCut: () => boolean;
   readonly isReading: () => boolean;
   /** Undefined if nothing listens at the address. */
@@ -62,11 +64,11 @@ class Pipe {
     return this.#options.roundTripMs() > 0 && !this.#options.isCut();
   }
 
-  send(deliver: () => void): void {
+  send(deliver: () => void, bytes = 0): void {
     if (this.#isBroken) return;
-    const { nowMs, delayMs } = this.#options;
+    const { nowMs, delayMs, transferMs } = this.#options;
     const atMs = Math.max(Math.max(nowMs(), this.#opensAtMs) + delayMs(), this.#waiting.at(-1)?.atMs ?? 0);
-    this.#waiting.push({ atMs, deliver });
+    this.#waiting.push({ atMs: atMs + transferMs(bytes), deliver });
     if (!this.#isBusy) this.#next();
   }
 
@@ -137,7 +139,7 @@ class ClientCall {
             down.send(() => {
               if (!this.#isClosed) responses.onMessage(bytes);
               if (!takesAtOnce) listener.clock.after(0, taken);
-            });
+            }, bytes.length);
           },
           finish: (callStatus) => down.send(() => this.finish(callStatus)),
         },

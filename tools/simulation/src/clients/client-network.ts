@@ -31,6 +31,8 @@ export class ClientNetwork {
   readonly observers: RequestObserver[] = [];
   /** The distance between applications and brokers. Half of it is added to the delay of each message. */
   roundTripMs = 0;
+  /** The speed at which a broker gets the responses to the calls that it makes for its clients. */
+  forwardedBytesPerMs = Infinity;
   /** Set this before the first client connects, so that requests take time and can be refused. */
   costs: CallCosts | undefined;
 
@@ -66,6 +68,7 @@ export class ClientNetwork {
         // The gateways of a broker share its open connections to the others.
         handshakeTripMs: () => (identity?.gate === 'forwarded' ? 0 : this.roundTripMs),
         roundTripMs,
+        transferMs: (bytes) => (identity?.gate === 'forwarded' ? bytes / this.forwardedBytesPerMs : 0),
         isReading: () => !this.#stalled.has(clock),
         isCut: () => this.#cuts.has(`${client} ${address}`),
         listener: () => this.#listenerAt(address),

@@ -8,7 +8,7 @@ import type { ForwardFetchResponseOutput } from '@tidemark/messages';
 import type { PositionLimits, PositionOutcome, ReaderPosition } from '@tidemark/replica';
 import { LEADER_FETCH_BYTES } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
-import { REQUEST_TIMEOUT_MS, RoutedCalls } from '../routed-calls.ts';
+import { RoutedCalls } from '../routed-calls.ts';
 
 type ReadFields =
   | 'aborted'
@@ -42,6 +42,11 @@ export interface Leadership {
 
 /** The leader does not report the end of a download, so the reader asks again after this time. */
 const DOWNLOAD_POLL_MS = 50;
+/**
+ * On a slow link, a response queues behind those for all other readers, and a timeout would only make the
+ * leader send it again. A fetch fails much earlier if its connection is silent, or its leader is replaced.
+ */
+const RESPONSE_TIMEOUT_MS = 300_000;
 const NOTHING = {
   aborted: [],
   parts: [],
@@ -85,7 +90,7 @@ export class LeaderFetch {
     try {
       memory.demandOrThrow(LEADER_FETCH_BYTES, 0);
       const request = { ...fields, fetchOffset: offset, currentLeaderEpoch: leaderEpoch };
-      const deadlineMs = this.#context.clock.monotonicMs() + fields.maxWaitMs + REQUEST_TIMEOUT_MS;
+      const deadlineMs = this.#context.clock.monotonicMs() + fields.maxWaitMs + RESPONSE_TIMEOUT_MS;
       const limits = { deadlineMs, signal: this.#cancellation.signal };
       return this.#toFetched(await calls.callBroker(leader, logService.ForwardFetch, request, limits));
     } catch (thrown) {
