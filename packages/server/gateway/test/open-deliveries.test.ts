@@ -150,4 +150,21 @@ describe('the open deliveries of a consumer', () => {
     second.commit();
     expect([second.answers, deliveries.totals.count]).to.deep.equal([[`lost ${id.join()}`], 0]);
   });
+
+  it('answer each ID under which a resumed consumer has acknowledged a record', () => {
+    const first = new Consumer();
+    const message = first.send([{ partition: 0 }, { partition: 0 }]);
+    const at = first.positions[0]!;
+    // The partition was lost and assigned again, so a second message had one of the records.
+    at.offset -= 1;
+    const ids = [first.sent[0]!.id, message, first.send([{ partition: 0 }])];
+    const second = new Consumer(true);
+    const { deliveries } = second;
+    for (const id of [...ids, message]) second.acknowledge(id);
+    deliveries.inherit([at]);
+    deliveries.open(at, at.offset - 2, deliveries.earlier.list(at));
+    second.commit();
+    expect(second.answers).to.have.members(ids.map((id) => `acknowledged ${id.join()}`));
+    expect(deliveries.totals.heapBytes).to.equal(0);
+  });
 });

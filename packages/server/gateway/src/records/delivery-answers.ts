@@ -23,9 +23,15 @@ export class PendingAnswer {
   /** The creator has the first part, and settles it after handing out the others. */
   openParts = 1;
   answer: Answer = 'acknowledged';
+  #key: string | undefined;
 
   constructor(id: Delivery) {
     this.id = id;
+  }
+
+  /** This is equal for equal IDs. */
+  get key(): string {
+    return (this.#key ??= Buffer.from(encodeDelivery(this.id)).toString('latin1'));
   }
 
   addPart(): this {

@@ -8,8 +8,8 @@ import type { PartitionRef, ReadingClient } from './reading-client.ts';
 
 export interface EarlierDelivery extends RecordDelivery {
   readonly isAcknowledged: boolean;
-  /** Set if the record is a part of this answer, instead of being answered with its own ID. */
-  readonly answer: PendingAnswer | undefined;
+  /** The answers that the record is a part of. Without any, it is answered with its own ID. */
+  readonly answers: readonly PendingAnswer[];
 }
 
 interface PartitionId {
@@ -28,11 +28,11 @@ export class EarlierDeliveries {
     return this.#size;
   }
 
-  add(delivery: RecordDelivery, isAcknowledged: boolean, answer: PendingAnswer | undefined): void {
+  add(delivery: RecordDelivery, isAcknowledged: boolean, answers: readonly PendingAnswer[]): void {
     const key = partitionIdKey(delivery);
     const byOffset = this.#partitions.get(key) ?? new Map<number, EarlierDelivery>();
     if (!byOffset.has(delivery.offset)) this.#size += 1;
-    this.#partitions.set(key, byOffset.set(delivery.offset, { ...delivery, isAcknowledged, answer }));
+    this.#partitions.set(key, byOffset.set(delivery.offset, { ...delivery, isAcknowledged, answers }));
   }
 
   /** Returns the deliveries of a partition in the order of their offsets. */

@@ -28,7 +28,9 @@ import type { RecordOutbox } from './record-outbox.ts';
 /** The heap of a record in a run, of a run with a part of a `PendingAnswer`, and of an earlier delivery. */
 const RECORD_BYTES = 16;
 const RUN_BYTES = 512;
-const EARLIER_BYTES = 192;
+const EARLIER_BYTES = 256;
+/** A record of an earlier stream can be acknowledged under this many IDs. Further ones are lost. */
+const MAX_EARLIER_IDS = 4;
 /** A record may begin a run of its own. */
 export const MAX_DELIVERY_BYTES = RECORD_BYTES + RUN_BYTES;
 
@@ -94,7 +96,7 @@ export class OpenDeliveries {
       const answer = 'ranges' in id ? new PendingAnswer(id) : undefined;
       for (const range of rangesOf(id))
         for (let { offset } = range; offset < range.offset + range.count; offset++)
-          this.earlier.add(recordIn(range, offset), false, answer?.addPart());
+          this.earlier.add(recordIn(range, offset), false, answer ? [answer.addPart()] : []);
       if (answer !== undefined) this.#answers.add('acknowledged', answer);
     }
   }
@@ -254,13 +256,17 @@ export class OpenDeliveries {
     }
   }
 
-  /** A repeated ID gets one answer. If a record and its message are both named, the first has no effect. */
+  /** A record can be named by its own ID and by those of several messages. A repeated ID gets one answer. */
   #acknowledgeEarlier(record: RecordDelivery, answer: PendingAnswer): void {
     const replaced = this.earlier.take(record, record.offset);
-    const isOtherKind =
-      replaced?.answer !== undefined && 'ranges' in replaced.answer.id !== 'ranges' in answer.id;
-    if (isOtherKind && replaced.isAcknowledged) this.#answerEarlier('lost', replaced);
-    this.earlier.add(record, true, answer.addPart());
+    const isSameRecord = replaced?.leaderEpoch === record.leaderEpoch;
+    const answers: PendingAnswer[] = [];
+    for (const each of replaced?.answers ?? []) {
+      if (!replaced!.isAcknowledged || (each !== answer && each.key === answer.key)) continue;
+      if (isSameRecord && answers.length + 1 < MAX_EARLIER_IDS) answers.push(each);
+      else this.#answers.add('lost', each);
+    }
+    this.earlier.add(record, true, [...answers, answer.addPart()]);
   }
 
   #mayBeEarlier(id: RecordDelivery, ledger: DeliveryLedger | undefined): boolean {
@@ -271,21 +277,24 @@ export class OpenDeliveries {
 
   /** Moves a delivery of an earlier stream into the ledger. */
   #keep(ledger: DeliveryLedger, earlier: EarlierDelivery): void {
-    const { offset, isAcknowledged, answer } = earlier;
+    const { offset, isAcknowledged, answers } = earlier;
     const run = new DeliveryRun(earlier, this.#clock.monotonicMs(), this.window.acknowledgedCount);
     ledger.add(run);
     this.#active.add(ledger);
     if (!isAcknowledged) this.window.add({ count: 1, bytes: earlier.heldBytes, sentMs: run.sentMs });
-    else if (answer === undefined) run.acknowledge(offset, offset + 1, 'single');
+    else if (answers.length === 0) run.acknowledge(offset, offset + 1, 'single');
     else {
       run.acknowledge(offset, offset + 1, 'covered');
-      ledger.addAnswer(answer, offset + 1);
-      this.#answers.add('acknowledged', answer);
+      for (const answer of answers) {
+        ledger.addAnswer(answer, offset + 1);
+        this.#answers.add('acknowledged', answer);
+      }
     }
   }
 
   #answerEarlier(answer: Answer, earlier: EarlierDelivery): void {
-    this.#answers.add(answer, earlier.answer ?? earlier);
+    if (earlier.answers.length === 0) this.#answers.add(answer, earlier);
+    for (const each of earlier.answers) this.#answers.add(answer, each);
   }
 
   #abandon(ledger: DeliveryLedger, offset: number): void {
