@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { decodeDelivery, encodeDelivery } from '@tidemark/api';
+import { decodeDelivery, encodeDelivery, rangesOf } from '@tidemark/api';
 import type { Clock, TopicId } from '@tidemark/core';
 import type { ConsumerJoin } from '../src/records/consumer-join.ts';
 import { OpenDeliveries } from '../src/records/open-deliveries.ts';
@@ -166,5 +166,17 @@ describe('the open deliveries of a consumer', () => {
     second.commit();
     expect(second.answers).to.have.members(ids.map((id) => `acknowledged ${id.join()}`));
     expect(deliveries.totals.heapBytes).to.equal(0);
+  });
+
+  it('count all ranges of an ID until it is answered, also those that are already committed', () => {
+    const consumer = new Consumer();
+    consumer.send([{ partition: 0 }, { partition: 0 }]);
+    const [first, second] = consumer.sent.map(({ id }) => rangesOf(decodeDelivery('id', id))[0]!);
+    const committed = Array.from({ length: 10_000 }, () => ({ ...first!, offset: 0, fromOffset: 0 }));
+    consumer.acknowledge(encodeDelivery({ ranges: [second!, ...committed] }));
+    expect(consumer.deliveries.totals.heapBytes).to.be.above(1_000_000);
+    consumer.acknowledge(consumer.sent[0]!.id);
+    consumer.commit();
+    expect(consumer.deliveries.totals.heapBytes).to.equal(0);
   });
 });

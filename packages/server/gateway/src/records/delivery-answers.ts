@@ -23,10 +23,16 @@ export class PendingAnswer {
   /** The creator has the first part, and settles it after handing out the others. */
   openParts = 1;
   answer: Answer = 'acknowledged';
+  /** A withdrawn answer is not sent. */
+  isWithdrawn = false;
   #key: string | undefined;
 
   constructor(id: Delivery) {
     this.id = id;
+  }
+
+  get rangeCount(): number {
+    return 'ranges' in this.id ? this.id.ranges.length : 1;
   }
 
   /** This is equal for equal IDs. */
@@ -41,6 +47,8 @@ export class PendingAnswer {
 }
 
 export class DeliveryAnswers {
+  /** The number of ranges in the IDs of all answers with open parts. */
+  pendingRangeCount = 0;
   readonly #outbox: Pick<RecordOutbox, 'send'>;
   readonly #unsent: Record<Answer, Delivery[]> = { acknowledged: [], lost: [] };
 
@@ -48,12 +56,26 @@ export class DeliveryAnswers {
     this.#outbox = outbox;
   }
 
+  open(id: Delivery): PendingAnswer {
+    const answer = new PendingAnswer(id);
+    this.pendingRangeCount += answer.rangeCount;
+    return answer;
+  }
+
+  /** Settles a part of an ID that is answered later, if the client acknowledges it, or was repeated. */
+  withdraw(answer: PendingAnswer): void {
+    answer.isWithdrawn = true;
+    this.add('acknowledged', answer);
+  }
+
   /** Answers an ID, or settles a part of one. The answer is sent by `flush`. */
   add(answer: Answer, id: Delivery | PendingAnswer): void {
     if (!(id instanceof PendingAnswer)) this.#unsent[answer].push(id);
     else {
       if (answer === 'lost') id.answer = answer;
-      if (--id.openParts === 0) this.#unsent[id.answer].push(id.id);
+      if (--id.openParts !== 0) return;
+      this.pendingRangeCount -= id.rangeCount;
+      if (!id.isWithdrawn) this.#unsent[id.answer].push(id.id);
     }
   }
 

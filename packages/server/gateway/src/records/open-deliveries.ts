@@ -17,7 +17,7 @@ import {
 } from '@tidemark/api';
 import type { Clock } from '@tidemark/core';
 import type { ConsumerJoin } from './consumer-join.ts';
-import { DeliveryAnswers, PendingAnswer, type Answer } from './delivery-answers.ts';
+import { DeliveryAnswers, type Answer, type PendingAnswer } from './delivery-answers.ts';
 import { DeliveryLedger, type Removed } from './delivery-ledger.ts';
 import { DeliveryRun } from './delivery-run.ts';
 import { DeliveryWindow, type SentRecords } from './delivery-window.ts';
@@ -29,6 +29,8 @@ import type { RecordOutbox } from './record-outbox.ts';
 const RECORD_BYTES = 16;
 const RUN_BYTES = 512;
 const EARLIER_BYTES = 256;
+/** The heap of a range in the ID of a `PendingAnswer`, unless `RUN_BYTES` has paid for it. */
+const RANGE_BYTES = 192;
 /** A record of an earlier stream can be acknowledged under this many IDs. Further ones are lost. */
 const MAX_EARLIER_IDS = 4;
 /** A record may begin a run of its own. */
@@ -78,7 +80,8 @@ export class OpenDeliveries {
       partCount += ledger.partCount;
     }
     const ledgerBytes = count * RECORD_BYTES + Math.max(runCount, partCount) * RUN_BYTES;
-    return { count, heapBytes: ledgerBytes + this.earlier.size * EARLIER_BYTES };
+    const rangeBytes = Math.max(0, this.#answers.pendingRangeCount - partCount) * RANGE_BYTES;
+    return { count, heapBytes: ledgerBytes + rangeBytes + this.earlier.size * EARLIER_BYTES };
   }
 
   /** An upper bound for the ID of the message that is being built, without its next record. */
@@ -93,10 +96,12 @@ export class OpenDeliveries {
   /** Notes the records of an earlier stream that the client is still working on. */
   addHeld(ids: readonly Delivery[]): void {
     for (const id of ids) {
-      const answer = 'ranges' in id ? new PendingAnswer(id) : undefined;
+      const answer = 'ranges' in id ? this.#answers.open(id) : undefined;
       for (const range of rangesOf(id))
-        for (let { offset } = range; offset < range.offset + range.count; offset++)
+        for (let { offset } = range; offset < range.offset + range.count; offset++) {
+          for (const each of this.earlier.take(range, offset)?.answers ?? []) this.#answers.withdraw(each);
           this.earlier.add(recordIn(range, offset), false, answer ? [answer.addPart()] : []);
+        }
       if (answer !== undefined) this.#answers.add('acknowledged', answer);
     }
   }
@@ -198,7 +203,7 @@ export class OpenDeliveries {
       if (run !== undefined && !('ranges' in id) && run.hasId(id))
         finished.push(run.acknowledge(id.offset, id.offset + 1, 'single'));
       else {
-        const answer = new PendingAnswer(id);
+        const answer = this.#answers.open(id);
         for (const range of rangesOf(id)) this.#acknowledgeRange(range, answer, finished);
         this.#answers.add('acknowledged', answer);
       }
@@ -262,8 +267,9 @@ export class OpenDeliveries {
     const isSameRecord = replaced?.leaderEpoch === record.leaderEpoch;
     const answers: PendingAnswer[] = [];
     for (const each of replaced?.answers ?? []) {
-      if (!replaced!.isAcknowledged || (each !== answer && each.key === answer.key)) continue;
-      if (isSameRecord && answers.length + 1 < MAX_EARLIER_IDS) answers.push(each);
+      if (!replaced!.isAcknowledged || (each !== answer && each.key === answer.key))
+        this.#answers.withdraw(each);
+      else if (isSameRecord && answers.length + 1 < MAX_EARLIER_IDS) answers.push(each);
       else this.#answers.add('lost', each);
     }
     this.earlier.add(record, true, [...answers, answer.addPart()]);
@@ -281,8 +287,10 @@ export class OpenDeliveries {
     const run = new DeliveryRun(earlier, this.#clock.monotonicMs(), this.window.acknowledgedCount);
     ledger.add(run);
     this.#active.add(ledger);
-    if (!isAcknowledged) this.window.add({ count: 1, bytes: earlier.heldBytes, sentMs: run.sentMs });
-    else if (answers.length === 0) run.acknowledge(offset, offset + 1, 'single');
+    if (!isAcknowledged) {
+      this.window.add({ count: 1, bytes: earlier.heldBytes, sentMs: run.sentMs });
+      for (const answer of answers) this.#answers.withdraw(answer);
+    } else if (answers.length === 0) run.acknowledge(offset, offset + 1, 'single');
     else {
       run.acknowledge(offset, offset + 1, 'covered');
       for (const answer of answers) {
