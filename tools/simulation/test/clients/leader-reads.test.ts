@@ -1,7 +1,7 @@
 // Readers whose broker has no replica, when its requests to the leader are slow or numerous.
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
-import { PLACEMENTS, topic, withTopic } from './reading-scenario.ts';
+import { numbers, PLACEMENTS, topic, withTopic } from './reading-scenario.ts';
 
 describe('a broker without a replica @extended', () => {
   it(
@@ -13,4 +13,30 @@ describe('a broker without a replica @extended', () => {
       expect([reader.records.length, reader.end]).to.deep.equal([1, 'OK']);
     }),
   );
+
+  for (const [broker, at] of [
+    ['its own', 0],
+    ["the leader's", 1],
+  ] as const)
+    it(
+      `follows more partitions than ${broker} memory has room for waiting requests`,
+      withTopic(
+        numbers(120).map(() => [2]),
+        async (s) => {
+          const { fixture } = s;
+          fixture.useBrokerSettings(['client.heap.max.bytes=1048576']);
+          fixture.hosts[at]!.end('kill');
+          fixture.hosts[at]!.start();
+          await fixture.pause(5_000);
+          const reader = s.read({ follow: true });
+          await s.until(() => reader.told('caughtUp').length > 0 || reader.end);
+          expect(reader.end).to.equal(undefined);
+          await fixture.pause(1_000);
+          await s.send(['last'], 119);
+          await fixture.pause(1_000);
+          expect(reader.values).to.deep.equal(['last']);
+        },
+        { maxEvents: 1_000_000 },
+      ),
+    );
 });

@@ -38,6 +38,11 @@ const RESERVED_PART = 1 / 8;
  * long, which exceeds a leader election and the turn of a reader.
  */
 const PATIENCE_MS = 5_000;
+/**
+ * A fetch for the readers on another broker takes about 12 KiB on both brokers while it waits for records.
+ * One is admitted for each this many bytes of heap, so together they take at most a quarter of it.
+ */
+const HEAP_PER_WAITING_FETCH = 48 * 1024;
 const MIN_SWEPT_PARTS = 1_000;
 
 export class MemoryShares {
@@ -47,6 +52,7 @@ export class MemoryShares {
   readonly #findNamespace: (caller: Caller) => string | undefined;
   /** The parts of shares, by namespace or owner, and then by share. */
   readonly #parts = new Map<string, Map<MemoryShare, MemoryShare>>();
+  #waitingFetchCount = 0;
   #sweepAtCount = MIN_SWEPT_PARTS;
 
   constructor({ total }: NodeMemory, findNamespace: (caller: Caller) => string | undefined) {
@@ -101,6 +107,20 @@ export class MemoryShares {
     const { limits } = this.data[use];
     const fits = heapBytes <= limits.heapBytes && bufferBytes <= limits.bufferBytes;
     return memory.open({ shares: fits ? this.forData(caller, use) : undefined });
+  }
+
+  /**
+   * Returns true if another fetch between brokers may wait for records. The caller must then call
+   * `endWaitingFetch`. Without this limit, idle partitions could keep all others from being read.
+   */
+  tryBeginWaitingFetch(): boolean {
+    if (this.#waitingFetchCount >= this.#total.heap.maxBytes / HEAP_PER_WAITING_FETCH) return false;
+    this.#waitingFetchCount += 1;
+    return true;
+  }
+
+  endWaitingFetch(): void {
+    this.#waitingFetchCount -= 1;
   }
 
   #part(whole: MemoryShare, holder: string): MemoryShare {

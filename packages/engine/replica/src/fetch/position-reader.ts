@@ -52,7 +52,7 @@ export class PositionReader {
   readonly #reader: FilteredReader;
   readonly #groups: GroupSelectors;
   readonly #readBarrier: ReadBarrier;
-  /** Each wait is charged to the memory of a call, so their number needs no other limit. */
+  /** The callers limit the number of waits, which depends on their memory. */
   readonly #purgatory: FetchPurgatory;
 
   constructor(

@@ -28,7 +28,9 @@ export interface Fetched extends Pick<PositionOutcome, ReadFields> {
   readonly remote?: { readonly groupId: string };
   /** A request has waited, and nothing was added to the log. */
   readonly isAtEnd?: boolean;
-  /** The `failure` says only that the request has not reached a leader that is ready. */
+  /**
+   * The `failure` says only that the request has not reached a leader that is ready, or could not wait there.
+   */
   readonly isLeaderMissing?: boolean;
 }
 

@@ -9,6 +9,7 @@ import { Backoff } from '@tidemark/async';
 import { isFailure, type PartitionIndex, type TidemarkError, type Timer, type TopicId } from '@tidemark/core';
 import type { Partition, PartitionWatcher, PositionLimits, ReaderPosition } from '@tidemark/replica';
 import type { GatewayContext } from '../context.ts';
+import { RoutedCalls } from '../routed-calls.ts';
 import { LeaderFetch, type Fetched, type Leadership } from './leader-fetch.ts';
 
 export type SourceContext = BrokerContext & GatewayContext;
@@ -57,7 +58,7 @@ export class PartitionSource implements PartitionWatcher {
   #reads: Map<string, SharedFetch> | undefined;
   #replica: Partition | undefined;
   #leadership: Leadership | undefined;
-  /** It is set from a failed poll until one succeeds. No poll starts while the timer runs. */
+  /** It is set while polls fail or cannot wait. No poll starts while the timer runs. */
   #retry: { readonly backoff: Backoff; timer: Timer | undefined } | undefined;
 
   constructor(context: SourceContext, topicId: TopicId, partition: number) {
@@ -160,11 +161,21 @@ export class PartitionSource implements PartitionWatcher {
     if (this.#waiting.get(reader) !== key) this.#leavePoll(reader);
     let poll = this.#polls?.get(key);
     if (poll === undefined) {
-      const request = { ...leadership, ...position, ...POLL_LIMITS, maxWaitMs: POLL_WAIT_MS };
+      const { memoryShares } = this.#context;
+      const waits = memoryShares.tryBeginWaitingFetch();
+      // Polls that cannot wait begin with a backoff, so that those of many partitions are spread over time.
+      if (!waits && this.#retry === undefined) {
+        this.#retryLater(reader.owner.caller);
+        return;
+      }
+      const request = { ...leadership, ...position, ...POLL_LIMITS, maxWaitMs: waits ? POLL_WAIT_MS : 0 };
       const started = (poll = this.#start(reader, request));
       (this.#polls ??= new Map()).set(key, poll);
       const onBug = (thrown: unknown): void => reader.owner.fail(thrown);
-      poll.fetch.result.then((fetched) => this.#onPolled(key, started, fetched)).catch(onBug);
+      poll.fetch.result
+        .finally(() => waits && memoryShares.endWaitingFetch())
+        .then((fetched) => this.#onPolled(key, started, fetched))
+        .catch(onBug);
     }
     poll.readers.add(reader);
     this.#waiting.set(reader, key);
@@ -184,8 +195,11 @@ export class PartitionSource implements PartitionWatcher {
     if (this.#polls?.get(key) !== poll) return;
     this.#polls.delete(key);
     for (const reader of poll.readers) this.#waiting.set(reader, undefined);
-    if (fetched.isLeaderMissing === true) {
-      this.#retryLater();
+    if (
+      fetched.isLeaderMissing === true ||
+      (fetched.isAtEnd === true && poll.fetch.request.maxWaitMs === 0)
+    ) {
+      this.#retryLater([...poll.readers][0]!.owner.caller);
       return;
     }
     if (this.#retry?.timer === undefined) this.#retry = undefined;
@@ -200,8 +214,11 @@ export class PartitionSource implements PartitionWatcher {
     }
   }
 
-  #retryLater(): void {
-    const retry = (this.#retry ??= { backoff: new Backoff(BACKOFF), timer: undefined });
+  #retryLater(caller: Caller): void {
+    const retry = (this.#retry ??= {
+      backoff: new Backoff(BACKOFF, new RoutedCalls(this.#context, caller).random),
+      timer: undefined,
+    });
     retry.timer ??= this.#context.clock.setTimer(Math.ceil(retry.backoff.next()), () => {
       retry.timer = undefined;
       this.onInvalidated();

@@ -57,10 +57,13 @@ async function read(
   const found = findLeader(context, request);
   if (isFailure(found)) return found;
   if (maxWaitMs > 0 && positions.isAtEnd(found, position)) {
+    if (!context.memoryShares.tryBeginWaitingFetch())
+      return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches wait for records; try again later');
     const waiting = positions.wait(found, maxWaitMs);
     call.onEnd(() => waiting.cancel());
-    if ((await waiting.woken) === 'cancelled')
-      return failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down');
+    const reason = await waiting.woken;
+    context.memoryShares.endWaitingFetch();
+    if (reason === 'cancelled') return failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down');
   }
   const memory = new DataMemory(context.memoryShares, call, 'fetch');
   const maxBytes = Math.max(0, Math.min(request.maxBytes, memory.maxBytes));
