@@ -1,6 +1,7 @@
 // Readers whose broker has no replica, when its requests to the leader are slow or numerous.
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
+import { contextsOf } from './plain-caller.ts';
 import { numbers, PLACEMENTS, topic, withTopic } from './reading-scenario.ts';
 
 describe('a broker without a replica @extended', () => {
@@ -11,6 +12,25 @@ describe('a broker without a replica @extended', () => {
       s.fixture.network.forwardedBytesPerMs = 20;
       const reader = await s.readAll();
       expect([reader.records.length, reader.end]).to.deep.equal([1, 'OK']);
+    }),
+  );
+
+  it(
+    "does not let a shared request wait for the leader's memory because of the client that began it",
+    withTopic([PLACEMENTS.outsider], async (s) => {
+      const first = s.read({ follow: true });
+      await s.until(() => first.told('caughtUp').length);
+      const second = s.read({ follow: true });
+      await s.until(() => second.told('caughtUp').length);
+      const { name } = first.process;
+      const { memory, memoryShares } = contextsOf(s.fixture)[1]!;
+      const shares = memoryShares.forData({ principal: `User:${name}`, host: name, clientId: name }, 'fetch');
+      expect(memory.open('other calls', { shares }).tryCharge(0, shares[1].buffers.maxBytes / 2)).to.equal(
+        true,
+      );
+      await s.send(['new']);
+      await s.fixture.pause(200);
+      expect(second.values).to.deep.equal(['new']);
     }),
   );
 

@@ -6,6 +6,7 @@ import { BufferLease, failure, isFailure, joinBytes, TidemarkError, type Failure
 import { failureDetail, type ForwardFetchRequestOutput, type ForwardFetchResponse } from '@tidemark/messages';
 import type { Partition, PositionOutcome } from '@tidemark/replica';
 import { onlyForBrokers } from '../../access/access-rule.ts';
+import { ANONYMOUS_CALLER } from '../../access/caller.ts';
 import { recordsCost } from '../../cost.ts';
 import { DataMemory } from '../../memory/data-memory.ts';
 import type { BrokerContext } from '../../node-context.ts';
@@ -65,7 +66,9 @@ async function read(
     context.memoryShares.endWaitingFetch();
     if (reason === 'cancelled') return failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down');
   }
-  const memory = new DataMemory(context.memoryShares, call, 'fetch');
+  // The caller's part of the share does not apply, because other clients can wait for the same response.
+  const shared = { caller: ANONYMOUS_CALLER, memory: call.memory, reset: () => call.reset() };
+  const memory = new DataMemory(context.memoryShares, shared, 'fetch');
   const maxBytes = Math.max(0, Math.min(request.maxBytes, memory.maxBytes));
   if (!memory.tryAcquire(maxBytes) && !(await memory.acquire(maxBytes)))
     return failure('THROTTLING_QUOTA_EXCEEDED', 'the fetch has ended while it waited for memory');
