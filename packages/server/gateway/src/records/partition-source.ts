@@ -9,7 +9,6 @@ import { Backoff } from '@tidemark/async';
 import { isFailure, type PartitionIndex, type TidemarkError, type Timer, type TopicId } from '@tidemark/core';
 import type { Partition, PartitionWatcher, PositionLimits, ReaderPosition } from '@tidemark/replica';
 import type { GatewayContext } from '../context.ts';
-import { RoutedCalls } from '../routed-calls.ts';
 import { LeaderFetch, type Fetched, type Leadership } from './leader-fetch.ts';
 
 export type SourceContext = BrokerContext & GatewayContext;
@@ -19,6 +18,8 @@ export interface SourceReader {
   readonly owner: {
     /** A request to the leader counts towards the time and the memory of the first caller that needs it. */
     readonly caller: Caller;
+    /** Returns a random number in [0, 1). */
+    readonly random: () => number;
     /** Ends the stream, for example because the leader can only be reached from other brokers. */
     fail(thrown: unknown): void;
   };
@@ -165,7 +166,7 @@ export class PartitionSource implements PartitionWatcher {
       const waits = memoryShares.tryBeginWaitingFetch();
       // Polls that cannot wait begin with a backoff, so that those of many partitions are spread over time.
       if (!waits && this.#retry === undefined) {
-        this.#retryLater(reader.owner.caller);
+        this.#retryLater(reader);
         return;
       }
       const request = { ...leadership, ...position, ...POLL_LIMITS, maxWaitMs: waits ? POLL_WAIT_MS : 0 };
@@ -199,7 +200,7 @@ export class PartitionSource implements PartitionWatcher {
       fetched.isLeaderMissing === true ||
       (fetched.isAtEnd === true && poll.fetch.request.maxWaitMs === 0)
     ) {
-      this.#retryLater([...poll.readers][0]!.owner.caller);
+      this.#retryLater([...poll.readers][0]!);
       return;
     }
     if (this.#retry?.timer === undefined) this.#retry = undefined;
@@ -214,11 +215,8 @@ export class PartitionSource implements PartitionWatcher {
     }
   }
 
-  #retryLater(caller: Caller): void {
-    const retry = (this.#retry ??= {
-      backoff: new Backoff(BACKOFF, new RoutedCalls(this.#context, caller).random),
-      timer: undefined,
-    });
+  #retryLater({ owner }: SourceReader): void {
+    const retry = (this.#retry ??= { backoff: new Backoff(BACKOFF, owner.random), timer: undefined });
     retry.timer ??= this.#context.clock.setTimer(Math.ceil(retry.backoff.next()), () => {
       retry.timer = undefined;
       this.onInvalidated();

@@ -49,6 +49,7 @@ const TOLERATED_STALL_MS = 5_000;
 
 export class StreamFetcher implements FeedOwner {
   readonly caller: Caller;
+  readonly random: () => number;
   readonly window = new FetchWindow();
   /** The partitions that hold batches, in round-robin order. */
   readonly fetched = new Set<PartitionFeed>();
@@ -84,6 +85,7 @@ export class StreamFetcher implements FeedOwner {
   constructor(client: ReadingClient, listener: FetchListener, groupId = '') {
     const { context, caller, stream } = client;
     this.caller = caller;
+    this.random = client.calls.random;
     this.#client = client;
     this.#listener = listener;
     this.#groupId = groupId;
@@ -372,12 +374,11 @@ export class StreamFetcher implements FeedOwner {
   }
 
   #retryLater(partition: PartitionFeed): Failing {
-    const { clock, calls } = this.#client;
-    const nowMs = clock.monotonicMs();
+    const nowMs = this.#client.clock.monotonicMs();
     const failing = (this.#failing ??= {
       partitions: new Set(),
       stalledSinceMs: new WeakMap(),
-      backoff: new Backoff(RETRY_BACKOFF, calls.random),
+      backoff: new Backoff(RETRY_BACKOFF, this.random),
       retryAtMs: nowMs,
     });
     if (failing.partitions.size === 0) {
