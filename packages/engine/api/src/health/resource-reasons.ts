@@ -57,14 +57,13 @@ function overloadReasons({ reports = [] }: HealthInputs): HealthReason[] {
 function memoryReasons({ reports = [] }: HealthInputs): HealthReason[] {
   const refusing = reports.filter(({ hasRefusedCallers }) => hasRefusedCallers).map(({ nodeId }) => nodeId);
   if (refusing.length === 0) return [];
-  const brokers = named(refusing);
   return [
     {
       severity: 'warning',
       what: 'refused-callers',
-      detail: `${counted(refusing.length, 'broker')} refused or ended calls for lack of memory in the last minute: ${brokers}`,
+      detail: `${listed('broker', refusing)} refused or ended calls for lack of memory in the last minute`,
       remedy:
-        'close unused streams, spread the clients over more brokers, or raise client.heap.max.bytes and client.buffer.max.bytes (docs/operations/memory.md)',
+        'close unused streams, spread the clients over more brokers, or raise client.heap.max.bytes or client.buffer.max.bytes, whichever the errors name (docs/operations/memory.md)',
       command: 'tidemark connection list',
     },
   ];

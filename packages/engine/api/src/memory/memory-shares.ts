@@ -67,16 +67,19 @@ export class MemoryShares {
       write: share('write'),
       append: share('append'),
     };
-    const readers: MemoryShare = new MemoryShare('reading streams', {
-      get heapBytes() {
-        const { maxBytes, usedBytes } = total.heap;
-        return Math.max(
-          readers.heap.usedBytes,
-          maxBytes * (1 - RESERVED_PART) - usedBytes + readers.heap.usedBytes,
-        );
+    const readers: MemoryShare = new MemoryShare(
+      'reading streams, beside other clients and a reserve of one eighth',
+      {
+        get heapBytes() {
+          const { maxBytes, usedBytes } = total.heap;
+          return Math.max(
+            readers.heap.usedBytes,
+            maxBytes * (1 - RESERVED_PART) - usedBytes + readers.heap.usedBytes,
+          );
+        },
+        bufferBytes: Infinity,
       },
-      bufferBytes: Infinity,
-    });
+    );
     this.readers = readers;
     this.#total = total;
     this.#findNamespace = findNamespace;
