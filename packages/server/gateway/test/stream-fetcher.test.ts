@@ -29,7 +29,8 @@ class Stream {
       partitionSources: { acquire: () => ({ read, wait: ignore }) },
     };
     const caller = ANONYMOUS_CALLER;
-    const client = { context, clock, caller, stream: { caller, memory: memory.open('') } };
+    const calls = { random: () => 0 };
+    const client = { context, clock, caller, calls, stream: { caller, memory: memory.open('') } };
     const listener = { onFetched: ignore, onGap: ignore, onStall: ignore, wake: ignore };
     this.#fetcher = new StreamFetcher(client as unknown as ReadingClient, listener);
     for (let partition = 0; partition < partitionCount; partition++) {
