@@ -15,15 +15,18 @@ const costs = new Map(definitions.map((definition) => [definition, definition.co
 /** While it is set, the results of handlers wait for it, as if the handlers were slow. */
 let gate;
 let startedCount = 0;
+let runningCount = 0;
 
 for (const definition of definitions) {
   const { handle } = definition;
   definition.handle = async (...parameters) => {
     const closed = gate;
     startedCount += 1;
+    runningCount += 1;
     try {
       return await handle(...parameters);
     } finally {
+      runningCount -= 1;
       await closed?.promise;
     }
   };
@@ -55,8 +58,11 @@ async function whenCalm() {
   for (let calmCount = 0, last; calmCount < 2;) {
     const before = performance.eventLoopUtilization();
     await delay(4);
-    // A handler that divides its work over turns changes no charge meanwhile.
-    const isIdle = performance.eventLoopUtilization(before).utilization < 0.5 || performance.now() > untilMs;
+    // A handler that divides its work over turns changes no charge meanwhile, and can take any time on a slow
+    // machine. Other work, such as that of a stream, may never end.
+    const isIdle =
+      performance.eventLoopUtilization(before).utilization < 0.5 ||
+      (runningCount === 0 && performance.now() > untilMs);
     const state = `${heap.usedBytes} ${startedCount}`;
     calmCount = isIdle && !isUsingDisk() && state === last ? calmCount + 1 : 0;
     last = state;
