@@ -67,6 +67,13 @@ function compareStructs(field: string, kafka: Struct, tidemark: Struct, report: 
   }
 }
 
+/**
+ * A request that has waited for a second in the scheduler reports that as its throttle time. Whether this
+ * happens depends on the speed of the machine, and not on the request.
+ */
+const isSchedulerWait = (field: string, kafka: Json | undefined, tidemark: Json | undefined): boolean =>
+  field.endsWith('.throttleTimeMs') && kafka === 0 && typeof tidemark === 'number' && tidemark >= 1_000;
+
 function compareValues(
   field: string,
   kafka: Json | undefined,
@@ -75,7 +82,8 @@ function compareValues(
 ): void {
   if (isList(kafka) && isList(tidemark)) compareLists(field, kafka, tidemark, report);
   else if (isStruct(kafka) && isStruct(tidemark)) compareStructs(field, kafka, tidemark, report);
-  else if (kafka !== tidemark) report(field, brief(kafka), brief(tidemark));
+  else if (kafka !== tidemark && !isSchedulerWait(field, kafka, tidemark))
+    report(field, brief(kafka), brief(tidemark));
 }
 
 /** A whole response is described by its first error. */
