@@ -165,6 +165,16 @@ describe('GroupService', () => {
     expect(await committed(call, 'g')).to.deep.equal({});
   });
 
+  it('does not add an event listener to a call for each of its entries', async () => {
+    const groupIds = Array.from({ length: 60 }, (_, at) => `g${at}`);
+    for (const groupId of groupIds) await served(broker, groupId);
+    const warnings: string[] = [];
+    const onWarning = ({ name }: Error): void => void warnings.push(name);
+    process.on('warning', onWarning);
+    await call(groupService.DeleteGroups, { groupIds }).finally(() => process.off('warning', onWarning));
+    expect(warnings).not.to.include('MaxListenersExceededWarning');
+  });
+
   it('updates the metrics of groups and requests', async () => {
     await served(broker, 'g');
     await new ScenarioMember(call, 'g', []).commit({ topic: 'orders', partition: 0, offset: 1 });

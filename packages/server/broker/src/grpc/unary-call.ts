@@ -62,6 +62,8 @@ class UnaryCall implements ApiCall {
   readonly caller;
   readonly deadlineMs;
   readonly memory;
+  /** A request can add one for each of its entries, and an emitter takes quadratic time to remove its own. */
+  #endListeners: (() => void)[] | undefined;
 
   constructor(call: ServerUnaryCall<unknown, unknown>, { clock, memory }: ProcessContext) {
     const leftMs = Number(call.getDeadline()) - Date.now();
@@ -88,7 +90,13 @@ class UnaryCall implements ApiCall {
   onEnd(listener: () => void): void {
     // grpc-js emits 'cancelled' at the end of every call, including successful ones.
     if (this.#call.cancelled) listener();
-    else this.#call.once('cancelled', listener);
+    else if (this.#endListeners !== undefined) this.#endListeners.push(listener);
+    else {
+      const listeners = (this.#endListeners = [listener]);
+      this.#call.once('cancelled', () => {
+        for (const each of listeners) each();
+      });
+    }
   }
 
   reset(): void {
