@@ -27,7 +27,7 @@ const URGENT = new Set([
   'ShareFetch',
   'ShareGroupHeartbeatStream',
   'ShareStream',
-  // Its messages only hand their calls to the scheduler, each with its own priority.
+  // A message of ForwardCalls only hands its calls to the scheduler, where each has its own priority.
   'ForwardCalls',
   // A node that fails its health checks under load would be restarted, or lose its clients to the others.
   'Check',

@@ -168,7 +168,7 @@ describe('the open deliveries of a consumer', () => {
     expect(deliveries.totals.heapBytes).to.equal(0);
   });
 
-  it('count all ranges of an ID until it is answered, also those that are already committed', () => {
+  it('count all ranges of an ID until it is answered, including committed ranges', () => {
     const consumer = new Consumer();
     consumer.send([{ partition: 0 }, { partition: 0 }]);
     const [first, second] = consumer.sent.map(({ id }) => rangesOf(decodeDelivery('id', id))[0]!);

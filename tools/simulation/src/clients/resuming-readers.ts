@@ -141,7 +141,7 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
     return this.call(address, recordService.ConsumeRecords, { join });
   }
 
-  /** Takes records or messages, and leaves out those that the client has lost meanwhile. */
+  /** Acknowledges records or whole messages. IDs that the client has lost meanwhile are skipped. */
   acknowledge(finished: readonly Pick<Delivered, 'deliveryId'>[] = [...this.#held.values()]): void {
     const held = finished.flatMap(({ deliveryId }) => this.#held.get(idKey(deliveryId)) ?? []);
     for (const each of held) {

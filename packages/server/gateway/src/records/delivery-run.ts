@@ -78,8 +78,8 @@ export class DeliveryRun {
   }
 
   /**
-   * Acknowledges the records from `offset` to before `endOffset`, and returns those that were open. A record
-   * that was acknowledged by itself still gets its own answer.
+   * Acknowledges the records from `offset` to before `endOffset`. Returns the count and size of the newly
+   * acknowledged records. A record that was acknowledged with its own ID still gets its own response.
    */
   acknowledge(offset: number, endOffset: number, state: Exclude<RecordState, 'open'>): SentRecords {
     const [entries, code] = [this.#entries, STATES.indexOf(state)];
@@ -98,7 +98,7 @@ export class DeliveryRun {
 
   /**
    * Removes the records from `offset` to before `endOffset`, which must be at one end of the run. Calls
-   * `visit` for each that is not `covered`, and returns those that were open.
+   * `visit` for each record that is not `covered`. Returns the count and size of the unacknowledged records.
    */
   remove(
     offset: number,

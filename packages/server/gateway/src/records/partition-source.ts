@@ -54,7 +54,7 @@ export class PartitionSource implements PartitionWatcher {
   readonly #context: SourceContext;
   /** The readers that wait, with the key of their poll. The others wait for the local replica, or a retry. */
   readonly #waiting = new Map<SourceReader, string | undefined>();
-  /** The requests to the leader by position: those that wait at the end of the log, and those that read. */
+  /** The requests to the leader, by position. Polls wait at the end of the log, and reads return at once. */
   #polls: Map<string, SharedFetch> | undefined;
   #reads: Map<string, SharedFetch> | undefined;
   #replica: Partition | undefined;
