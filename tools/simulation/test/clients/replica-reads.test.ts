@@ -99,6 +99,22 @@ describe('a broker with a follower', () => {
   });
 });
 
+describe('a reader whose stream ends while its records are on the way', () => {
+  it(
+    'leaves no reference to a pooled buffer',
+    withTopic([PLACEMENTS.leader], async (s) => {
+      const reader = await follow(s);
+      s.fixture.isolate(reader.process.name);
+      await s.send(['unread']);
+      await s.fixture.pause(100);
+      // A clean shutdown fails the test if a buffer is still in use.
+      const host = s.fixture.hosts[0]!;
+      host.stop('kill');
+      await s.until(() => !host.isUp);
+    }),
+  );
+});
+
 for (const [role, replicas] of Object.entries(PLACEMENTS)) {
   describe(`a broker that is the ${role} of a partition @extended`, () => {
     it(

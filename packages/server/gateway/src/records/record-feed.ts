@@ -5,7 +5,7 @@
 
 import { longWork } from '@tidemark/api';
 import type { LongWork } from '@tidemark/async';
-import type { BufferLease, TidemarkError } from '@tidemark/core';
+import type { TidemarkError } from '@tidemark/core';
 import { ReceivedRecordsWriter, receivedRecordBytes, type IdBytes, type Trailer } from '@tidemark/grpc';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
@@ -213,8 +213,8 @@ export class RecordFeed implements FetchListener {
   close(): void {
     this.#isClosed = true;
     for (const partition of this.#partitions) if (!partition.isClosed) this.#fetcher.remove(partition);
-    this.#fetcher.close();
     this.#releaseMemory();
+    this.#fetcher.close();
   }
 
   #run(): void {
@@ -302,8 +302,8 @@ export class RecordFeed implements FetchListener {
     if (writer.count === 0) return 0;
     const encoded = writer.finish(trailer);
     // Messages refer to the bytes of their batches, and the transport takes them in order.
-    const spent = this.#fetcher.takeSpent();
-    this.#outbox.send({ encoded }, encoded.byteLength, () => release(spent));
+    const { spentCount } = this.#fetcher;
+    this.#outbox.send({ encoded }, encoded.byteLength, () => this.#fetcher.releaseSpent(spentCount));
     window.onSent(encoded.byteLength, nowMs);
     return writer.count;
   }
@@ -338,11 +338,7 @@ export class RecordFeed implements FetchListener {
 
   #releaseMemory(): void {
     const { unsentBytes } = this.#outbox;
-    if (unsentBytes === 0) release(this.#fetcher.takeSpent());
+    if (unsentBytes === 0) this.#fetcher.releaseSpent();
     this.#fetcher.shrinkReservation(unsentBytes);
   }
-}
-
-function release(leases: readonly BufferLease[]): void {
-  for (const lease of leases) lease.release();
 }

@@ -69,7 +69,8 @@ export class StreamFetcher implements FeedOwner {
   /** It is set from a failed read until one succeeds. */
   #failing: Failing | undefined;
   /** The leases of batches that are no longer needed, except by messages that are not sent yet. */
-  #spent: BufferLease[] = [];
+  readonly #spent: BufferLease[] = [];
+  #releasedCount = 0;
   #heldBytes = 0;
   #pendingCount = 0;
   /** The memory for pending reads, and for one that has been waited for. */
@@ -175,9 +176,14 @@ export class StreamFetcher implements FeedOwner {
     } else if (batches.peakBytes > peakBytes && !this.#cover(0)) this.#discardAsTooLarge(partition);
   }
 
-  /** Returns the leases of used batches. The caller must release them when its messages have been sent. */
-  takeSpent(): readonly BufferLease[] {
-    return this.#spent.length === 0 ? [] : this.#spent.splice(0);
+  /** The number of reads whose batches have been used up or discarded since the start. */
+  get spentCount(): number {
+    return this.#releasedCount + this.#spent.length;
+  }
+
+  /** Releases the buffers of the first `count` spent reads. No unsent message may refer to them. */
+  releaseSpent(count = this.spentCount): void {
+    for (; this.#releasedCount < count; this.#releasedCount++) this.#spent.shift()!.release();
   }
 
   /**
@@ -209,9 +215,13 @@ export class StreamFetcher implements FeedOwner {
     this.#readAhead.shrinkTo(this.#heldBytes + this.#pendingBytes + this.#grantedBytes + unsentBytes);
   }
 
-  /** The caller must have removed all partitions. */
+  /**
+   * The caller must have removed all partitions. Spent buffers are left to the garbage collector, because the
+   * transport may still read them, and does not say when it has dropped the messages of an ended stream.
+   */
   close(): void {
     this.#isClosed = true;
+    for (const lease of this.#spent) lease.abandon();
     this.#timer.cancel();
     this.#readAhead.close();
   }
@@ -263,7 +273,10 @@ export class StreamFetcher implements FeedOwner {
       this.#pendingBytes -= reservedBytes;
       this.#receiveLater(partition, fetched, lease);
     };
-    reading.then(receive, (thrown: unknown) => this.#client.fail(thrown));
+    reading.then(receive, (thrown: unknown) => {
+      lease.release();
+      this.#client.fail(thrown);
+    });
   }
 
   /** Receives a result outside of `fetch`. */
