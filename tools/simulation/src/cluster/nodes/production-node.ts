@@ -299,14 +299,15 @@ class ProductionNode implements SimulatedNode {
 
   async close(onStopping: () => void): Promise<void> {
     // A server process that is still starting exits without closing anything.
-    if (this.serving === undefined) return;
-    const { node, clients } = this.serving;
-    await node.close({
+    const { serving } = this;
+    if (serving === undefined) return;
+    // The first client creates `clients`, and it can still connect while leaderships are handed over.
+    await serving.node.close({
       stop: () => {
         onStopping();
-        clients?.stop();
+        serving.clients?.stop();
       },
-      drained: () => clients?.drained() ?? Promise.resolve(),
+      drained: () => serving.clients?.drained() ?? Promise.resolve(),
     });
   }
 }
