@@ -1,6 +1,7 @@
 // What applications and operators see when the memory for stored state is full.
 import { expect } from 'chai';
-import { connect, Consumer, Producer } from '@tidemark/client';
+import { connect, Consumer, Producer, type TidemarkError } from '@tidemark/client';
+import { ResumingConsumer } from '../../src/clients/resuming-readers.ts';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
 
@@ -69,6 +70,22 @@ describe('a cluster whose memory for stored state is full @extended', () => {
     await fixture.pause(2_000);
     await commit(fixture, nameOf(count));
   });
+
+  it('names the remedy to the first group, if not even its internal topic fits', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        await fill((index) => fixture.admin.topics.create({ name: `orders-${index}`, partitions: 1 }));
+        const join = { group: 'billing', topics: ['orders-0'] };
+        const consumer = new ResumingConsumer(fixture.process('plain'), join).open(
+          fixture.network.addresses[0]!,
+        );
+        await fixture.until(() => consumer.end);
+        const { error, message } = consumer.end as TidemarkError;
+        expect(error).to.equal('POLICY_VIOLATION');
+        expect(message).to.match(REMEDY);
+      },
+      { ...SMALL, brokerSettings: memory(MIB / 8) },
+    ));
 
   scenario('loads all groups after the loss of any broker, and after a restart of all', async (fixture) => {
     const count = await fillWithGroups(fixture);

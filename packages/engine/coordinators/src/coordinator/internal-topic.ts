@@ -92,13 +92,15 @@ export class InternalTopic {
     const rejected = isFailure(response) ? response : response.topics[0];
     this.isRejected = false;
     if (isFailure(rejected) && rejected.error !== 'TOPIC_ALREADY_EXISTS') {
-      this.isRejected = !isFailure(response);
+      // Without memory for the topic, there is none for a new entry in it either. Both get the same error.
+      const isFull = rejected.error === 'POLICY_VIOLATION';
+      this.isRejected = isFull || !isFailure(response);
       const needs =
         rejected.error === 'INVALID_REPLICATION_FACTOR'
           ? `: it needs ${replicationFactor} brokers (${replicationFactorSetting}); start more brokers or lower the setting`
           : '';
       const message = `the internal topic ${name} could not be created${needs} (${rejected.error}: ${rejected.message})`;
-      const error = failure('COORDINATOR_NOT_AVAILABLE', message);
+      const error = failure(isFull ? rejected.error : 'COORDINATOR_NOT_AVAILABLE', message);
       // Log each new rejection, because clients often retry this error without reporting it.
       if (this.isRejected && message !== this.#loggedRejection) {
         this.#loggedRejection = message;
