@@ -1,17 +1,19 @@
 // Two readers and two consumers that have nothing but the protos. They resume on a random broker when a
 // stream ends or is silent, and at random times. The consumers finish records or messages in any order, and
-// also crash or leave.
+// also crash or leave. A third reader begins anew each time, so that it meets the end of the log in a read.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
 import type { ReceivedRecordOutput, RecordPositionOutput } from '@tidemark/messages';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
+import { CommittedReads } from '../cluster/checkers/committed-reads.ts';
 import { ApplicationLoad, unless } from './application-load.ts';
 import { ResumingConsumer, ResumingReader } from './resuming-readers.ts';
 
 const TOPIC = `${JOB_TOPIC_PREFIX}gateway-records`;
 const GROUP = 'gateway-consumers';
 const READERS = ['gateway-reader-1', 'gateway-reader-2'];
+const REPLAYER = 'gateway-replayer';
 const CONSUMERS = ['gateway-consumer-1', 'gateway-consumer-2'];
 const LIVENESS = { heartbeatIntervalMs: 500 };
 
@@ -29,6 +31,7 @@ export class GatewayReadLoad extends ApplicationLoad {
   readonly #delivered = new Map<string, readonly Location[]>();
   /** The offset after the last stored acknowledgement, by partition. */
   readonly #acknowledged = new Map<number, number>();
+  readonly #committedReads = new CommittedReads(this.world);
 
   start(): void {
     this.track(`the records in ${TOPIC}`, this.#run());
@@ -41,6 +44,7 @@ export class GatewayReadLoad extends ApplicationLoad {
     const topic = { name: TOPIC, partitions, configs: { 'retention.ms': '-1' } };
     await this.until(process, () => admin.topics.create(topic).catch(unless('TOPIC_ALREADY_EXISTS')));
     for (const [at, name] of READERS.entries()) void this.#keepReading(name, this.#read[at]!);
+    void this.#keepReplaying();
     for (const name of CONSUMERS) void this.#keepConsuming(name);
     const connections = this.network.addresses.map(process.options.transport!);
     for (let sent = 0; !this.faultsStopped || this.#stored.size === 0;) {
@@ -71,12 +75,26 @@ export class GatewayReadLoad extends ApplicationLoad {
     const next = new Map<number, number>();
     reader.onResponse = ({ records }) => {
       for (const record of records?.records ?? []) {
-        this.#checkOrder(name, next, record);
+        this.#checkDelivery(name, next, record);
         read.set(locate(record), decodeUtf8(record.value!));
       }
     };
     for (;;) {
       await this.#whileOpen(reader.open(this.prng.pick(this.network.addresses)));
+      reader.cancel();
+    }
+  }
+
+  async #keepReplaying(): Promise<void> {
+    const process = this.process(REPLAYER);
+    while (!this.faultsStopped) {
+      const reader = new ResumingReader(process, { topic: TOPIC, follow: true });
+      const next = new Map<number, number>();
+      reader.onResponse = ({ records }) => {
+        for (const record of records?.records ?? []) this.#checkDelivery(REPLAYER, next, record);
+      };
+      reader.open(this.prng.pick(this.network.addresses));
+      await process.pause(100);
       reader.cancel();
     }
   }
@@ -121,7 +139,7 @@ export class GatewayReadLoad extends ApplicationLoad {
       for (const id of acknowledged?.deliveryIds ?? [])
         for (const location of this.#delivered.get(id.join()) ?? []) this.#onAcknowledged(location);
       for (const record of records?.records ?? []) {
-        this.#checkOrder(name, next, record);
+        this.#checkDelivery(name, next, record);
         if (brought.has(locate(record)))
           violations.report('duplicate', `${name} resumed with ${locate(record)}, and got it again`);
       }
@@ -147,7 +165,8 @@ export class GatewayReadLoad extends ApplicationLoad {
     }
   }
 
-  #checkOrder(name: string, next: Map<number, number>, record: ReceivedRecordOutput): void {
+  #checkDelivery(name: string, next: Map<number, number>, record: ReceivedRecordOutput): void {
+    this.#committedReads.read(name, TOPIC, record.partition, record.offset);
     const expected = next.get(record.partition) ?? 0;
     next.set(record.partition, record.offset + 1);
     // A consumer does not get a record that it has acknowledged since it resumed.

@@ -50,6 +50,6 @@ export const gatewayReadMutants: readonly Mutant[] = [
     replace:
       'const { log, leaderEpoch, isLeader } = partition; const highWatermark = isLeader ? partition.highWatermark : log.logEndOffset;',
     clients: 'gateway',
-    expected: ['client-order', 'record-misrouted'],
+    expected: ['precommitted-read'],
   },
 ];
