@@ -162,8 +162,8 @@ export class ConsumerRun<K, V> {
       if (next <= batch.lastOffset) partition.putBack(batch.bytes, next);
       // The partition waits until the application seeks past the corrupt data.
       if (corrupt !== undefined) fetcher.fail(partition, corrupt);
-      fetcher.refresh(partition);
     }
+    fetcher.refresh(partition);
     group?.inFlight.release(partition);
   }
 

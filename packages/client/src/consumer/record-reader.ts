@@ -91,7 +91,7 @@ export class RecordReader<K, V> {
     partition.inReading = false;
     // The fetcher postpones the handling of a rejected fetch until the current batch is finished, so wake it
     // now.
-    if (partition.rejection !== undefined) this.#fetcher.schedule();
+    if (partition.rejection !== undefined) this.#fetcher.schedule(partition);
   }
 
   /** Whether the current batch belongs to the partition and is still valid. */

@@ -41,6 +41,7 @@ const MAX_LEFT = 2;
 export class ConsumerPartition {
   readonly topic: string;
   readonly partition: number;
+  readonly name: string;
   /** Offset of the next record for the application; -1 if unknown. */
   position = -1;
   /** The requested position while `position` is unknown. Undefined if none was requested. */
@@ -125,10 +126,7 @@ export class ConsumerPartition {
   constructor(topic: string, partition: number) {
     this.topic = topic;
     this.partition = partition;
-  }
-
-  get name(): string {
-    return partitionName(this.topic, this.partition);
+    this.name = partitionName(topic, partition);
   }
 
   get chunk(): FetchedChunk | undefined {

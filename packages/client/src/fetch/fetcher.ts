@@ -1,6 +1,6 @@
-// Fetches all assigned partitions and hands out the batches. Event-driven: each `reconcile` pass moves every
-// partition one step ahead, such as finding its position, validating it after a leader change (KIP-320) or
-// fetching from a replica. After any failure, fetching resumes after the last record that arrived.
+// Fetches all assigned partitions and hands out the batches. Event-driven: each `reconcile` pass moves the
+// affected partitions one step ahead, such as finding a position, validating it after a leader change
+// (KIP-320) or fetching from a replica. After a failure, fetching resumes after the last record that arrived.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import { failureFromDetail } from '@tidemark/grpc';
 import type { FetchPartitionResultOutput } from '@tidemark/messages';
@@ -104,6 +104,9 @@ export class Fetcher {
   readonly #errors: PartitionErrors;
   readonly #stalls: StorageStalls;
   readonly #stopListening: () => void;
+  /** The partitions that the next pass visits, unless it visits all. */
+  #due = new Set<ConsumerPartition>();
+  #areAllDue = false;
   #scheduled = false;
   readonly #timer: DeadlineTimer;
   #closed = false;
@@ -149,7 +152,7 @@ export class Fetcher {
 
   add(partition: ConsumerPartition): void {
     this.#partitions.set(partition.name, partition);
-    this.schedule();
+    this.schedule(partition);
   }
 
   drop(partition: ConsumerPartition): void {
@@ -162,7 +165,7 @@ export class Fetcher {
     this.#clear(partition);
     this.#errors.clear(partition);
     partition.moveTo(spec);
-    this.schedule();
+    this.schedule(partition);
   }
 
   /** Stops the partition with an error until the application seeks. Other partitions continue. */
@@ -182,8 +185,10 @@ export class Fetcher {
     this.#options.onUpdate();
   }
 
-  /** Runs `reconcile` after the current task. */
-  schedule(): void {
+  /** Runs `reconcile` after the current task, for the partition that has changed, or else for all. */
+  schedule(partition?: ConsumerPartition): void {
+    if (partition === undefined) this.#areAllDue = true;
+    else this.#due.add(partition);
     if (this.#scheduled || this.#closed) return;
     this.#scheduled = true;
     queueMicrotask(() => {
@@ -196,7 +201,7 @@ export class Fetcher {
   refresh(partition: ConsumerPartition): void {
     if (partition.chunk === undefined || partition.paused) this.#ready.delete(partition);
     else this.#ready.add(partition);
-    this.schedule();
+    this.schedule(partition);
   }
 
   /**
@@ -206,6 +211,7 @@ export class Fetcher {
    */
   freeUpSpace(partition: ConsumerPartition): void {
     partition.detach();
+    if (partition.chunk === undefined) return;
     const paused = [...this.#partitions.values()].filter((each) => each.paused);
     const isCrowded = [...this.#windows.values()].some((window) => {
       const heldBytes = paused.reduce((sum, each) => sum + each.heldBytes(window), 0);
@@ -243,7 +249,7 @@ export class Fetcher {
     if (taken !== undefined) return taken;
     this.#ready.delete(partition);
     // A rejected fetch is handled only after all fetched batches are delivered, which is now the case.
-    if (partition.rejection !== undefined) this.schedule();
+    if (partition.rejection !== undefined) this.schedule(partition);
     return undefined;
   }
 
@@ -271,7 +277,7 @@ export class Fetcher {
         // Rotate the partitions after each chunk.
         this.#ready.delete(partition);
         if (partition.chunk !== undefined) this.#ready.add(partition);
-        else if (partition.isDraining) this.schedule();
+        else if (partition.isDraining) this.schedule(partition);
       }
       const isAborted = filter?.isAborted(bytes, at) === true;
       const fromOffset = partition.position;
@@ -318,7 +324,13 @@ export class Fetcher {
   #reconcile(): void {
     const now = this.#options.clock.monotonicMs();
     let startedCount = 0;
-    for (const partition of this.#partitions.values()) {
+    const due = this.#areAllDue ? this.#partitions.values() : this.#due;
+    this.#due = new Set();
+    this.#areAllDue = false;
+    for (const partition of due) {
+      if (this.#partitions.get(partition.name) !== partition) continue;
+      // Whether a slow partition must drain depends on the others, so each pass visits it.
+      if (partition.blockedSinceMs !== undefined) this.#due.add(partition);
       const { positionId } = partition;
       this.#attend(partition, now);
       if (partition.positionId === positionId || ++startedCount < FETCHES_PER_PASS) continue;
@@ -410,7 +422,7 @@ export class Fetcher {
     if (partition.topicId === present) return false;
     partition.detach();
     partition.rejection = new TidemarkError('UNKNOWN_TOPIC_ID', 'the topic was deleted and created again');
-    this.schedule();
+    this.schedule(partition);
     return true;
   }
 
@@ -530,7 +542,7 @@ export class Fetcher {
       // again does not help.
       if (failed.error === 'OFFSET_OUT_OF_RANGE' || failed.error === 'CORRUPT_MESSAGE') {
         partition.rejection = TidemarkError.from(failed);
-        this.schedule();
+        this.schedule(partition);
       } else this.#backOff(partition, TidemarkError.from(failed));
       return;
     }
@@ -538,7 +550,7 @@ export class Fetcher {
     if (result.preferredReadReplica !== undefined) {
       this.#replicas.redirected(partition, result.preferredReadReplica);
       partition.detach();
-      this.schedule();
+      this.schedule(partition);
       return;
     }
     this.#errors.clear(partition);
@@ -610,7 +622,7 @@ export class Fetcher {
     partition.backoff.resetIfNewLeader(learnedAt);
     partition.backoff.begin(settings.retryBackoff, this.#options);
     if (isStaleMetadataError(error.error)) metadata.refreshSoon();
-    this.schedule();
+    this.schedule(partition);
     this.#stalls.failed(partition, error);
   }
 
@@ -622,15 +634,18 @@ export class Fetcher {
 
   #resetBackoff(partition: ConsumerPartition): void {
     partition.busy = false;
-    this.schedule();
+    this.schedule(partition);
     this.#options.onUpdate();
   }
 
   #closeUnused(): void {
-    const used = new Set([...this.#partitions.values()].map(({ connection }) => connection));
-    for (const [brokerId, connection] of this.#connections) {
-      if (used.has(connection)) continue;
-      this.#connections.delete(brokerId);
+    const unused = new Set(this.#connections.values());
+    for (const { connection } of this.#partitions.values()) {
+      if (unused.size === 0) return;
+      if (connection !== undefined) unused.delete(connection);
+    }
+    for (const connection of unused) {
+      this.#connections.delete(connection.brokerId);
       connection.close();
     }
   }
