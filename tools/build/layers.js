@@ -297,7 +297,7 @@ export const layers = {
   harness: { kind: 'dev', imports: ['launcher'], libraries: ['commander'] },
   bench: {
     kind: 'dev',
-    imports: ['config', 'object-store', 'client', 'cli', 'launcher', 'harness'],
+    imports: ['config', 'object-store', 'grpc', 'client', 'cli', 'launcher', 'harness'],
     libraries: ['@grpc/grpc-js', '@grpc/proto-loader', 'kafkajs', 'playwright-core'],
   },
 };

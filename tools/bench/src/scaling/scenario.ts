@@ -10,12 +10,16 @@ import {
 } from '@tidemark/harness';
 import { plotScript, renderSeries, type Series } from './figures.ts';
 import { connectionSeries, consumerSeries, logSeries, partitionSeries } from './series.ts';
+import { streamSeries, watchSeries, wideStreamSeries } from './stream-series.ts';
 
 const known = {
   partitions: partitionSeries,
   consumers: consumerSeries,
   log: logSeries,
   connections: connectionSeries,
+  streams: streamSeries,
+  'wide-streams': wideStreamSeries,
+  watches: watchSeries,
 } as const;
 const NAMES = Object.keys(known) as (keyof typeof known)[];
 

@@ -6,7 +6,7 @@ import { ScalingBroker, type Usage } from './broker.ts';
 import type { Line, Series } from './figures.ts';
 import { steadyLoad, TOPIC, type Load, type LoadResult } from './load.ts';
 
-type Progress = (text: string) => void;
+export type Progress = (text: string) => void;
 
 const IDLE_SECONDS = 10;
 const LOAD_SECONDS = 10;
@@ -18,10 +18,10 @@ const FILL_BYTES = 16_384;
 const LOOKUPS = 200;
 const CONNECTIONS_AT_ONCE = 100;
 
-const pause = (seconds: number): Promise<void> =>
+export const pause = (seconds: number): Promise<void> =>
   new Promise((resolve) => setTimeout(resolve, seconds * 1_000));
 
-async function eachSize(
+export async function eachSize(
   sizes: readonly number[],
   isSmall: boolean,
   progress: (size: number) => void,
@@ -40,7 +40,10 @@ async function eachSize(
   return lines;
 }
 
-async function withAdmin<T>({ address }: ScalingBroker, use: (admin: Admin) => Promise<T>): Promise<T> {
+export async function withAdmin<T>(
+  { address }: ScalingBroker,
+  use: (admin: Admin) => Promise<T>,
+): Promise<T> {
   const admin = new Admin({ brokers: [address] });
   try {
     return await use(admin);
@@ -49,7 +52,7 @@ async function withAdmin<T>({ address }: ScalingBroker, use: (admin: Admin) => P
   }
 }
 
-const createTopic = (broker: ScalingBroker, partitions: number): Promise<unknown> =>
+export const createTopic = (broker: ScalingBroker, partitions: number): Promise<unknown> =>
   withAdmin(broker, (admin) => admin.topics.create({ name: TOPIC, partitions }));
 
 async function loaded(
@@ -60,7 +63,7 @@ async function loaded(
   return { result, usage: broker.usage() };
 }
 
-async function idle(broker: ScalingBroker): Promise<Usage> {
+export async function idle(broker: ScalingBroker): Promise<Usage> {
   await pause(1);
   broker.usage();
   await pause(IDLE_SECONDS);
