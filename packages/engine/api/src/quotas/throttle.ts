@@ -1,5 +1,5 @@
-// Applies the quotas request_percentage and controller_mutation_rate to an authorized request. Streams
-// measure each message themselves.
+// Makes calls wait for their quotas. Every authorized request is subject to request_percentage and
+// controller_mutation_rate, and its handler applies the byte rates. Streams measure each message themselves.
 
 import type { QuotaName } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
@@ -8,6 +8,7 @@ import { topicNameResolver } from '../access/topic-permission.ts';
 import { resultsResponse } from '../message-fields.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
+import type { CallerQuotas } from './client-quotas.ts';
 import { deadlineRefusal, outlastsDeadline } from './quota-deadline.ts';
 
 /**
@@ -44,7 +45,7 @@ export async function throttleRequest<Context extends NodeContext, Request, Resp
   return undefined;
 }
 
-export type WaitingCall = Pick<ApiCall, 'caller' | 'deadlineMs' | 'isClosed'>;
+type WaitingCall = Pick<ApiCall, 'caller' | 'deadlineMs' | 'isClosed'>;
 
 const missesDeadline = (
   { clock }: Pick<NodeContext, 'clock'>,
@@ -54,22 +55,22 @@ const missesDeadline = (
 
 /**
  * Waits until the quota allows the call. Throws THROTTLING_QUOTA_EXCEEDED if the call ends first, or as soon
- * as the wait would outlast `deadlineMs`. That error invites a retry, so a call that may have had an effect
- * must pass Infinity.
+ * as the wait would outlast its deadline. That error invites a retry, so the call must have had no effect yet.
  */
 export async function waitForQuota(
   context: Pick<NodeContext, 'clock' | 'quotas'>,
   name: QuotaName,
   call: WaitingCall,
-  deadlineMs = call.deadlineMs,
-): Promise<void> {
+): Promise<CallerQuotas> {
   const quota = context.quotas.of(call.caller);
+  if (quota.waitMs(name) === 0) return quota;
   // Other calls of the client can prolong the wait, so the deadline is checked repeatedly.
-  const isTooLate = (): boolean => missesDeadline(context, quota.waitMs(name), deadlineMs);
+  const isTooLate = (): boolean => missesDeadline(context, quota.waitMs(name), call.deadlineMs);
   await quota.ready(name, () => call.isClosed || isTooLate());
   // A client must not get past its quota by cancelling its calls.
   if (call.isClosed) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
   if (isTooLate()) throw deadlineRefusal(`the quota ${name}`, quota.waitMs(name));
+  return quota;
 }
 
 const busy = errorDetail(

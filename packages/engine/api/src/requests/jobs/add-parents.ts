@@ -22,7 +22,7 @@ import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { perItem } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { producePermission } from '../log/produce-permission.ts';
 import { checkJobTransaction } from '../share/job-content.ts';
@@ -71,7 +71,7 @@ async function add(
 
   const bytes = recordBytes(request);
   const quota = context.quotas.of(call.caller);
-  if (!quota.mayOverdraw()) await waitForByteQuota(context, call, 'producer_byte_rate');
+  if (!quota.mayOverdraw()) await waitForQuota(context, 'producer_byte_rate', call);
   quota.use('producer_byte_rate', bytes);
   const missing = (): string | undefined =>
     metadata.image.topicByName(queue)?.id === request.topicId

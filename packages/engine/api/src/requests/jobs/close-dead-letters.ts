@@ -12,7 +12,7 @@ import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkOffset, checkTopicName } from '../partition-validation.ts';
 import { checkCount, checkJobRequest, findDeadLetters } from './job-requests.ts';
@@ -50,7 +50,7 @@ async function close(
   if (isFailure(address)) return address;
   const action = checkFields(request) ?? checkAction(context, request, call);
   if (isFailure(action)) return action;
-  if (!isDiscard) await waitForByteQuota(context, call, 'producer_byte_rate');
+  if (!isDiscard) await waitForQuota(context, 'producer_byte_rate', call);
   const index = await findDeadLetters(context, groupId, address);
   if (isFailure(index)) return index;
   return index.close({

@@ -11,7 +11,7 @@ import { onGroup } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { toWireRecord } from '../log/search-records.ts';
 import { checkOffset } from '../partition-validation.ts';
@@ -52,7 +52,7 @@ async function list(
     checkCount('the number of origins', origins.length, 0) ??
     checkOffset(request.fromOffset, 'from_offset');
   if (isFailure(fromOffset)) return fromOffset;
-  if (withContent) await waitForByteQuota(context, call, 'consumer_byte_rate');
+  if (withContent) await waitForQuota(context, 'consumer_byte_rate', call);
   const index = await findDeadLetters(context, groupId, address);
   if (isFailure(index)) return index;
   const deadlineMs = context.clock.monotonicMs() + JOB_COUNT_TIMEOUT_MS;

@@ -14,7 +14,7 @@ import { onGroup } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { toWireRecord } from '../log/search-records.ts';
 import { checkOffset } from '../partition-validation.ts';
@@ -54,7 +54,7 @@ async function list(
   if (writeOnly !== undefined) return writeOnly;
   const fromOffset = checkCount('max_count', maxCount, 1) ?? checkOffset(request.fromOffset, 'from_offset');
   if (isFailure(fromOffset)) return fromOffset;
-  await waitForByteQuota(context, call, 'consumer_byte_rate');
+  await waitForQuota(context, 'consumer_byte_rate', call);
   const state = (Object.keys(STATES) as JobState[]).find((each) => STATES[each] === request.state);
   const page = await context.jobs.queries.list(groupId, address, { state, fromOffset, endOffset, maxCount });
   if (isFailure(page)) return page;

@@ -15,7 +15,7 @@ import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkOffset } from '../partition-validation.ts';
 import { chargeResponse } from './fetch.ts';
@@ -36,7 +36,7 @@ export const searchRecords = defineRequest({
     call: ApiCall,
   ): Promise<SearchRecordsResponse> {
     const permission = topicPermission(context, call.caller, 'read');
-    const quota = await waitForByteQuota(context, call, 'consumer_byte_rate');
+    const quota = await waitForQuota(context, 'consumer_byte_rate', call);
     const [response] = await handlePartitions(
       [request],
       (wire, address) =>

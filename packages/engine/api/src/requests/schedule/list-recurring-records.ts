@@ -9,7 +9,7 @@ import {
 import { onTopics } from '../../access/access-rule.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { decodeScheduleContent } from './schedule-content.ts';
 import {
@@ -37,7 +37,7 @@ export const listRecurringRecords = defineRequest({
         `the name has ${wanted.length} characters, above the limit of ${MAX_RECURRING_NAME_LENGTH}`,
       );
     }
-    const quota = wanted === '' ? undefined : await waitForByteQuota(context, call, 'consumer_byte_rate');
+    const quota = wanted === '' ? undefined : await waitForQuota(context, 'consumer_byte_rate', call);
     const results = await handleScheduleItems(
       context,
       partitions,

@@ -6,7 +6,7 @@ import { onTopics } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { decodeScheduleContent } from './schedule-content.ts';
 import { handleScheduleItems, callScheduleCoordinator } from './schedule-requests.ts';
@@ -28,7 +28,7 @@ export const listScheduledRecords = defineRequest({
     call: ApiCall,
   ): Promise<ListScheduledRecordsResponse> {
     const maxCount = requested <= 0 ? MAX_COUNT : Math.min(requested, MAX_COUNT);
-    const quota = includeContent ? await waitForByteQuota(context, call, 'consumer_byte_rate') : undefined;
+    const quota = includeContent ? await waitForQuota(context, 'consumer_byte_rate', call) : undefined;
     // Total size of the content included so far, over all partitions of the request.
     let contentBytes = 0;
     const results = await handleScheduleItems(

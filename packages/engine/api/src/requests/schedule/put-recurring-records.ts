@@ -8,7 +8,7 @@ import { onTopics } from '../../access/access-rule.ts';
 import { callerAsOwner } from '../../access/owner-policy.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { scheduleContentBytes, encodeScheduleContent } from './schedule-content.ts';
 import { handleScheduleItems, MAX_RECURRING_NAME_LENGTH, requesterOf } from './schedule-requests.ts';
@@ -29,7 +29,7 @@ export const putRecurringRecords = defineRequest({
   ): Promise<PutRecurringRecordsResponse> {
     const { caller } = call;
     const bytes = recordBytes({ records });
-    const quota = await waitForByteQuota(context, call, 'producer_byte_rate');
+    const quota = await waitForQuota(context, 'producer_byte_rate', call);
     quota.use('producer_byte_rate', bytes);
     const results = await handleScheduleItems(
       context,

@@ -4,12 +4,11 @@
 import { isFailure, TidemarkError } from '@tidemark/core';
 import { sizeOfBatchesAt, type PartitionAddress } from '@tidemark/replica';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import type { ApiCall } from '../../request.ts';
 
 /**
  * Waits until the quota allows it, and charges the batches that contain the records. Throws
- * THROTTLING_QUOTA_EXCEEDED if too many calls wait.
+ * THROTTLING_QUOTA_EXCEEDED if the call ends first.
  */
 export async function chargeResendQuota(
   context: BrokerContext,
@@ -17,8 +16,16 @@ export async function chargeResendQuota(
   records: readonly { readonly address: PartitionAddress; readonly offsets: readonly number[] }[],
 ): Promise<void> {
   if (context.quotas.isOff) return;
+  const quota = context.quotas.of(call.caller);
   // Other partitions may already have been resent, so the call can no longer be refused for its deadline.
-  const wait = () => waitForByteQuota(context, call, 'producer_byte_rate', Infinity);
+  const wait = async (): Promise<void> => {
+    await quota.ready('producer_byte_rate', () => call.isClosed);
+    if (call.isClosed)
+      throw new TidemarkError(
+        'THROTTLING_QUOTA_EXCEEDED',
+        'producer_byte_rate is used up: no record was sent again',
+      );
+  };
   await wait();
   let bytes = 0;
   for (const { address, offsets } of records) {
@@ -26,11 +33,6 @@ export async function chargeResendQuota(
     if (!isFailure(partition)) bytes += await sizeOfBatchesAt(partition, offsets);
   }
   // Other calls may have used up the quota in the meantime.
-  const quota = await wait();
-  if (call.isClosed)
-    throw new TidemarkError(
-      'THROTTLING_QUOTA_EXCEEDED',
-      'producer_byte_rate is used up: no record was sent again',
-    );
+  await wait();
   quota.use('producer_byte_rate', bytes);
 }

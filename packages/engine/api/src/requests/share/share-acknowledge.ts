@@ -18,7 +18,7 @@ import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { entriesAt } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkPartitionCount } from '../partition-validation.ts';
 import { jobContentBytes, jobContentOf, transactionOf, workerName } from './job-content.ts';
@@ -163,7 +163,7 @@ async function chargeContent(
       context.metrics.security.throttled('producer_byte_rate');
       return OVER_QUOTA;
     }
-    await waitForByteQuota(context, call, 'producer_byte_rate');
+    await waitForQuota(context, 'producer_byte_rate', call);
   }
   quota.use('producer_byte_rate', bytes);
   return undefined;

@@ -8,7 +8,7 @@ import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
 import { checkOffset, checkPartitionCount, handlePartitionsInTurns } from '../partition-validation.ts';
@@ -36,7 +36,7 @@ export const shareRedeliver = defineRequest({
     call: ApiCall,
   ): Promise<ShareRedeliverResponse> {
     checkPartitionCount(request);
-    if (!request.endsDelays) await waitForByteQuota(context, call, 'producer_byte_rate');
+    if (!request.endsDelays) await waitForQuota(context, 'producer_byte_rate', call);
     const permission = topicPermission(context, call.caller, 'read');
     const results = await handlePartitionsInTurns(
       longWork(context, call.caller),
