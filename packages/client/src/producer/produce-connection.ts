@@ -37,7 +37,7 @@ export interface ProduceConnectionOptions<Request> {
    * The oldest request has waited so long that the broker may be down. Called repeatedly while this lasts.
    */
   readonly onSlow: () => void;
-  /** The broker's quota was changed. Replaces the last throttle time, in ms from now. */
+  /** The broker has sent a throttle time without a response. It replaces the last one, in ms from now. */
   readonly onThrottle: (throttleMs: number) => void;
 }
 

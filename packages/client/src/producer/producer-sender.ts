@@ -157,7 +157,12 @@ export class ProducerSender {
   }
 
   isThrottled(brokerId: number): boolean {
-    return (this.#brokers.get(brokerId)?.throttledUntilMs ?? 0) > this.#options.clock.monotonicMs();
+    return this.throttledUntilMs(brokerId) > this.#options.clock.monotonicMs();
+  }
+
+  /** Returns the end of the last throttle time that the broker has reported, in monotonic time, or 0. */
+  throttledUntilMs(brokerId: number): number {
+    return this.#brokers.get(brokerId)?.throttledUntilMs ?? 0;
   }
 
   /** Call this when partitions may have new leaders. */

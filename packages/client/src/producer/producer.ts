@@ -166,6 +166,7 @@ export class Producer<K = Bytes, V = Bytes> {
       metrics,
       partitioner: options.partitioner,
       isUnavailable: (brokerId) => this.#sender.isUnavailable(brokerId),
+      throttledUntilMs: (brokerId) => this.#sender.throttledUntilMs(brokerId),
       isolatesTopics,
       onNewTopic: () => this.prepare(),
       onDeadline: (deadlineMs) => this.#undelivered.watch(deadlineMs),
@@ -283,7 +284,7 @@ export class Producer<K = Bytes, V = Bytes> {
 
   /**
    * Like `send`, but the record fails at `deadlineMs` on the monotonic clock, wherever it waits, and is not
-   * sent afterwards. @internal
+   * sent afterwards. It fails at once if its leader has reported a throttle time that ends later. @internal
    */
   sendUntil(record: ProducerRecord<K, V>, deadlineMs: number, signal?: AbortSignal): Promise<Receipt> {
     return new Promise((resolve, reject) => {

@@ -6,7 +6,14 @@
 //
 // With `isolatesTopics`, each partition waits in a line of its own, and if too many bytes wait, the newest
 // records of the longest line fail.
-import { TidemarkError, invariant, type Clock, type Timer } from '@tidemark/core';
+import {
+  deadlineRefusal,
+  invariant,
+  outlastsDeadline,
+  TidemarkError,
+  type Clock,
+  type Timer,
+} from '@tidemark/core';
 import { BATCH_HEADER_BYTES, BatchBuilder, type RecordHeader } from '@tidemark/record';
 import { errorMessageOf } from '../handler-outcome.ts';
 import { type TopicInfo, checkPartitionNumber } from '../metadata/cluster-info.ts';
@@ -42,6 +49,8 @@ export interface AccumulatorOptions {
   readonly isolatesTopics: boolean;
   /** Whether the broker has accepted nothing for partitioner.availability.timeout.ms. */
   readonly isUnavailable: (brokerId: number) => boolean;
+  /** See `ProducerSender.throttledUntilMs`. */
+  readonly throttledUntilMs: (brokerId: number) => number;
   /** Called when a record is added for a topic that the accumulator does not track yet. */
   readonly onNewTopic: () => void;
   /** A record in a batch may expire at this monotonic time. */
@@ -190,6 +199,7 @@ export class RecordAccumulator {
     if (topic.info !== undefined && this.#line.length === 0 && !isMissing(topic.info, partition)) {
       try {
         queue = this.#queueFor(topic, topic.info, partition, key, value, bytes);
+        if (deadlineMs !== Infinity) this.#requireQuota(topic.info, queue, deadlineMs);
         if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs)) {
           queue.open!.append(timestampMs, key, value, headers, callback, deadlineMs);
           this.#appended(queue, deadlineMs);
@@ -396,6 +406,14 @@ export class RecordAccumulator {
       }
     }
     return topic.queues[partition]!;
+  }
+
+  /** Throws if the partition's leader accepts nothing from this client before the deadline. */
+  #requireQuota(topic: TopicInfo, { partition }: PartitionQueue, deadlineMs: number): void {
+    const untilMs = this.#options.throttledUntilMs(topic.partitions[partition]?.leaderId ?? -1);
+    if (!outlastsDeadline(untilMs, deadlineMs)) return;
+    const waitMs = untilMs - this.#options.clock.monotonicMs();
+    if (waitMs > 0) throw deadlineRefusal('a quota of the client', waitMs);
   }
 
   /**

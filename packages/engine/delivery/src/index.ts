@@ -32,6 +32,7 @@ export type {
   ObservedRecords,
   RecordProgress,
 } from './share-partition/share-leader-types.ts';
+export { NOTHING_ACQUIRED } from './share-partition/share-leader-types.ts';
 export {
   ShareMemberVerifier,
   type ShareMemberVerifierOptions,

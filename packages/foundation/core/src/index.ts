@@ -21,6 +21,7 @@ export * from './link-window.ts';
 export * from './namespace-names.ts';
 export * from './offset-set.ts';
 export * from './queue-names.ts';
+export * from './quota-deadline.ts';
 export * from './recent-map.ts';
 export * from './shared-capacity.ts';
 export * from './slow-link.ts';

@@ -3,11 +3,12 @@ import { status, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import {
   adminService,
+  CLIENT_ID_HEADER,
   clusterService,
   logService,
+  queueService,
   recordService,
   securityService,
-  CLIENT_ID_HEADER,
   type CallDefinition,
 } from '@tidemark/grpc';
 import { THROTTLE_CORRELATION_ID, type ProduceStreamResponseOutput } from '@tidemark/messages';
@@ -88,14 +89,17 @@ describe('client quotas', () => {
   it('delay a new stream of a client that is over the limit', async () => {
     await limit('greedy-caller', 'producer_byte_rate', 64 * 1024);
     const greedy = caller('greedy-caller');
-    const produce = async (bytes: number): Promise<number> => {
-      const partitions = [{ topic: 'single', partition: 0, batches: batchOf(['x'.repeat(bytes)]) }];
-      return (await greedy.call(streamed.Produce, { partitions })).throttleMs;
-    };
+    const request = (bytes: number) => ({
+      partitions: [{ topic: 'single', partition: 0, batches: batchOf(['x'.repeat(bytes)]) }],
+    });
+    const { path, requestSerialize, responseDeserialize } = logService.ProduceStream;
     const startedMs = performance.now();
     // The burst covers one second. The request exceeds it by half a second, so the next call waits.
-    expect(await withStoppedClock(() => produce(96 * 1024))).to.be.within(500, 600);
-    await produce(1);
+    const { throttleMs } = await withStoppedClock(() => greedy.call(streamed.Produce, request(96 * 1024)));
+    expect(throttleMs).to.be.within(500, 600);
+    await greedy.client
+      .makeServerStreamRequest(path, requestSerialize, responseDeserialize, { request: request(1) })
+      .toArray();
     expect(performance.now() - startedMs).to.be.at.least(500);
   });
 
@@ -172,8 +176,16 @@ describe('client quotas', () => {
     await hasty.call(streamed.Fetch, read);
     await expectRefusal(recordService.ProduceRecords, write(1));
     await expectRefusal(logService.SearchRecords, { topic: 'hopeless', partition: 0 });
+    const sequence = { transactionalId: 'hasty', number: 1 };
+    await expectRefusal(recordService.CommitTransaction, { writes: [write(1)], sequence });
     const { receipts } = await broker.call(recordService.ProduceRecords, write(1));
     expect(receipts[0]!.offset).to.equal(1);
+
+    // A changed quota begins without debt.
+    await limit('hasty', 'producer_byte_rate', 2);
+    const jobs = { queue: 'hopeless-jobs', jobs: [{ data: Buffer.alloc(100_000) }] };
+    await hasty.call(queueService.AddJobs, jobs);
+    await expectRefusal(queueService.AddJobs, jobs);
   });
 
   it('reject topic changes above controller_mutation_rate', async () => {

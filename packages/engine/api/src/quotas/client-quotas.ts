@@ -77,10 +77,10 @@ export interface CallerQuotas {
    */
   admitKeepAlive(): boolean;
   /**
-   * Resolves when the quota allows the next request. If `isClosed` becomes true, resolves within about a
-   * second.
+   * Resolves when the quota allows the next request, and at the latest at `untilMs` on the monotonic clock.
+   * If `isClosed` becomes true, resolves within about a second.
    */
-  ready(name: QuotaName, isClosed?: () => boolean): Promise<void>;
+  ready(name: QuotaName, isClosed?: () => boolean, untilMs?: number): Promise<void>;
 }
 
 /** The caller's own quota and that of its namespace, as far as they exist. */
@@ -171,9 +171,10 @@ export class ClientQuotas {
       admitKeepAlive: () =>
         waitMs('request_percentage') > 0 &&
         quotas('request_percentage').every((quota) => this.#admitKeepAlive(quota)),
-      ready: async (name, isClosed = never) => {
+      ready: async (name, isClosed = never, untilMs = Infinity) => {
         if (waitMs(name) > 0) this.#metrics.throttled(name);
-        for (let left = waitMs(name); left > 0 && !isClosed(); left = waitMs(name)) {
+        const leftMs = (): number => Math.min(waitMs(name), Math.ceil(untilMs - this.#clock.monotonicMs()));
+        for (let left = leftMs(); left > 0 && !isClosed(); left = leftMs()) {
           await this.#pause(Math.min(left, CHECK_INTERVAL_MS));
         }
       },

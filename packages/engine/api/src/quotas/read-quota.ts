@@ -18,10 +18,10 @@ export class ReadQuota implements ScanMeter {
     return Math.max(forTime, this.#quotas.waitMs('consumer_byte_rate'));
   }
 
-  /** Resolves when the quotas allow the next read, or within about a second after `isClosed` becomes true. */
-  async ready(isClosed: () => boolean): Promise<void> {
-    await this.#quotas.ready('consumer_byte_rate', isClosed);
-    if (this.#hasScanned) await this.#quotas.ready('request_percentage', isClosed);
+  /** Resolves when the quotas allow the next read, or earlier like `CallerQuotas.ready`. */
+  async ready(isClosed: () => boolean, untilMs?: number): Promise<void> {
+    await this.#quotas.ready('consumer_byte_rate', isClosed, untilMs);
+    if (this.#hasScanned) await this.#quotas.ready('request_percentage', isClosed, untilMs);
   }
 
   charge(workedMs: number, removedBytes: number): void {

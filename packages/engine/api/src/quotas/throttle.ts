@@ -2,14 +2,13 @@
 // controller_mutation_rate, and its handler applies the byte rates. Streams measure each message themselves.
 
 import type { QuotaName } from '@tidemark/controller';
-import { TidemarkError } from '@tidemark/core';
+import { deadlineRefusal, outlastsDeadline, TidemarkError } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import { topicNameResolver } from '../access/topic-permission.ts';
 import { resultsResponse } from '../message-fields.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { ApiCall, RequestDefinition } from '../request.ts';
 import type { CallerQuotas } from './client-quotas.ts';
-import { deadlineRefusal, outlastsDeadline } from './quota-deadline.ts';
 
 /**
  * Processing time that is not charged for a keep-alive request that runs despite an exhausted
@@ -55,7 +54,8 @@ const missesDeadline = (
 
 /**
  * Waits until the quota allows the call. Throws THROTTLING_QUOTA_EXCEEDED if the call ends first, or as soon
- * as the wait would outlast its deadline. That error invites a retry, so the call must have had no effect yet.
+ * as the wait would outlast its deadline. That error invites a retry, so the call must have had no effect
+ * yet.
  */
 export async function waitForQuota(
   context: Pick<NodeContext, 'clock' | 'quotas'>,

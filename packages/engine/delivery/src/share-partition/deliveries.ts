@@ -10,7 +10,7 @@ import type { ActiveSlots } from './active-slots.ts';
 import type { DeliveryThrottle } from './delivery-throttle.ts';
 import type { LeaderState } from './leader-state.ts';
 import {
-  NOTHING,
+  NOTHING_ACQUIRED,
   type AcquiredBatches,
   type AcquireOptions,
   type SharePartitionLeaderOptions,
@@ -67,20 +67,22 @@ export class Deliveries {
     let inspected = await state.reader.lookAhead(records, acquireOptions.meter, acquireOptions.maxBytes);
     while (state.ended === undefined) {
       const firstOffset = records.window.nextOffset;
-      if (!state.reader.canRead(firstOffset)) return NOTHING;
+      if (!state.reader.canRead(firstOffset)) return NOTHING_ACQUIRED;
       const wantedCount = acquireOptions.maxRecords * (1 + this.#options.waitingCount());
       const maxCount = state.reader.endOffset - records.startOffset;
       // Obtain concurrency slots before rate-limit permits, because a permit would count against the rate
       // limit while the delivery waits for a slot.
-      if (!this.#throttle.isOpen || !this.#slots.admit(Math.min(wantedCount, maxCount))) return NOTHING;
-      if (!this.#throttle.admit(Math.min(wantedCount, this.#slots.freeCount), maxCount)) return NOTHING;
+      if (!this.#throttle.isOpen || !this.#slots.admit(Math.min(wantedCount, maxCount)))
+        return NOTHING_ACQUIRED;
+      if (!this.#throttle.admit(Math.min(wantedCount, this.#slots.freeCount), maxCount))
+        return NOTHING_ACQUIRED;
       // If there is no backlog, `lookAhead` has just read the very records to deliver, so its read is reused.
       const isRead = inspected?.firstOffset === firstOffset && !state.hasNewRules;
       const found = isRead ? inspected : await this.#readAt(firstOffset, acquireOptions);
       inspected = undefined;
       // If the records were deleted during the read, retry from the new start offset.
       if (isFailure(found) && records.startOffset > firstOffset) continue;
-      if (found === undefined || isFailure(found)) return found ?? NOTHING;
+      if (found === undefined || isFailure(found)) return found ?? NOTHING_ACQUIRED;
       const { batches, endOffset } = found;
       const { maxRecords, isExact, reportsStarts = false, hasOthers = false } = acquireOptions;
       const read = this.#slots.limited({
@@ -114,12 +116,12 @@ export class Deliveries {
       if (records.settings.inspection !== undefined) void state.store.stored();
       // Give up only if the read made no progress. Deliverable records may follow control batches or records
       // that the filter skipped.
-      if (records.window.nextOffset === firstOffset) return NOTHING;
+      if (records.window.nextOffset === firstOffset) return NOTHING_ACQUIRED;
       if (clock.monotonicMs() >= endMs || (acquireOptions.meter?.waitMs ?? 0) > 0) {
         // Tell the fetch that more records may be available, so that it tries again if it has time and quota
         // left.
         this.#options.onInterrupted();
-        return NOTHING;
+        return NOTHING_ACQUIRED;
       }
     }
     return state.ended;
@@ -132,7 +134,7 @@ export class Deliveries {
   async confirm(member: string, delivery: AcquiredBatches): Promise<AcquiredBatches | Failure> {
     if (delivery.acquired.length === 0) return delivery;
     const failed = await this.#state.store.stored();
-    if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING;
+    if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING_ACQUIRED;
     if (failed === undefined) return delivery;
     this.takeBack(member, delivery.acquired);
     return failed;
@@ -153,7 +155,7 @@ export class Deliveries {
       return delivery;
     }
     this.takeBack(member, delivery.acquired);
-    return NOTHING;
+    return NOTHING_ACQUIRED;
   }
 
   /** Unlocks records that never reached the member, without counting a delivery attempt. */

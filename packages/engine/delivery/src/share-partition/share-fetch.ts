@@ -6,7 +6,7 @@
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { countRecords } from '@tidemark/queue';
 import { fetchSizeBytes as fetchedBytes, type ReplicaManager, type ResponseMemory } from '@tidemark/replica';
-import { NOTHING, type AcquiredBatches, type AcquireOptions } from './share-leader-types.ts';
+import { NOTHING_ACQUIRED, type AcquiredBatches, type AcquireOptions } from './share-leader-types.ts';
 import type { SharePartitionLeader } from './share-partition-leader.ts';
 import { isMostlyUnacquired, sliceDelivery, trimDelivery } from './trimmed-delivery.ts';
 
@@ -42,7 +42,7 @@ const PARTITION_BYTES = 1024 * 1024;
  * requested first, so a fetch that never waited would never get records.
  */
 const PERMIT_WAIT_MS = 100;
-const RESOLVED_NOTHING = Promise.resolve(NOTHING);
+const RESOLVED_NOTHING = Promise.resolve(NOTHING_ACQUIRED);
 const ENDED = failure('THROTTLING_QUOTA_EXCEEDED', 'the fetch has ended while it waited for memory');
 
 export class ShareFetchPath {
@@ -88,13 +88,13 @@ export class ShareFetchPath {
     try {
       if (minBytes > 1 && maxWaitMs > 0) {
         await this.#waitForMinBytes(request, minBytes, endMs, wait);
-        if (wait.isCancelled) return partitions.map(() => NOTHING);
+        if (wait.isCancelled) return partitions.map(() => NOTHING_ACQUIRED);
       }
       for (;;) {
         const seen = availabilities(partitions);
         const updated = indexesWithUpdates(request);
         const results =
-          updated.length === 0 ? partitions.map(() => NOTHING) : await this.#take(request, updated);
+          updated.length === 0 ? partitions.map(() => NOTHING_ACQUIRED) : await this.#take(request, updated);
         const isDone = results.some((result) => isFailure(result) || result.acquired.length > 0);
         const leftMs = endMs - this.#clock.monotonicMs();
         const canWait = !this.#isClosed && this.#waiting.size < this.#maxWaiting;

@@ -130,7 +130,7 @@ export interface AcquiredBatches {
   readonly lockedAtMs: number;
 }
 
-export const NOTHING: AcquiredBatches = {
+export const NOTHING_ACQUIRED: AcquiredBatches = {
   acquired: [],
   parts: [],
   sizeBytes: 0,

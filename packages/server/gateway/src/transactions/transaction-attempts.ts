@@ -100,7 +100,7 @@ export class TransactionAttempts {
       }
       const [, receipts] = await Promise.all([
         identity.addOffsets(producer, limits),
-        writes.store(producer, limits.signal),
+        writes.store(producer, limits),
       ]);
       this.#isInDoubt = true;
       await this.#end(producer, { commit: true, commitMetadata: next }, limits);

@@ -100,7 +100,8 @@ class ProduceStream implements StreamHandler {
       this.#maybeEnd();
     });
     // Another stream of the client may already have used up the quota.
-    this.#throttle();
+    const throttleMs = this.#reportThrottle();
+    if (throttleMs > 0) this.#announce(throttleMs);
   }
 
   close(): void {
@@ -268,7 +269,11 @@ class ProduceStream implements StreamHandler {
     const earlierMs = this.#reportedUntilMs - this.#context.clock.monotonicMs();
     this.#reportedUntilMs = -Infinity;
     if (earlierMs < MIN_EARLIER_MS || this.#stream.isClosed) return;
-    this.#respond({ correlationId: THROTTLE_CORRELATION_ID, response: { results: [], throttleMs: 0 } });
+    this.#announce(0);
+  }
+
+  #announce(throttleMs: number): void {
+    this.#respond({ correlationId: THROTTLE_CORRELATION_ID, response: { results: [], throttleMs } });
   }
 
   #respond(response: ProduceStreamResponseData): void {

@@ -7,12 +7,11 @@
 
 import { Backoff } from '@tidemark/async';
 import type { TopicImage } from '@tidemark/controller';
-import { failure, isFailure, releaseBytes, type Failure } from '@tidemark/core';
+import { failure, isFailure, outlastsDeadline, releaseBytes, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { AcksOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { outlastsDeadline } from '../../quotas/quota-deadline.ts';
 import { catchUp } from '../linearizable-reads.ts';
 import { judgeBatch, judgeUnsentBatch, type BatchVerdict } from './batch-verdict.ts';
 import { RECORDS_PER_FLUSH, type LeaderRouter } from './leader-router.ts';
@@ -116,8 +115,8 @@ export class PartitionWriter {
   }
 
   /**
-   * Removes and fails the records of `write`, unless any of them is in flight or may already be stored. Only
-   * shared writers support this.
+   * Removes and fails the records of `write`, unless any of them is in flight or may already be stored. Later
+   * writes continue, so they must not depend on this one.
    */
   withdraw(write: PendingWrite): void {
     this.#queue.withdraw(write, Math.max(this.#flightCount, this.#doubtCount), this.#lastCause ?? NOT_SENT);

@@ -1,6 +1,6 @@
 // Collects the receipts for the records of one request, which the writers of several partitions report.
 
-import type { Failure } from '@tidemark/core';
+import { deadlineRefusal, type Failure, type ThrottledError } from '@tidemark/core';
 import { failureDetail, type RecordReceipt, type ResponseError } from '@tidemark/messages';
 import type { ClientConnection } from '../../connections/client-connection.ts';
 import type { WriteMemory } from './write-memory.ts';
@@ -11,7 +11,10 @@ export interface PendingWriteOptions {
   readonly isResent: boolean;
   /** Lower bound for the wall-clock time at which any stream first received this write. */
   readonly notBeforeMs?: number;
-  /** When the call stops waiting for the records, on the monotonic clock. Only shared writers use it. */
+  /**
+   * When the call stops waiting for the records, on the monotonic clock. They are withdrawn if a quota would
+   * delay them beyond that.
+   */
   readonly deadlineMs?: number | undefined;
   readonly traceParent: string | undefined;
   readonly connection: ClientConnection | undefined;
@@ -53,6 +56,11 @@ export class PendingWrite {
 
   get errorCount(): number {
     return this.#errorCount;
+  }
+
+  /** The error for the call, if a quota would have delayed some of the records beyond `deadlineMs`. */
+  quotaRefusal(): ThrottledError | undefined {
+    return this.throttleMs > 0 ? deadlineRefusal('a quota of the client', this.throttleMs) : undefined;
   }
 
   settle(index: number, receipt: RecordReceipt): void {

@@ -14,7 +14,6 @@ import {
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { recordsCost } from '../../cost.ts';
 import { timeLeftMs } from '../../public/call-deadline.ts';
-import { deadlineRefusal } from '../../quotas/quota-deadline.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { assignPartitions } from './assign-partitions.ts';
 import type { PartitionRecords } from './new-records.ts';
@@ -99,8 +98,8 @@ function store(
       memory,
       onSettled: () => {
         timer.cancel();
-        if (write.throttleMs > 0 && write.receipts.every(isThrottled))
-          reject(deadlineRefusal('a quota of the client', write.throttleMs));
+        const refusal = write.quotaRefusal();
+        if (refusal !== undefined && write.receipts.every(isThrottled)) reject(refusal);
         else resolve(write.receipts);
       },
     });

@@ -74,7 +74,7 @@ export class TransactionWrites {
    */
   async store(
     producer: Omit<PartitionProducer, 'nextSequence'>,
-    signal: AbortSignalLike,
+    { signal, deadlineMs }: { readonly signal: AbortSignalLike; readonly deadlineMs: number },
   ): Promise<RecordReceipt[]> {
     if (signal.aborted) throw abortReason(signal);
     const { caller } = this.#call;
@@ -91,7 +91,7 @@ export class TransactionWrites {
         isShared: false,
       });
       writers.push(writer);
-      return this.#storeIn(writer, destination, receipts);
+      return this.#storeIn(writer, destination, receipts, deadlineMs);
     });
     await new Promise((resolve, reject) => {
       const stop = (): void => {
@@ -120,24 +120,27 @@ export class TransactionWrites {
     writer: PartitionWriter,
     { partition, records, positions }: Destination,
     all: RecordReceipt[],
+    deadlineMs: number,
   ): Promise<void> {
-    const { receipts, interruption } = await new Promise<PendingWrite>((resolve) => {
+    const settled = await new Promise<PendingWrite>((resolve) => {
       const write: PendingWrite = new PendingWrite({
         recordCount: records.length,
         isResent: false,
+        deadlineMs,
         traceParent: this.#call.traceParent,
         connection: this.#call.caller.connection,
         onSettled: () => resolve(write),
       });
       writer.add(write, { partition, records, indexes: [...records.keys()] });
     });
+    const { receipts, interruption } = settled;
     if (interruption !== undefined) throw TidemarkError.from(interruption);
     receipts.forEach((receipt, at) => {
       const { error } = receipt;
       if (error)
-        throw new TidemarkError(
-          errorName(error.code!),
-          `${this.#fieldName(positions[at]!)}: ${error.message}`,
+        throw (
+          settled.quotaRefusal() ??
+          new TidemarkError(errorName(error.code!), `${this.#fieldName(positions[at]!)}: ${error.message}`)
         );
       all[positions[at]!] = receipt;
     });

@@ -2,7 +2,12 @@
 // response's memory is released when it has been sent or the client has disconnected.
 
 import { isFailure, type Failure } from '@tidemark/core';
-import { sizeOfDeliveries, type AcquiredBatches, type SharePartitionLeader } from '@tidemark/delivery';
+import {
+  NOTHING_ACQUIRED,
+  sizeOfDeliveries,
+  type AcquiredBatches,
+  type SharePartitionLeader,
+} from '@tidemark/delivery';
 import {
   MalformedRequest,
   type ShareFetchPartitionResponse,
@@ -24,6 +29,8 @@ import { checkShareMember, toSharePartitionResponse } from './share-requests.ts'
 
 /** Upper limit for `maxWaitMs`. Clients that want to wait longer send another request. */
 const MAX_WAIT_MS = 5 * 60_000;
+/** A throttled fetch waits at least this long, so that a client with `maxWaitMs` 0 cannot spin. */
+const MIN_THROTTLED_WAIT_MS = 500;
 /** Used when `max_records` is 0. Same as Kafka's default for max.poll.records. */
 const DEFAULT_RECORDS = 500;
 
@@ -48,7 +55,14 @@ export const shareFetch = defineRequest({
     call.caller.connection?.addGroup(groupId);
     const permission = topicPermission(context, call.caller, 'read');
     const quota = new ReadQuota(context.quotas.of(call.caller));
-    if (quota.waitMs > 0) await quota.ready(() => call.isClosed);
+    let maxWaitMs = Math.min(request.maxWaitMs, MAX_WAIT_MS);
+    let isThrottled = quota.waitMs > 0;
+    if (isThrottled) {
+      // The client's timeout is based on `maxWaitMs`, so the wait for the quota is a part of that time.
+      await quota.ready(() => call.isClosed, startedMs + Math.max(maxWaitMs, MIN_THROTTLED_WAIT_MS));
+      maxWaitMs = Math.max(0, Math.floor(startedMs + maxWaitMs - context.clock.monotonicMs()));
+      isThrottled = quota.waitMs > 0;
+    }
     let sizeBytes = 0;
     let rateLimited = false;
     const results = await handlePartitions(
@@ -58,6 +72,10 @@ export const shareFetch = defineRequest({
         checkReadableTopic(context, address) ??
         context.sharePartitions.find(groupId, address),
       async (partitions) => {
+        if (isThrottled) {
+          rateLimited = partitions[0]?.isRateLimited ?? false;
+          return partitions.map(() => NOTHING_ACQUIRED);
+        }
         const fetching = context.sharePartitions.fetch({
           partitions,
           member: memberId,
@@ -72,8 +90,7 @@ export const shareFetch = defineRequest({
           minBytes: request.minBytes,
           reportsStarts: request.reportsStarts,
           // If a partition cannot be read, respond immediately so that the client learns of the error.
-          maxWaitMs:
-            partitions.length < request.partitions.length ? 0 : Math.min(request.maxWaitMs, MAX_WAIT_MS),
+          maxWaitMs: partitions.length < request.partitions.length ? 0 : maxWaitMs,
         });
         call.onEnd(() => fetching.cancel());
         call.onEndWait?.(() => fetching.cancel());

@@ -1,7 +1,7 @@
 // The rule for quotas and deadlines: a call does not wait for a quota if it would miss its deadline anyway.
 // It is refused at once, with the remaining throttle time as its retry pushback.
 
-import { ThrottledError } from '@tidemark/core';
+import { ThrottledError } from './errors.ts';
 
 /** Both times are on the monotonic clock. */
 export const outlastsDeadline = (waitEndMs: number, deadlineMs = Infinity): boolean =>
