@@ -37,7 +37,7 @@ export function varintBytes(value: number): number {
 }
 
 /** Returns the position after the varint. */
-function writeVarint(target: Uint8Array, at: number, value: number): number {
+export function writeVarint(target: Uint8Array, at: number, value: number): number {
   // A negative value is written as its two's complement in 64 bits.
   let low = value >>> 0;
   let high = Math.floor(value / TWO_32) >>> 0;

@@ -44,6 +44,14 @@ describe('a listener whose node is busy', () => {
     nowMs += TURN_MS;
   };
 
+  function* decodeLong(bytes: Buffer): Generator<undefined, Buffer> {
+    for (let count = 0; count < 2; count++) {
+      work(Buffer.from('slice'));
+      yield;
+    }
+    return bytes;
+  }
+
   async function start(more: Partial<CallScheduling> = {}): Promise<void> {
     [nowMs, loop, seen, timeoutsMs] = [0, new ManualLoop(), [], []];
     scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, loop);
@@ -61,7 +69,10 @@ describe('a listener whose node is busy', () => {
     const service = {
       Single: method('Single', false),
       Commit: method('Commit', false),
-      Stream: method('Stream', true),
+      Stream: {
+        ...method('Stream', true),
+        requestSteps: (bytes: Buffer) => (String(bytes) === 'long' ? decodeLong(bytes) : undefined),
+      },
     };
     listener.serve([[service, { Single, Commit: Single, Stream }]]);
     session = connect(`http://127.0.0.1:${port}`);
@@ -110,6 +121,15 @@ describe('a listener whose node is busy', () => {
     expect(seen).to.deep.equal(['a', 'b']);
     await turn();
     expect((await Promise.all(sent)).map((each) => each['grpc-status'])).to.deep.equal(['0', '0', '0']);
+  });
+
+  it('decodes a long message of a stream in several turns, and lets no other one overtake it', async () => {
+    await start();
+    const sent = send('Stream', ['long', 'short']);
+    await until(() => scheduler.waitingCount === 1);
+    expect(seen).to.deep.equal(['slice']);
+    while (!loop.isIdle) await turn();
+    expect([(await sent)['grpc-status'], seen]).to.deep.equal(['0', ['slice', 'slice', 'long', 'short']]);
   });
 
   it('lets the messages of a stream wait however long, and ends the stream after the last one', async () => {

@@ -1,19 +1,24 @@
+import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
 import { grpcRequest } from '../../../../test/integration/memory/filled-requests.ts';
 import { methodSchemas } from '../src/definitions.ts';
 import { withDecodeLimits, type PricedMethod } from '../src/server/decode-limits.ts';
+import { serverLogService } from '../src/server/log-service.ts';
 import { MAX_PRODUCE_ITEMS } from '../src/server/produce-codec.ts';
 import { serverQueueService } from '../src/server/queue-service.ts';
 import { serverRecordService } from '../src/server/record-service.ts';
 import { EncodedRequest, takeLongRequest } from '../src/server/single-request.ts';
-import { decodeInSlices, SLICE_FIELDS } from '../src/server/sliced-request.ts';
+import { decodeInSlices, SLICE_BYTES, SLICE_FIELDS } from '../src/server/sliced-request.ts';
 
 const schemaOf = (name: string) => methodSchemas().find(({ path }) => path.endsWith(`/${name}`))!;
 const times = <T>(length: number, create: (at: number) => T): T[] =>
   Array.from({ length }, (_, at) => create(at));
 const produceRecords = serverRecordService()['ProduceRecords'] as PricedMethod;
 const addJobs = serverQueueService()['AddJobs'] as PricedMethod;
+const commit = serverRecordService()['CommitTransaction'] as PricedMethod;
+const recordStream = serverRecordService()['ProduceRecordStream'] as PricedMethod;
+const produceStream = serverLogService()['ProduceStream'] as PricedMethod;
 
 /** Receives a request as a listener does. */
 function receive(
@@ -35,15 +40,44 @@ const errorOf = (method: PricedMethod, request: object): Promise<unknown> =>
   );
 
 describe('a request that is decoded in slices', () => {
-  it('equals the one that is decoded at once, for every RPC', () => {
-    for (const { path, request, requestSerialize, requestDeserialize } of methodSchemas()) {
-      const filling = { entryCount: SLICE_FIELDS + 9, isNested: false, topicId: undefined };
-      const bytes = requestSerialize(grpcRequest(request, filling));
-      const steps = decodeInSlices(bytes, request, requestDeserialize);
-      let step = steps.next();
-      while (step.done !== true) step = steps.next();
-      expect(JSON.stringify(step.value), path).to.equal(JSON.stringify(requestDeserialize(bytes)));
-    }
+  for (const isNested of [false, true])
+    it(`equals the one that is decoded at once, for every RPC${isNested ? ' with nested lists @extended' : ''}`, () => {
+      const handwritten = [produceRecords, commit, recordStream, produceStream];
+      for (const schema of methodSchemas()) {
+        const { path, request, requestSerialize } = schema;
+        const { requestDeserialize } = handwritten.find((method) => method.path === path) ?? schema;
+        const filling = { entryCount: (isNested ? 8 : 1) * SLICE_FIELDS + 9, isNested, topicId: undefined };
+        const bytes = requestSerialize(grpcRequest(request, filling));
+        const steps = decodeInSlices(bytes, request, requestDeserialize);
+        let step = steps.next();
+        while (step.done !== true) step = steps.next();
+        expect(isDeepStrictEqual(step.value, requestDeserialize(bytes)), path).to.equal(true);
+      }
+    });
+
+  it('divides lists at any depth, and neither copies nor changes the bytes', () => {
+    const value = Buffer.from('value');
+    const headers = times(5_000, (at) => ({ key: `${at}`, value }));
+    const records = [{ value }, { value, headers, delayMs: 1 }, ...times(5_000, () => ({ value }))];
+    const bytes = commit.requestSerialize({
+      writes: [{}, { topic: 'a', records }, {}],
+      sequence: { number: 1 },
+    });
+    const original = Buffer.from(bytes);
+    const steps = decodeInSlices(bytes, schemaOf('CommitTransaction').request, (slice) => {
+      expect(slice.length).to.be.below(2 * SLICE_BYTES);
+      expect(slice.buffer).to.equal(bytes.buffer);
+      return commit.requestDeserialize(slice);
+    });
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) expect(bytes.equals(original)).to.equal(true);
+    expect(isDeepStrictEqual(step.value, commit.requestDeserialize(original))).to.equal(true);
+  });
+
+  it('is refused if it sets two fields of a oneof in different slices', async () => {
+    const consume = serverRecordService()['ConsumeRecords'] as PricedMethod;
+    const join = { topics: times(5_000, () => 'a') };
+    expect(await errorOf(consume, { join, heartbeat: {} })).to.contain('only one field of kind');
   });
 
   it('has the last value of each other field, wherever that is, and pauses between the slices', async () => {
@@ -61,6 +95,14 @@ describe('a request that is decoded in slices', () => {
     const records = times(MAX_PRODUCE_ITEMS / 2 + 1, () => ({ headers: [{}] }));
     expect(await errorOf(produceRecords, { records })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
     expect(await errorOf(addJobs, { jobs: times(10_001, () => ({})) })).to.contain('10001 jobs');
+    expect(await errorOf(commit, { writes: [{ records }] })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
+    expect(await errorOf(recordStream, { write: { records } })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
+    const large = times(5_000, () => ({ value: Buffer.alloc(1_000) }));
+    expect(await errorOf(commit, { writes: [{ records: large }] })).to.contain('MESSAGE_TOO_LARGE');
+    const topics = times(5_000, () => 'a'.repeat(249));
+    expect(await errorOf(recordStream, { start: { topics } })).to.contain('MESSAGE_TOO_LARGE');
+    const partitions = times(30_001, () => ({}));
+    expect(await errorOf(produceStream, { request: { partitions } })).to.contain('at most 30000');
     const { DeleteGroups } = withDecodeLimits({ DeleteGroups: schemaOf('DeleteGroups') });
     const groupIds = times(100_000, () => 'g');
     expect(await errorOf(DeleteGroups!, { groupIds })).to.contain('100000 entries');
@@ -68,8 +110,8 @@ describe('a request that is decoded in slices', () => {
 
   it('has long lists, and a decoder whose limits can be checked in advance', () => {
     expect(receive(addJobs, addJobs.requestSerialize({ jobs: [{}] }))).to.equal(undefined);
-    const commit = serverRecordService()['CommitTransaction'] as PricedMethod;
-    const writes = times(3 * SLICE_FIELDS, () => ({}));
-    expect(receive(commit, commit.requestSerialize({ writes }))).to.equal(undefined);
+    const forward = serverLogService()['ForwardProduce'] as PricedMethod;
+    const batches = times(9 * SLICE_FIELDS, () => ({}));
+    expect(receive(forward, schemaOf('ForwardProduce').requestSerialize({ batches }))).to.equal(undefined);
   });
 });

@@ -115,9 +115,8 @@ export function withDecodeLimits(
         ? MAX_CONTENT_REQUEST_BYTES
         : MAX_CONTROL_REQUEST_BYTES;
     const hasCheckedStructure = (request: Buffer): boolean => !hasRecords && request.length > UNCHECKED_BYTES;
-    const isDivisible = !method.requestStream && (!hasRecords || method.checkRequest !== undefined);
-    const isLong = ({ topEntryCount }: RequestSize): boolean =>
-      isDivisible && topEntryCount > 2 * SLICE_FIELDS;
+    const isDivisible = !hasRecords || method.checkRequest !== undefined;
+    const isLong = ({ entryCount }: RequestSize): boolean => isDivisible && entryCount > 4 * SLICE_FIELDS;
     /** A large request is priced before it is decoded, and its check reuses that measurement. */
     const measured = new WeakMap<Buffer, RequestSize>();
     const check = (request: Buffer): void => {
@@ -131,6 +130,7 @@ export function withDecodeLimits(
     function* steps(request: Buffer, size: RequestSize): DecodingSteps {
       try {
         check(request);
+        measured.delete(request);
         method.checkRequest?.(request, size);
         return yield* decodeInSlices(request, shapeOf(), method.requestDeserialize);
       } catch (thrown) {

@@ -7,7 +7,12 @@ import { asSerializer } from '../grpc-internals/copied-message.ts';
 import { withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 import { encodeFetchStreamResponse } from './fetch-codec.ts';
 import { forwardProduceMethod } from './forward-codec.ts';
-import { decodeProduceStreamRequest, encodeProduceStreamResponse } from './produce-codec.ts';
+import {
+  checkPartitionCount,
+  decodeProduceStreamRequest,
+  encodeProduceStreamResponse,
+} from './produce-codec.ts';
+import type { RequestSize } from './request-size.ts';
 import { encodeShareStreamResponse } from './share-fetch-codec.ts';
 
 type AnyMethod = MethodDefinition<unknown, unknown>;
@@ -19,6 +24,7 @@ export function serverLogService(entries?: DecodeLimits['entries']): ServiceDefi
     ProduceStream: override(logService.ProduceStream, {
       requestDeserialize: decodeProduceStreamRequest,
       responseSerialize: asSerializer(encodeProduceStreamResponse),
+      checkRequest: (_: Buffer, { entryCount }: RequestSize) => checkPartitionCount(entryCount),
     }),
     ForwardProduce: override(logService.ForwardProduce, forwardProduceMethod),
     ShareStream: override(logService.ShareStream, {

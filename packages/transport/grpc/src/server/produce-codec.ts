@@ -44,6 +44,13 @@ export function chargeItemBudget(allowance: ItemBudget, count = 1): void {
   }
 }
 
+/** Throws INVALID_REQUEST if a message of ProduceStream has too many partitions. */
+export function checkPartitionCount(count: number): void {
+  if (count <= MAX_PRODUCE_PARTITIONS) return;
+  const text = `a request can have at most ${MAX_PRODUCE_PARTITIONS} partitions; divide it`;
+  throw new TidemarkError('INVALID_REQUEST', text);
+}
+
 /** The index of a name is its number on the wire. */
 export const ACKS: readonly AcksOutput[] = ['ACKS_UNSPECIFIED', 'ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL'];
 
@@ -112,12 +119,8 @@ function readRequest(reader: MessageReader): ProduceRequestOutput {
   while (reader.next()) {
     if (reader.field === 1) request.acks = readAcks(reader);
     else if (reader.field === 2) request.timeoutMs = reader.int32();
-    else if (reader.field === 3) {
-      if (request.partitions.push(readPartition(reader.nested())) > MAX_PRODUCE_PARTITIONS) {
-        const text = `a request can have at most ${MAX_PRODUCE_PARTITIONS} partitions; divide it`;
-        throw new TidemarkError('INVALID_REQUEST', text);
-      }
-    } else if (reader.field === 4) request.transactionalId = reader.string();
+    else if (reader.field === 3) checkPartitionCount(request.partitions.push(readPartition(reader.nested())));
+    else if (reader.field === 4) request.transactionalId = reader.string();
     else if (reader.field === 5) request.partitionsAdded = reader.int32() !== 0;
     else if (reader.field === 6) {
       request.queue = reader.string();

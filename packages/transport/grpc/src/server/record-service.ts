@@ -100,8 +100,9 @@ export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsReques
   return request;
 }
 
-function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamRequestOutput {
-  let write: TopicRecordsOutput | undefined;
+/** Returns a reader for the write in a stream's message. A message of another kind has a lower size limit. */
+function findWrite(bytes: Buffer): MessageReader | undefined {
+  let write: MessageReader | undefined;
   let kinds = 0;
   for (const reader = new MessageReader(bytes); reader.next();) {
     if (reader.field <= 3 && ++kinds > 1) {
@@ -110,11 +111,16 @@ function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamReq
         'a message must have only one of start, write and heartbeat',
       );
     }
-    if (reader.field === 2) write = readTopicRecords(reader.nested(), newItemBudget());
+    if (reader.field === 2) write = reader.nested();
     else reader.skip();
   }
-  if (write !== undefined) return { kind: 'write', write };
-  checkSize(bytes, MAX_CONTROL_REQUEST_BYTES);
+  if (write === undefined) checkSize(bytes, MAX_CONTROL_REQUEST_BYTES);
+  return write;
+}
+
+function decodeProduceRecordStreamRequest(bytes: Buffer): ProduceRecordStreamRequestOutput {
+  const write = findWrite(bytes);
+  if (write !== undefined) return { kind: 'write', write: readTopicRecords(write, newItemBudget()) };
   // The message is copied before decoding, because `bytes` is a borrowed buffer and the handler retains that
   // buffer only for records.
   return recordService.ProduceRecordStream.requestDeserialize(Buffer.from(bytes));
@@ -159,6 +165,9 @@ function decodeCommitTransactionRequest(bytes: Buffer): CommitTransactionRequest
   return request;
 }
 
+const checkItemCount = (_: Buffer, { entryCount }: RequestSize): void =>
+  chargeItemBudget(newItemBudget(), entryCount);
+
 /** The calls with records, and their decoders. */
 const decoders = {
   CommitTransaction: decodeCommitTransactionRequest,
@@ -172,15 +181,23 @@ export function serverRecordService(entries?: DecodeLimits['entries']): ServiceD
     CommitTransaction: {
       ...recordService.CommitTransaction,
       responseSerialize: encodeCommitTransactionResponse,
+      checkRequest(request: Buffer, size: RequestSize) {
+        checkSize(request);
+        checkItemCount(request, size);
+      },
     },
     ProduceRecords: {
       ...recordService.ProduceRecords,
       responseSerialize: encodeProduceRecordsResponse,
-      checkRequest: (_: Buffer, { entryCount }: RequestSize) => chargeItemBudget(newItemBudget(), entryCount),
+      checkRequest: checkItemCount,
     },
     ProduceRecordStream: {
       ...recordService.ProduceRecordStream,
       responseSerialize: encodeProduceRecordStreamResponse,
+      checkRequest(request: Buffer, size: RequestSize) {
+        findWrite(request);
+        checkItemCount(request, size);
+      },
     },
     ReadRecords: withEncodedResponses(recordService.ReadRecords),
     ConsumeRecords: withEncodedResponses(recordService.ConsumeRecords),

@@ -33,6 +33,7 @@ import { inflateMessage } from './inflate-message.ts';
 import type { ListenerMemory } from './listener-memory.ts';
 import { MessageAssembler, type AssembledMessage } from './message-assembler.ts';
 import { EncodedRequest } from './single-request.ts';
+import type { DecodingSteps } from './sliced-request.ts';
 import { UnreadData } from './unread-data.ts';
 import { uploadPings, type OnUpload } from './upload-pings.ts';
 
@@ -124,6 +125,8 @@ class RequestReader implements RequestSource {
   #payment: 'none' | 'waiting' | 'paid' = 'none';
   /** The account for those objects. A small request needs none. */
   #decoded: MemoryAccount | undefined;
+  /** Set while the first message of the queue is decoded in slices. */
+  #steps: DecodingSteps | undefined;
   /** True while the next request waits in the scheduler. */
   #isQueued = false;
   /** True while the scheduler lets this call start the request that has waited. */
@@ -264,10 +267,12 @@ class RequestReader implements RequestSource {
     if (this.#isDelivering || this.#call.checkCancelled()) return;
     this.#isDelivering = true;
     const queue = this.#queue;
+    const { decode, stepsOf, isSingle } = this.#options;
     while (this.#wanted > 0 && queue.length > 0 && this.#stopInflating === undefined) {
       const next = queue[0]!;
       if (next.isCompressed && this.#call.incomingEncoding !== 'identity') this.#inflate(next);
-      else if (this.#options.isSingle || this.#mayDecode(next.bytes)) this.#passOn(queue.shift()!);
+      else if (isSingle) this.#passOn(new EncodedRequest(next.bytes, decode, stepsOf));
+      else if (this.#mayDecode(next.bytes)) this.#decodeStep(next.bytes);
       else break;
     }
     this.#isDelivering = false;
@@ -334,8 +339,27 @@ class RequestReader implements RequestSource {
     this.#hasTurn = false;
   };
 
-  #passOn({ bytes, occupiedBytes }: AssembledMessage): void {
-    const { decode, stepsOf, isSingle } = this.#options;
+  /** Decodes the first message of a stream's queue and passes it on, or only decodes its next slice. */
+  #decodeStep(bytes: Buffer): void {
+    const { decode, stepsOf } = this.#options;
+    this.#payment = 'paid';
+    let message: unknown;
+    try {
+      const step = (this.#steps ??= stepsOf?.(bytes))?.next();
+      if (step?.done === false) return;
+      message = step === undefined ? decode(bytes) : step.value;
+    } catch {
+      this.#fail({ code: status.INTERNAL, details: 'Error deserializing request' });
+      return;
+    }
+    this.#steps = undefined;
+    this.#passOn(message);
+  }
+
+  /** Removes the first message from the queue, and gives `message` to the receiver in its place. */
+  #passOn(message: unknown): void {
+    const { isSingle } = this.#options;
+    const { bytes, occupiedBytes } = this.#queue.shift()!;
     this.#queuedBytes -= occupiedBytes;
     if (isSingle) {
       this.#keptBytes += occupiedBytes;
@@ -343,13 +367,7 @@ class RequestReader implements RequestSource {
     } else this.#mayHaveBegun = true;
     this.#wanted -= 1;
     this.#isFirst = false;
-    let message: unknown;
-    try {
-      message = isSingle ? new EncodedRequest(bytes, decode, stepsOf) : decode(bytes);
-    } catch {
-      this.#fail({ code: status.INTERNAL, details: 'Error deserializing request' });
-    }
-    const inUse = this.#isDone ? undefined : this.#onMessage(message);
+    const inUse = this.#onMessage(message);
     releaseBytes(bytes);
     if (!isSingle) this.#releaseAfter(inUse, occupiedBytes);
   }
@@ -428,7 +446,8 @@ class RequestReader implements RequestSource {
     this.#isDone = true;
     clearTimeout(this.#deadline);
     this.#meter.set(0, this.#keptBytes);
-    if (this.#payment === 'waiting') this.#decoded?.close();
+    if (this.#payment === 'waiting' || this.#steps !== undefined) this.#decoded?.close();
+    this.#steps = undefined;
     this.#unread.discard();
     this.#assembler.drop();
     this.#stopInflating?.();
