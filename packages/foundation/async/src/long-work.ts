@@ -14,6 +14,10 @@ const ITEMS_PER_SORT = 2_048;
 const byKey = (a: { readonly key: string }, b: { readonly key: string }): number =>
   a.key < b.key ? -1 : a.key === b.key ? 0 : 1;
 
+/** Resolves with the results of all slices, in order. */
+export const joinSlices = async <R>(slices: readonly Promise<readonly R[]>[]): Promise<R[]> =>
+  ([] as R[]).concat(...(await Promise.all(slices)));
+
 export class LongWork {
   readonly #scheduler: WorkScheduler;
   readonly #flow: Flow;
@@ -62,15 +66,23 @@ export class LongWork {
     start: (slice: readonly T[]) => Promise<readonly R[]>,
   ): Promise<R[]> {
     if (items.length <= ITEMS_PER_SLICE) return [...(await start(items))];
+    return joinSlices(await this.startSlices(items, start));
+  }
+
+  /** Like `inSlices`, but resolves as soon as the last slice has started. Pass the result to `joinSlices`. */
+  async startSlices<T, R>(
+    items: readonly T[],
+    start: (slice: readonly T[]) => Promise<readonly R[]>,
+  ): Promise<Promise<readonly R[]>[]> {
     const slices: Promise<readonly R[]>[] = [];
     for (let at = 0; at < items.length; at += ITEMS_PER_SLICE) {
       if (at > 0) await this.pause();
       const results = start(items.slice(at, at + ITEMS_PER_SLICE));
-      // `Promise.all` reports a rejection, which must not count as unhandled until then.
+      // `joinSlices` reports a rejection, which must not count as unhandled until then.
       results.catch(() => undefined);
       slices.push(results);
     }
-    return (await Promise.all(slices)).flat();
+    return slices;
   }
 
   /** Returns the items in the order of their keys. The sort is stable. */

@@ -154,7 +154,7 @@ export function mayRepeatPartition(wires: readonly WirePartition[]): boolean {
 const NONE: ReadonlySet<WirePartition> = new Set();
 
 /** Returns the entries whose partition occurs more than once. */
-function findRepeated(wires: readonly WirePartition[]): ReadonlySet<WirePartition> {
+export function findRepeated(wires: readonly WirePartition[]): ReadonlySet<WirePartition> {
   if (!mayRepeatPartition(wires)) return NONE;
   const repeated = new Set<WirePartition>();
   const firsts = new Map<string, Map<number, WirePartition>>();

@@ -1,6 +1,7 @@
-// Validates and appends produce requests. Requests reach the replica
-// manager synchronously, so that a stream's requests are appended in the order in which they arrive.
+// Validates and appends produce requests. A request reaches the replica manager synchronously, or reports
+// when it has, so that a stream's requests are appended in the order in which they arrive.
 
+import { joinSlices, type LongWork } from '@tidemark/async';
 import { BufferLease, failure, type Failure, isFailure, isSparseView, occupiedBytesOf } from '@tidemark/core';
 import {
   failureDetail,
@@ -22,7 +23,7 @@ import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
-import { handlePartitions, checkEpoch } from '../partition-validation.ts';
+import { checkEpoch, findRepeated, handlePartitions } from '../partition-validation.ts';
 import type { ProducePermission } from './produce-permission.ts';
 
 /** Used when `timeout_ms` is 0. Same as the default of request.timeout.ms in Kafka's producer. */
@@ -33,7 +34,9 @@ export interface InFlightProduce {
   /** One result per partition, in request order. */
   readonly results: Promise<readonly (ProducePartitionResponse & Pick<StoredPrefix, 'storedRecords'>)[]>;
   /** Resolves when the log no longer needs the request's bytes. */
-  readonly released: Promise<void>;
+  readonly released: Promise<unknown>;
+  /** Set if the request is appended in turns. The client's next request must wait for it. */
+  readonly started: Promise<unknown> | undefined;
 }
 
 export function acksLevel(acks: ProduceRequestOutput['acks']): AcksLevel | Failure {
@@ -124,45 +127,63 @@ export interface ProduceArrival {
 
 /**
  * Validates and appends in call order. `results` resolves when `acks` is satisfied. Throws
- * `MalformedRequest`.
+ * `MalformedRequest`. With `work`, the partitions start in slices. The time counts against
+ * `request_percentage`.
  */
 export function startProduce(
   context: BrokerContext,
   request: ProduceRequestOutput,
   arrival: ProduceArrival,
   permission: ProducePermission,
+  work?: LongWork,
 ): InFlightProduce {
   if (request.timeoutMs < 0) throw new MalformedRequest(`timeout_ms ${request.timeoutMs} is negative`);
   const acks = acksLevel(request.acks);
+  const level = isFailure(acks) ? 'all' : acks;
   const trace = context.tracing.produce(arrival.traceParent, arrival.receivedMs);
-  let released: Promise<void> = Promise.resolve();
+  let released: Promise<unknown> | undefined;
   const { transactionalId, partitionsAdded } = request;
   const error = isFailure(acks) ? acks : permission.transactionalId(transactionalId);
-  const results = handlePartitions(
-    request.partitions,
-    (wire, address) => error ?? permission.topic(wire) ?? checkPartition(wire, address),
-    (partitions) => {
-      const production = context.producePath.produce({
-        acks: isFailure(acks) ? 'all' : acks,
-        timeoutMs: request.timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : request.timeoutMs,
-        partitions,
-        transactionalId: transactionalId === '' ? undefined : transactionalId,
-        sourceQueue: sourceQueue(request, permission),
-        principal: permission.principal,
-        charge: (bytes) => void arrival.quota.use('producer_byte_rate', bytes),
-        chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),
-        supportsJoin: !partitionsAdded,
-        resendAgeMs: arrival.resendAgeMs,
-        trace,
-        traffic: arrival.traffic,
-      });
-      released = production.released;
-      return production.outcomes;
-    },
-    toProducePartitionResponse,
-  );
+  const repeated = findRepeated(request.partitions);
+  const start = (slice: readonly ProducePartitionOutput[]): Promise<ProducePartitionResponse[]> => {
+    const startedMs = context.clock.monotonicMs();
+    const results = handlePartitions(
+      slice,
+      (wire, address) => error ?? permission.topic(wire) ?? checkPartition(wire, address),
+      (partitions) => {
+        const production = context.producePath.produce({
+          acks: level,
+          timeoutMs: request.timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : request.timeoutMs,
+          partitions,
+          transactionalId: transactionalId === '' ? undefined : transactionalId,
+          sourceQueue: sourceQueue(request, permission),
+          principal: permission.principal,
+          charge: (bytes) => void arrival.quota.use('producer_byte_rate', bytes),
+          chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),
+          supportsJoin: !partitionsAdded,
+          resendAgeMs: arrival.resendAgeMs,
+          trace,
+          traffic: arrival.traffic,
+        });
+        released =
+          released === undefined ? production.released : Promise.all([released, production.released]);
+        return production.outcomes;
+      },
+      toProducePartitionResponse,
+      repeated,
+    );
+    arrival.quota.use('request_percentage', context.clock.monotonicMs() - startedMs);
+    return results;
+  };
+  const sliced = work?.startSlices(request.partitions, start);
+  const results = sliced?.then(joinSlices) ?? start(request.partitions);
   if (trace !== undefined) endWith(trace, results, arrival.bytes);
-  return { acks: isFailure(acks) ? 'all' : acks, results, released };
+  return {
+    acks: level,
+    results,
+    started: sliced,
+    released: sliced?.then(() => released) ?? released ?? Promise.resolve(),
+  };
 }
 
 function endWith(

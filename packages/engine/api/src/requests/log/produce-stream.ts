@@ -3,7 +3,7 @@
 // flight, no memory is free, or the client is over a quota. The transport's flow control then
 // slows the producer down.
 
-import type { MemoryAccount } from '@tidemark/async';
+import type { LongWork, MemoryAccount } from '@tidemark/async';
 import type { BufferLease } from '@tidemark/core';
 import {
   MalformedRequest,
@@ -47,6 +47,22 @@ const MAX_UNREAD_RESULTS = 10_000;
  * in ms.
  */
 const MIN_EARLIER_MS = 50;
+
+interface AcceptedRequest {
+  readonly arrival: ProduceArrival;
+  readonly lease: BufferLease;
+  readonly memory: MemoryAccount;
+  /** Set if the request has so many partitions that it takes turns. */
+  readonly work: LongWork | undefined;
+}
+
+function inOwnTurn<T>(work: LongWork | undefined, pending: Promise<T>): Promise<T> {
+  if (work === undefined) return pending;
+  return pending.then(async (result) => {
+    await work.pause();
+    return result;
+  });
+}
 
 /** The heap of a request in flight, and of each of its partitions with its result. */
 const REQUEST_BYTES = 2 * 1024;
@@ -134,45 +150,38 @@ class ProduceStream implements StreamHandler {
     const heapBytes = REQUEST_BYTES + request.partitions.length * PARTITION_BYTES;
     const bufferBytes = requestMemoryBytes(request, bytes);
     const memory = this.#context.memoryShares.openData(this.#stream, 'append', heapBytes, bufferBytes);
-    const run = (): void => this.#run(message.correlationId, request, arrival, lease, memory);
+    const work =
+      request.partitions.length < MIN_LONG_PARTITIONS
+        ? undefined
+        : longWork(this.#context, this.#stream.caller);
+    const run = () => this.#run(message.correlationId, request, { arrival, lease, memory, work });
     this.#inFlight += 1;
     this.#inFlightBytes += bytes;
-    this.#waiting =
-      request.partitions.length >= MIN_LONG_PARTITIONS || !memory.tryCharge(heapBytes, bufferBytes);
-    if (!this.#waiting) run();
+    this.#waiting = work !== undefined || !memory.tryCharge(heapBytes, bufferBytes);
+    if (!this.#waiting) void run();
     this.#flow();
     if (!this.#waiting) return undefined;
-    return this.#inOwnTurn(request, memory.wait(heapBytes, bufferBytes)).then((isGranted) => {
-      this.#waiting = false;
-      if (isGranted && !memory.isClosed) run();
+    return inOwnTurn(work, memory.wait(heapBytes, bufferBytes)).then(async (isGranted) => {
+      if (isGranted && !memory.isClosed) await run();
       else {
         lease.release();
         this.#inFlight -= 1;
         this.#inFlightBytes -= bytes;
         if (!this.#closed) this.#fail(memory.shortageError(heapBytes, bufferBytes));
       }
+      this.#waiting = false;
+      // The slices of a long request may have used up a quota.
+      this.#throttle();
       this.#flow();
     });
   }
 
-  #inOwnTurn<T>(
-    { partitions }: { readonly partitions: readonly unknown[] },
-    pending: Promise<T>,
-  ): Promise<T> {
-    if (partitions.length < MIN_LONG_PARTITIONS) return pending;
-    return pending.then(async (result) => {
-      await longWork(this.#context, this.#stream.caller).pause();
-      return result;
-    });
-  }
-
+  /** Returns a promise if the next request must wait until all partitions of this one have started. */
   #run(
     correlationId: number,
     request: NonNullable<ProduceStreamRequestOutput['request']>,
-    arrival: ProduceArrival,
-    lease: BufferLease,
-    memory: MemoryAccount,
-  ): void {
+    { arrival, lease, memory, work }: AcceptedRequest,
+  ): Promise<unknown> | undefined {
     // The batches stay in the write queue even if the stream ends, so they stay charged, too.
     memory.hold();
     const release = (): void => {
@@ -193,10 +202,13 @@ class ProduceStream implements StreamHandler {
       this.#flow();
       this.#maybeEnd();
     };
+    let started: Promise<unknown> | undefined;
     try {
-      const { acks, results, released } = startProduce(this.#context, request, arrival, this.#permission);
+      const produce = startProduce(this.#context, request, arrival, this.#permission, work);
+      const { acks, results, released } = produce;
+      started = produce.started;
       void released.then(release);
-      this.#inOwnTurn(request, results).then(
+      inOwnTurn(work, results).then(
         (results) => {
           const isRejected = results.some((each) => each.error !== undefined);
           rpc.observe(clock.monotonicMs() - startedMs, isRejected);
@@ -215,12 +227,12 @@ class ProduceStream implements StreamHandler {
       this.#fail(thrown);
       done();
     }
-    this.#quota.use('request_percentage', clock.monotonicMs() - startedMs);
     this.#overdraws =
       sourceQueue(request, this.#permission) !== undefined &&
       this.#quota.mayOverdraw() &&
       this.#quota.waitMs('request_percentage') === 0;
     this.#throttle();
+    return started;
   }
 
   /**

@@ -115,7 +115,6 @@ export async function appendForwarded(
     memory.unhold();
   });
   quota.use('producer_byte_rate', bytes);
-  quota.use('request_percentage', clock.monotonicMs() - receivedMs);
 
   const result = (await results.finally(() => memory.close()))[0]!;
   const rpc = metrics.rpc('ForwardProduce');
