@@ -13,11 +13,11 @@ import {
 } from '@tidemark/api';
 import { deferred, NodeMemory, TURN_MS, WorkScheduler, ListeningClock, LongWork } from '@tidemark/async';
 import { isFailure, type Clock } from '@tidemark/core';
-import { BatchBuilder } from '@tidemark/record';
 import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { handlePartitionsInTurns } from '../src/requests/partition-validation.ts';
 import { LeaderRouter, RECORDS_PER_FLUSH } from '../src/requests/records/leader-router.ts';
 import { partitionRecords, partitionRecordsInTurns } from '../src/requests/records/new-records.ts';
+import { RecordQueue } from '../src/requests/records/record-queue.ts';
 
 /** An event loop whose clock advances only with `work`. */
 class Loop extends ManualLoop {
@@ -128,8 +128,6 @@ describe('the turns of the event loop', () => {
     const router = new LeaderRouter(context as unknown as BrokerContext, () =>
       expect.fail('no link is needed'),
     );
-    const builder = new BatchBuilder({ capacityBytes: 64 });
-    for (let count = 0; count < RECORDS_PER_FLUSH / 2; count++) builder.append(0, null, null, []);
     const texts = {
       principal: '',
       host: '',
@@ -138,12 +136,12 @@ describe('the turns of the event loop', () => {
       topicId: '',
       transactionalId: '',
     };
-    const batch = { ...texts, acks: 'ACKS_ALL', partition: 0, batch: builder.build() } as const;
+    const batch = { ...texts, acks: 'ACKS_ALL', partition: 0, batch: new Uint8Array() } as const;
     const served: string[] = [];
     const schedule = (name: string, next?: string): void =>
       router.schedule(() => {
         served.push(`${router.turn}${name}`);
-        router.send({ ...batch }, () => undefined);
+        router.send({ ...batch }, RECORDS_PER_FLUSH / 2, () => undefined);
         if (next !== undefined) schedule(next);
       });
     await loop.longestTurnMs(() => {
@@ -151,6 +149,16 @@ describe('the turns of the event loop', () => {
       for (const name of 'bcde') schedule(name);
     });
     expect(served).to.deep.equal(['1a', '1b', '2c', '2d', '3e', '3f']);
+  });
+
+  it('pack fewer records if the leader has to rewrite them', () => {
+    const counts = [{}, { id: 'a' }, { delayMs: 0 }, { id: 'a', deliverAtMs: 1 }].map((fields) => {
+      const records = Array.from({ length: 5_000 }, () => ({ id: '', headers: [], ...fields }));
+      const queue = new RecordQueue('a');
+      queue.add(undefined as never, { partition: 0, records, indexes: [] });
+      return queue.peek(Infinity, Infinity).records.length;
+    });
+    expect(counts).to.deep.equal([4_096, 1_024, 1_024, 586]);
   });
 
   it('stay short while the records of a large write are assigned to partitions, in their order', async () => {

@@ -6,7 +6,6 @@ import { hostAndPort } from '@tidemark/config';
 import type { MetadataImage, PartitionImage } from '@tidemark/controller';
 import { failure, isFailure, type BrokerId, type Failure, type Timer, type TopicId } from '@tidemark/core';
 import type { ForwardedBatchOutput } from '@tidemark/messages';
-import { batchRecordCount } from '@tidemark/record';
 import type { BrokerContext } from '../../node-context.ts';
 import { clientEndpoint } from '../cluster/metadata-responses.ts';
 import { appendForwarded } from './forward-produce.ts';
@@ -25,9 +24,9 @@ const BUSY_WRITES = 8;
 const BUSY_INTERVAL_MS = 5;
 
 /**
- * A flush ends after this many records, and no batch has more. A record with an ID or a delay takes about 6
- * µs to pack and append, so one call with 100,000 of them would otherwise block the event loop for 600 ms.
- * A flush carries the records of all clients, so it cannot use `LongWork`, which charges one client.
+ * A flush and a batch end after this many plain records, or others with the same `recordWeight`. One call
+ * with 100,000 records with IDs would otherwise block the event loop for 600 ms. A flush carries the records
+ * of all clients, so it cannot use `LongWork`, which charges one client.
  */
 export const RECORDS_PER_FLUSH = 4_096;
 /** The fixed cost of a batch, in records. */
@@ -39,7 +38,7 @@ export class LeaderRouter {
   readonly #maxRequestBytes: number;
   readonly #links = new Map<BrokerId, LeaderLink>();
   #senders: (() => void)[] = [];
-  /** The records that this flush has sent. */
+  /** The weight of the records that this flush has sent. */
   #flushedRecords = 0;
   #nextCorrelationId = 0;
   #turn = 0;
@@ -92,8 +91,9 @@ export class LeaderRouter {
   /**
    * Sends a batch to its partition's leader, and later calls `onResult`. If nothing can be sent, returns an
    * error instead. Call this only from a callback passed to `schedule`, after which the links are flushed.
+   * `weight` is the sum of the records' `recordWeight`.
    */
-  send(batch: RoutedBatch, onResult: OnResult): Failure | undefined {
+  send(batch: RoutedBatch, weight: number, onResult: OnResult): Failure | undefined {
     if (this.#isClosed) return failure('NETWORK_EXCEPTION', 'this broker is shutting down');
     const { metadata, self } = this.#context;
     const partition = findPartition(metadata.image, batch);
@@ -111,7 +111,7 @@ export class LeaderRouter {
       const text = `the record needs ${bytes} bytes, above socket.request.max.bytes (${this.#maxRequestBytes}); send a smaller one`;
       return failure('MESSAGE_TOO_LARGE', text);
     }
-    this.#flushedRecords += BATCH_COST_RECORDS + batchRecordCount(batch.batch);
+    this.#flushedRecords += BATCH_COST_RECORDS + weight;
     if (partition.leader === self) {
       void appendForwarded(this.#context, forwarded).then(onResult);
       return undefined;

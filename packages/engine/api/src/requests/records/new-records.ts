@@ -41,6 +41,7 @@ const HEADER_FRAME_BYTES = 8;
 const FIELD_HEADER_BYTES = 48;
 
 const RECORDS_PER_SLICE = 1_024;
+const REWRITE_WEIGHT = 3;
 
 type Write = Pick<TopicRecordsOutput, 'partition' | 'records'>;
 
@@ -103,6 +104,13 @@ function checkId({ id, headers }: NewRecordOutput, allowsIds: boolean): Failure 
   const reason = allowsIds ? validateJobId(id) : 'is only supported by ProduceRecords; leave it empty';
   return reason === undefined ? undefined : failure('INVALID_REQUEST', `id ${reason}`);
 }
+
+/**
+ * Returns the time that a record takes to pack and append, in plain records. The leader reads and rewrites a
+ * record once for its ID, and once for its delay.
+ */
+export const recordWeight = ({ id, deliverAtMs, delayMs }: NewRecordOutput): number =>
+  1 + (id ? REWRITE_WEIGHT : 0) + ((deliverAtMs ?? delayMs) === undefined ? 0 : REWRITE_WEIGHT);
 
 /** Returns an upper bound for the size of the record in a batch. */
 export function maxPackedBytes({ key, value, headers, id, deliverAtMs, delayMs }: NewRecordOutput): number {

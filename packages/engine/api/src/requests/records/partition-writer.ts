@@ -14,7 +14,7 @@ import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { catchUp } from '../linearizable-reads.ts';
 import { judgeBatch, judgeUnsentBatch, type BatchVerdict } from './batch-verdict.ts';
-import { RECORDS_PER_FLUSH, type LeaderRouter } from './leader-router.ts';
+import type { LeaderRouter } from './leader-router.ts';
 import { packRecords, type PartitionRecords } from './new-records.ts';
 import type { PendingWrite } from './pending-write.ts';
 import type { PartitionProducer, ProducerPool } from './producer-pool.ts';
@@ -174,8 +174,11 @@ export class PartitionWriter {
     const isResend = this.#doubtCount > 0;
     if (!isResend) this.#doubtSinceMs = clock.monotonicMs();
     // New records never join a resent batch, so they cannot be mistaken for duplicates.
-    const maxCount = Math.min(isResend ? this.#doubtCount : Infinity, this.#maxRecords, RECORDS_PER_FLUSH);
-    const records = this.#queue.peek(maxCount, Math.min(MAX_BATCH_BYTES, replicas.maxBatchBytes(topic.name)));
+    const maxCount = Math.min(isResend ? this.#doubtCount : Infinity, this.#maxRecords);
+    const { records, weight } = this.#queue.peek(
+      maxCount,
+      Math.min(MAX_BATCH_BYTES, replicas.maxBatchBytes(topic.name)),
+    );
     const isTransactional = transactionalId !== '';
     const header = { producerId, producerEpoch, baseSequence: nextSequence, isTransactional };
     const batch = packRecords(records, clock.wallMs(), header, replicas.buffers);
@@ -203,6 +206,7 @@ export class PartitionWriter {
         transactionalId,
         ...(isResend && { resendAgeMs: Math.ceil(clock.monotonicMs() - this.#doubtSinceMs) }),
       },
+      weight,
       (result) => finish(judgeBatch({ recordCount, isResend, isShared }, result)),
     );
     releaseBytes(batch);

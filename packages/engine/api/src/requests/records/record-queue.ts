@@ -3,7 +3,8 @@
 import { failure, type Failure } from '@tidemark/core';
 import type { NewRecordOutput } from '@tidemark/messages';
 import { BATCH_HEADER_BYTES } from '@tidemark/record';
-import { maxPackedBytes, type PartitionRecords } from './new-records.ts';
+import { RECORDS_PER_FLUSH } from './leader-router.ts';
+import { maxPackedBytes, recordWeight, type PartitionRecords } from './new-records.ts';
 import type { PendingWrite } from './pending-write.ts';
 
 interface Entry {
@@ -55,19 +56,25 @@ export class RecordQueue {
     this.#entries.push({ write, group, next: 0 });
   }
 
-  /** Returns the records for the next batch. The first record is included whatever its size. */
-  peek(maxCount: number, maxBytes: number): NewRecordOutput[] {
+  /**
+   * Returns the records for the next batch, and the sum of their `recordWeight`. The first record is included
+   * whatever its size.
+   */
+  peek(maxCount: number, maxBytes: number): { records: NewRecordOutput[]; weight: number } {
     const records: NewRecordOutput[] = [];
+    let weight = 0;
     let bytes = BATCH_HEADER_BYTES;
     for (const { group, next } of this.#entries) {
       for (let at = next; at < group.records.length; at++) {
         const record = group.records[at]!;
         bytes += maxPackedBytes(record);
-        if (records.length > 0 && (bytes > maxBytes || records.length >= maxCount)) return records;
+        const isFull = bytes > maxBytes || records.length >= maxCount || weight >= RECORDS_PER_FLUSH;
+        if (isFull && records.length > 0) return { records, weight };
+        weight += recordWeight(record);
         records.push(record);
       }
     }
-    return records;
+    return { records, weight };
   }
 
   /** Removes the first records, and gives them their receipts. */
