@@ -55,10 +55,10 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   call.memory.hold();
   try {
     if (!price.tryCharge(bytes)) await waitForPrice(context, price, name, bytes);
-    // Other work runs between the decoding of a large request, its handler and the encoding of its response.
+    // Other work runs between the steps of a large request: decoding, authorization, the handler and encoding.
     const work = bytes < MIN_LONG_PRICE_BYTES ? undefined : longWork(context, call.caller);
     if (work !== undefined) await work.pause();
-    const response = await respond(context, definition, request, call, onDenied);
+    const response = await respond(context, definition, request, call, onDenied, work);
     const turn = call.isClosed ? undefined : (work?.pause() ?? turnToRespond(context, call));
     if (turn !== undefined) {
       await turn;
@@ -107,6 +107,7 @@ async function respond<Context extends NodeContext, Request, Response extends ob
   request: NoInfer<Request>,
   call: ApiCall,
   onDenied: OnDenied,
+  work: LongWork | undefined,
 ): Promise<Response> {
   const { authorizer, clock, metadata, metrics, quotas } = context;
   // A node that has withdrawn because its disk hangs rejects all requests. Its metadata is frozen, and would
@@ -128,6 +129,7 @@ async function respond<Context extends NodeContext, Request, Response extends ob
   const permitted = authorization.check(definition.allow, request);
   if ('response' in permitted) return permitted.response;
   const { complete } = permitted;
+  if (work !== undefined) await work.pause();
   const isFree = quotas.isOff || definition.allow.kind === 'open';
   const passes =
     !isFree && definition.isKeepAlive?.(permitted.request) === true && quotas.of(caller).admitKeepAlive();
@@ -141,6 +143,7 @@ async function respond<Context extends NodeContext, Request, Response extends ob
     quotas.of(caller).use('request_percentage', Math.max(0, chargedMs));
   }
   const response = await pending;
+  if (work !== undefined) await work.pause();
   const { name, forwarded } = definition;
   if (forwarded === undefined) return complete(response);
   return complete(await orForwarded(context, name, forwarded, permitted.request, response));

@@ -3,12 +3,13 @@
 // producers, with its limits and its flow control. While anything waits, the connection is not read.
 
 import {
-  ownerOf,
   flowOf,
   isUrgent,
+  longWork,
+  ownerOf,
   runRequest,
-  type BrokerContext,
   type ApiCall,
+  type BrokerContext,
   type Caller,
   type OnDenied,
 } from '@tidemark/api';
@@ -67,6 +68,8 @@ const ONLY_READ: ReadonlySet<number> = new Set([apiVersions.key, fetch.key, meta
 const CONNECTION_BYTES = 8 * 1024;
 /** The heap of an array element of a request: as decoded, as translated for `api`, and in the response. */
 const ELEMENT_BYTES = 512;
+/** Other work runs before and after the handler of a request whose objects take this much heap. */
+const MIN_LONG_BYTES = 2_000 * ELEMENT_BYTES;
 /**
  * Size of the pooled buffer for a response, which fits most responses apart from their large batches. Produce
  * responses do not use this buffer, because many of them can be waiting for a client to read them.
@@ -472,12 +475,16 @@ export class Connection {
     decoded?.close();
     try {
       if (keptBytes > SMALL_MESSAGE.bufferBytes) call.memory.demandOrThrow(0, keptBytes);
+      const work =
+        (decoded?.heapBytes ?? 0) < MIN_LONG_BYTES ? undefined : longWork(this.#options.context, call.caller);
+      if (work !== undefined) await work.pause();
       let response: unknown;
       try {
         response = await handler.handle(this.#kafkaCall(header, call), request);
       } catch (thrown) {
         response = handler.errorResponse(request, detailOf(thrown), header.apiVersion);
       }
+      if (work !== undefined) await work.pause();
       if (this.#isClosed) return;
       const bytes = this.#options.received.buffers.acquire(RESPONSE_BUFFER_BYTES);
       call.onEnd(() => releaseBytes(bytes));
