@@ -124,6 +124,7 @@ export class StateMemory {
   readonly #imageSize: ImageSize;
   readonly #known = new Map<string, KnownSize>();
   readonly #holds = new Set<Hold>();
+  readonly #postponed = new Set<Hold>();
   #accounts = new Map<BrokerId, Account>();
   /** The image from which `#accounts` was computed. */
   #image: MetadataImage | undefined;
@@ -216,6 +217,7 @@ export class StateMemory {
         if (!this.#holds.has(hold)) return;
         resize(0);
         hold.postponed = { neededBytes, load };
+        this.#postponed.add(hold);
         const knownBytes = this.#known.get(partitionName(topicId, partition))?.sizeBytes ?? 0;
         if (neededBytes > knownBytes) this.#learn({ topicId, partition, sizeBytes: neededBytes });
         this.#loadNext();
@@ -223,6 +225,7 @@ export class StateMemory {
       release: () => {
         // The size stays known, because the next leader will load the same state.
         if (hold.known !== undefined) hold.known.reportedMs = this.#options.clock.monotonicMs();
+        this.#postponed.delete(hold);
         if (this.#holds.delete(hold)) this.#heldBytes -= hold.sizeBytes;
       },
     };
@@ -294,6 +297,8 @@ export class StateMemory {
 
   /** Loads one postponed partition at a time, so that its peak has all the free memory. */
   #loadNext(): void {
+    // This runs after every load, and thousands of partitions can load at once.
+    if (this.#postponed.size === 0) return;
     const image = this.#options.image();
     const freeBytes = Math.max(1, this.freeBytes);
     let next: Hold | undefined;
@@ -306,6 +311,7 @@ export class StateMemory {
     if (next === undefined) return;
     const { load } = next.postponed!;
     next.postponed = undefined;
+    this.#postponed.delete(next);
     load();
   }
 
