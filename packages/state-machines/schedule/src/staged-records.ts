@@ -151,6 +151,9 @@ const CONTROL_KEY = new Uint8Array([0, 0, 0x54, 0x4d]);
  */
 const FORWARDED_KEY = new Uint8Array([0, 0, 0x54, 0x55]);
 
+const isKey = (key: Uint8Array | null, expected: Uint8Array): boolean =>
+  key?.length === expected.length && key.every((byte, at) => byte === expected[at]);
+
 const payloadCodec = struct<Payload>({
   key: nullable(byteString),
   value: nullable(byteString),
@@ -253,10 +256,10 @@ export function readStagedRecords(staged: Uint8Array, codecs: Codecs): readonly 
   let owner: string | undefined;
   while (cursor.next()) {
     const [key, value] = [cursor.key(), cursor.value()];
-    const type = key?.join();
-    if (value === null || (type !== CONTROL_KEY.join() && type !== FORWARDED_KEY.join())) continue;
+    const isForwarded = isKey(key, FORWARDED_KEY);
+    if (value === null || !(isForwarded || isKey(key, CONTROL_KEY))) continue;
     const reader = new FieldReader(value);
-    const target = type === FORWARDED_KEY.join() ? destinationCodec.read(reader) : undefined;
+    const target = isForwarded ? destinationCodec.read(reader) : undefined;
     const record = stagedCodec.read(reader);
     const { distance, transactionOf, isDelay, timeMs, payload } = record;
     owner ??= record.owner;
@@ -358,9 +361,8 @@ function scheduledIn(
     staged.set(delta, {
       distance: 0,
       transactionOf,
-      isDelay: false,
-      timeMs: 0,
-      ...time,
+      isDelay: time?.isDelay ?? false,
+      timeMs: time?.timeMs ?? 0,
       payload,
       target: forwarded?.target,
     });
