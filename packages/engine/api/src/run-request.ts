@@ -22,6 +22,8 @@ const MAX_SMALL_PRICE_BYTES = 64 * 1024;
 
 /** A request with this price has about a thousand entries, or a response that can be as large. */
 const MIN_LONG_PRICE_BYTES = 1024 * 1024;
+/** A response with this many results is long, too. The price of a write leaves out its records. */
+const MIN_LONG_ITEMS = 4_096;
 
 /** Called once for each request that an ACL has denied, completely or in part. */
 export type OnDenied = (name: string, caller: Caller) => void;
@@ -55,10 +57,12 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   call.memory.hold();
   try {
     if (!price.tryCharge(bytes)) await waitForPrice(context, price, name, bytes);
-    // Other work runs between the steps of a large request: decoding, authorization, the handler and encoding.
-    const work = bytes < MIN_LONG_PRICE_BYTES ? undefined : longWork(context, call.caller);
+    // Other work runs between the steps of a large request: decoding, authorization, the handler and
+    // encoding.
+    let work = bytes < MIN_LONG_PRICE_BYTES ? undefined : longWork(context, call.caller);
     if (work !== undefined) await work.pause();
     const response = await respond(context, definition, request, call, onDenied, work);
+    if (itemsOf(response).length >= MIN_LONG_ITEMS) work ??= longWork(context, call.caller);
     const turn = call.isClosed ? undefined : (work?.pause() ?? turnToRespond(context, call));
     if (turn !== undefined) {
       await turn;
@@ -149,13 +153,14 @@ async function respond<Context extends NodeContext, Request, Response extends ob
   return complete(await orForwarded(context, name, forwarded, permitted.request, response));
 }
 
-/** True if the response or any of its items has an error. */
-function hasError(response: object): boolean {
-  if (hasOwnError(response)) return true;
+function itemsOf(response: object): readonly object[] {
   const { results, receipts } = response as { readonly results?: unknown; readonly receipts?: unknown };
   const items = results ?? receipts;
-  return Array.isArray(items) && items.some(hasOwnError);
+  return Array.isArray(items) ? (items as object[]) : [];
 }
+
+/** True if the response or any of its items has an error. */
+const hasError = (response: object): boolean => hasOwnError(response) || itemsOf(response).some(hasOwnError);
 
 const hasOwnError = (message: object): boolean => 'error' in message && message.error != null;
 

@@ -48,6 +48,22 @@ class Loop extends ManualLoop {
   }
 }
 
+/** Returns a function that runs requests without ACLs, quotas or a limit for their memory. */
+function runnerOf(loop: Loop) {
+  const context = {
+    clock: loop.clock,
+    scheduler: loop.scheduler,
+    authorizer: allowAllAuthorizer,
+    quotas: { isOff: true },
+    metrics: { rpc: () => ({ observe: () => undefined }) },
+    log: { isLevelEnabled: () => false },
+  } as unknown as BrokerContext;
+  const memory = new NodeMemory(loop.clock, { heapBytes: Infinity, bufferBytes: Infinity }).open('');
+  const call = { memory, caller: ANONYMOUS_CALLER } as ApiCall;
+  return (definition: object, encode?: () => Promise<object>) =>
+    runRequest<BrokerContext, object, object>(context, definition as never, {}, call, undefined, encode);
+}
+
 const STREAM_COUNT = 2_000;
 const STREAM_MS = 0.125;
 
@@ -73,15 +89,7 @@ describe('the turns of the event loop', () => {
 
   it('stay short when one event finishes thousands of calls', async () => {
     const loop = new Loop();
-    const context = {
-      clock: loop.clock,
-      scheduler: loop.scheduler,
-      authorizer: allowAllAuthorizer,
-      quotas: { isOff: true },
-      metrics: { rpc: () => ({ observe: () => undefined }) },
-      log: { isLevelEnabled: () => false },
-    } as unknown as BrokerContext;
-    const memory = new NodeMemory(loop.clock, { heapBytes: Infinity, bufferBytes: Infinity }).open('');
+    const run = runnerOf(loop);
     const committed = deferred();
     const definition = {
       ...requests.describeCluster,
@@ -89,11 +97,22 @@ describe('the turns of the event loop', () => {
       handle: () => committed.promise.then(() => ({})),
     };
     const calls = Array.from({ length: STREAM_COUNT }, async () => {
-      await runRequest(context, definition as never, {}, { memory, caller: ANONYMOUS_CALLER } as ApiCall);
+      await run(definition);
       loop.work(STREAM_MS);
     });
     expect(await loop.longestTurnMs(() => committed.resolve())).to.be.below(TURN_MS + 10);
     await Promise.all(calls);
+  });
+
+  it('are used to encode thousands of receipts, whatever the price of the request', async () => {
+    const run = runnerOf(new Loop());
+    const encoded = {};
+    const respond = (count: number) => {
+      const handle = () => ({ receipts: new Array<object>(count).fill({}) });
+      return run({ ...requests.describeCluster, cost: () => 0, handle }, () => Promise.resolve(encoded));
+    };
+    expect(await respond(10_000)).to.equal(encoded);
+    expect(await respond(1_000)).not.to.equal(encoded);
   });
 
   it('stay short when a broker ends all its streams', async () => {

@@ -139,16 +139,20 @@ export class EncodedMessage {
 /** Whether an encoder also takes an `EncodedMessage`. Most handwritten ones do not. */
 export const acceptsEncoded = (serialize: object): boolean => 'acceptsEncoded' in serialize;
 
+/** Returns an encoder that also takes an `EncodedMessage`. */
+export const acceptingEncoded = <Message extends object>(serialize: (value: Message) => Buffer) =>
+  Object.assign(
+    (value: Message | EncodedMessage): Buffer =>
+      value instanceof EncodedMessage ? Buffer.concat(value.parts) : serialize(value),
+    { acceptsEncoded: true },
+  );
+
 function codecOf(type: protobuf.Type): {
   readonly serialize: (value: object) => Buffer;
   readonly deserialize: (bytes: Buffer) => object;
 } {
-  const serialize = (value: object): Buffer =>
-    value instanceof EncodedMessage
-      ? Buffer.concat(value.parts)
-      : (type.encode(type.fromObject(value)).finish() as Buffer);
   return {
-    serialize: Object.assign(serialize, { acceptsEncoded: true }),
+    serialize: acceptingEncoded((value) => type.encode(type.fromObject(value)).finish() as Buffer),
     deserialize: (bytes) => type.toObject(type.decode(bytes), conversion),
   };
 }

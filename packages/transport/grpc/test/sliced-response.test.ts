@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { acceptsEncoded, clusterService, encodeInSlices, securityService } from '@tidemark/grpc';
 import { serverClusterService } from '../src/server/cluster-service.ts';
+import { serverRecordService } from '../src/server/record-service.ts';
 
 describe('a response that is encoded in slices', () => {
   it('pauses before each slice, and decodes like the whole response', async () => {
@@ -18,6 +19,16 @@ describe('a response that is encoded in slices', () => {
     expect(responseDeserialize(responseSerialize(encoded))).to.deep.equal(
       responseDeserialize(responseSerialize(response)),
     );
+  });
+
+  it('can be the receipts of a write', async () => {
+    const response = { receipts: Array.from({ length: 300 }, (_, offset) => ({ partition: 1, offset })) };
+    for (const name of ['ProduceRecords', 'CommitTransaction']) {
+      const { responseSerialize } = serverRecordService()[name]!;
+      expect(acceptsEncoded(responseSerialize)).to.equal(true);
+      const sliced = await encodeInSlices(response, { pause: () => undefined }, responseSerialize);
+      expect(responseSerialize(sliced)).to.deep.equal(responseSerialize(response));
+    }
   });
 
   it('can be metadata, whose shared topics and errors keep their order', async () => {

@@ -4,7 +4,7 @@ import type { ServiceDefinition } from '@grpc/grpc-js';
 import type { GetMetadataResponse, TopicMetadata, WatchMetadataResponse } from '@tidemark/messages';
 import { clusterService } from '../definitions.ts';
 import { MessageWriter } from '../protobuf-wire.ts';
-import { EncodedMessage } from '../service-codecs.ts';
+import { acceptingEncoded } from '../service-codecs.ts';
 import { withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 
 const encode: (response: GetMetadataResponse) => Buffer = clusterService.GetMetadata.responseSerialize;
@@ -26,12 +26,6 @@ function encodeMetadata({ topics = [], ...others }: GetMetadataResponse): Buffer
   return Buffer.concat([encode(others), ...topics.map(topicField)]);
 }
 
-const encodeGetResponse = Object.assign(
-  (response: GetMetadataResponse | EncodedMessage): Buffer =>
-    response instanceof EncodedMessage ? Buffer.concat(response.parts) : encodeMetadata(response),
-  { acceptsEncoded: true },
-);
-
 function encodeWatchResponse({ metadata, onlyChanges = false }: WatchMetadataResponse): Buffer {
   const writer = new MessageWriter();
   writer.presentBytes(1, encodeMetadata(metadata ?? {}));
@@ -42,7 +36,7 @@ function encodeWatchResponse({ metadata, onlyChanges = false }: WatchMetadataRes
 export function serverClusterService(entries?: DecodeLimits['entries']): ServiceDefinition {
   const service = {
     ...clusterService,
-    GetMetadata: { ...clusterService.GetMetadata, responseSerialize: encodeGetResponse },
+    GetMetadata: { ...clusterService.GetMetadata, responseSerialize: acceptingEncoded(encodeMetadata) },
     WatchMetadata: { ...clusterService.WatchMetadata, responseSerialize: encodeWatchResponse },
   };
   return withDecodeLimits(service, { entries });

@@ -14,6 +14,7 @@ import type {
 } from '@tidemark/messages';
 import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
+import { acceptingEncoded } from '../service-codecs.ts';
 import { MAX_CONTROL_REQUEST_BYTES, withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 import { newItemBudget, readAcks, readHeader, chargeItemBudget, type ItemBudget } from './produce-codec.ts';
 import {
@@ -180,7 +181,7 @@ export function serverRecordService(entries?: DecodeLimits['entries']): ServiceD
     ...recordService,
     CommitTransaction: {
       ...recordService.CommitTransaction,
-      responseSerialize: encodeCommitTransactionResponse,
+      responseSerialize: acceptingEncoded(encodeCommitTransactionResponse),
       checkRequest(request: Buffer, size: RequestSize) {
         checkSize(request);
         checkItemCount(request, size);
@@ -188,7 +189,7 @@ export function serverRecordService(entries?: DecodeLimits['entries']): ServiceD
     },
     ProduceRecords: {
       ...recordService.ProduceRecords,
-      responseSerialize: encodeProduceRecordsResponse,
+      responseSerialize: acceptingEncoded(encodeProduceRecordsResponse),
       checkRequest: checkItemCount,
     },
     ProduceRecordStream: {
