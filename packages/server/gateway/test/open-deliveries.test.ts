@@ -16,7 +16,7 @@ interface Sent {
 
 /** A consumer with three partitions of two topics. */
 class Consumer {
-  readonly answers: string[] = [];
+  readonly responses: string[] = [];
   readonly sent: Sent[] = [];
   readonly positions = [0, 1, 2].map((partition) => ({
     topic: 'any',
@@ -31,7 +31,7 @@ class Consumer {
     const outbox: ConstructorParameters<typeof OpenDeliveries>[1] = {
       send: ({ acknowledged, lost }) => {
         for (const id of (acknowledged ?? lost)!.deliveryIds!)
-          this.answers.push(`${acknowledged ? 'acknowledged' : 'lost'} ${id.join()}`);
+          this.responses.push(`${acknowledged ? 'acknowledged' : 'lost'} ${id.join()}`);
       },
     };
     const clock = { monotonicMs: () => 0 } as Clock;
@@ -88,7 +88,7 @@ describe('the open deliveries of a consumer', () => {
     fc.assert(
       fc.property(messages, fc.array(fc.tuple(fc.nat(), fc.boolean()), { maxLength: 50 }), (all, steps) => {
         const consumer = new Consumer();
-        const { deliveries, positions, answers } = consumer;
+        const { deliveries, positions, responses } = consumer;
         for (const records of all) consumer.send(records);
         for (const { id } of consumer.sent)
           expect(encodeDelivery(decodeDelivery('id', id))).to.deep.equal(id);
@@ -110,7 +110,7 @@ describe('the open deliveries of a consumer', () => {
               expect(isStored(name), name).to.equal(!blocked.has(name[0]!));
           }
           const confirmed = used.filter(({ records }) => records.every(isStored));
-          expect(answers).to.have.members(confirmed.map(({ id }) => `acknowledged ${id.join()}`));
+          expect(responses).to.have.members(confirmed.map(({ id }) => `acknowledged ${id.join()}`));
         };
         steps.forEach(step);
         while (unused.length > 0) step([0, false]);
@@ -132,9 +132,9 @@ describe('the open deliveries of a consumer', () => {
     const id = consumer.send([{ partition: 0 }, { partition: 1 }]);
     consumer.acknowledge(id);
     consumer.deliveries.close(consumer.positions[1]!);
-    expect(consumer.answers).to.deep.equal([]);
+    expect(consumer.responses).to.deep.equal([]);
     consumer.commit();
-    expect(consumer.answers).to.deep.equal([`lost ${id.join()}`]);
+    expect(consumer.responses).to.deep.equal([`lost ${id.join()}`]);
   });
 
   it('do not report a held message as lost while a resumed consumer has kept some of its records', () => {
@@ -145,13 +145,13 @@ describe('the open deliveries of a consumer', () => {
     deliveries.addHeld([decodeDelivery('id', id)]);
     deliveries.inherit([kept]);
     deliveries.open(kept, kept.offset - 1, deliveries.earlier.list(kept));
-    expect([second.answers, deliveries.totals.count]).to.deep.equal([[], 1]);
+    expect([second.responses, deliveries.totals.count]).to.deep.equal([[], 1]);
     second.acknowledge(id);
     second.commit();
-    expect([second.answers, deliveries.totals.count]).to.deep.equal([[`lost ${id.join()}`], 0]);
+    expect([second.responses, deliveries.totals.count]).to.deep.equal([[`lost ${id.join()}`], 0]);
   });
 
-  it('answer each ID under which a resumed consumer has acknowledged a record', () => {
+  it('respond to each ID under which a resumed consumer has acknowledged a record', () => {
     const first = new Consumer();
     const message = first.send([{ partition: 0 }, { partition: 0 }]);
     const at = first.positions[0]!;
@@ -164,7 +164,7 @@ describe('the open deliveries of a consumer', () => {
     deliveries.inherit([at]);
     deliveries.open(at, at.offset - 2, deliveries.earlier.list(at));
     second.commit();
-    expect(second.answers).to.have.members(ids.map((id) => `acknowledged ${id.join()}`));
+    expect(second.responses).to.have.members(ids.map((id) => `acknowledged ${id.join()}`));
     expect(deliveries.totals.heapBytes).to.equal(0);
   });
 

@@ -3,15 +3,15 @@
 // passes an unacknowledged record.
 
 import type { RecordDelivery } from '@tidemark/api';
-import type { PendingAnswer } from './delivery-answers.ts';
+import type { PendingResponse } from './delivery-responses.ts';
 import type { DeliveryRun, RecordState } from './delivery-run.ts';
 import type { SentRecords } from './delivery-window.ts';
 import type { LogPosition, PartitionPosition } from './reading-client.ts';
 
 /** The records of an ID in this partition, which end before `endOffset`. */
-interface AnswerPart {
+interface ResponsePart {
   readonly endOffset: number;
-  readonly answer: PendingAnswer;
+  readonly response: PendingResponse;
 }
 
 /** What has left a ledger. */
@@ -19,7 +19,7 @@ export interface Removed {
   /** The records that were not acknowledged. */
   readonly open: SentRecords[];
   readonly records: { readonly id: RecordDelivery; readonly state: RecordState }[];
-  readonly answers: PendingAnswer[];
+  readonly responses: PendingResponse[];
 }
 
 const NONE: readonly never[] = [];
@@ -42,7 +42,7 @@ export class DeliveryLedger {
   #idleFromOffset: number;
   /** The uncommitted deliveries, sorted by offset. An idle ledger has no arrays. */
   #runs: DeliveryRun[] | undefined;
-  #parts: AnswerPart[] | undefined;
+  #parts: ResponsePart[] | undefined;
 
   constructor(position: PartitionPosition, committedOffset: number) {
     this.position = position;
@@ -106,9 +106,9 @@ export class DeliveryLedger {
     return true;
   }
 
-  /** Makes `answer` wait for the records before `endOffset`, of which the last must be in this ledger. */
-  addAnswer(answer: PendingAnswer, endOffset: number): void {
-    (this.#parts ??= []).push({ endOffset, answer: answer.addPart() });
+  /** Makes `response` wait for the records before `endOffset`, of which the last must be in this ledger. */
+  addResponse(response: PendingResponse, endOffset: number): void {
+    (this.#parts ??= []).push({ endOffset, response: response.addPart() });
   }
 
   find(offset: number, leaderEpoch: number): DeliveryRun | undefined {
@@ -145,8 +145,8 @@ export class DeliveryLedger {
       this.count -= to - from;
     }
     this.#runs = unlessEmpty(this.#runs?.filter(({ count }) => count > 0));
-    const isTaken = (part: AnswerPart): boolean => part.endOffset > offset && part.endOffset <= endOffset;
-    for (const part of this.#parts ?? NONE) if (isTaken(part)) removed.answers.push(part.answer);
+    const isTaken = (part: ResponsePart): boolean => part.endOffset > offset && part.endOffset <= endOffset;
+    for (const part of this.#parts ?? NONE) if (isTaken(part)) removed.responses.push(part.response);
     this.#parts = unlessEmpty(this.#parts?.filter((part) => !isTaken(part)));
   }
 }

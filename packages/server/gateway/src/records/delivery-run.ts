@@ -6,11 +6,16 @@ import type { SentRecords } from './delivery-window.ts';
 
 /**
  * `single` means that the client has acknowledged the record with the ID that `idAt` returns. With `covered`,
- * it has used another ID, for which a `PendingAnswer` exists.
+ * it has used another ID, for which a `PendingResponse` exists.
  */
 export type RecordState = 'covered' | 'open' | 'single';
 
 const STATES = ['open', 'single', 'covered'] as const;
+
+/** An entry is four times the size of a record plus the index of its state. */
+const entryOf = (bytes: number, stateIndex = 0): number => 4 * bytes + stateIndex;
+const bytesOf = (entry: number): number => Math.floor(entry / 4);
+const stateOf = (entry: number): RecordState => STATES[entry % 4]!;
 
 export class DeliveryRun {
   readonly topicId: RecordDelivery['topicId'];
@@ -20,7 +25,6 @@ export class DeliveryRun {
   readonly acknowledgedBefore: number;
   offset: number;
   fromOffset: number;
-  /** For each record, four times its size plus the index of its state. */
   readonly #entries: number[];
   /** No record before this index is open. */
   #openFrom = 0;
@@ -34,7 +38,7 @@ export class DeliveryRun {
     this.fromOffset = first.fromOffset;
     this.sentMs = sentMs;
     this.acknowledgedBefore = acknowledgedBefore;
-    this.#entries = [4 * first.heldBytes];
+    this.#entries = [entryOf(first.heldBytes)];
   }
 
   get count(): number {
@@ -48,33 +52,34 @@ export class DeliveryRun {
   /** The offset of the first open record, or `endOffset`. */
   get openOffset(): number {
     const entries = this.#entries;
-    while (this.#openFrom < entries.length && entries[this.#openFrom]! % 4 !== 0) this.#openFrom += 1;
+    while (this.#openFrom < entries.length && stateOf(entries[this.#openFrom]!) !== 'open')
+      this.#openFrom += 1;
     return this.offset + this.#openFrom;
   }
 
   get range(): DeliveryRange {
     const { topicId, partition, leaderEpoch, offset, fromOffset, count } = this;
     let heldBytes = 0;
-    for (const entry of this.#entries) heldBytes += Math.floor(entry / 4);
+    for (const entry of this.#entries) heldBytes += bytesOf(entry);
     return { topicId, partition, leaderEpoch, offset, fromOffset, count, heldBytes };
   }
 
   /** Adds an open record at `endOffset`. */
   push(bytes: number): void {
-    this.#entries.push(4 * bytes);
+    this.#entries.push(entryOf(bytes));
   }
 
   idAt(offset: number): RecordDelivery {
     const { topicId, partition, leaderEpoch } = this;
     const fromOffset = offset === this.offset ? this.fromOffset : offset;
-    const heldBytes = Math.floor(this.#entries[offset - this.offset]! / 4);
+    const heldBytes = bytesOf(this.#entries[offset - this.offset]!);
     return { topicId, partition, offset, leaderEpoch, fromOffset, heldBytes };
   }
 
   /** Returns false for an ID of the same record that an earlier stream has issued. */
   hasId({ offset, fromOffset, heldBytes }: RecordDelivery): boolean {
-    const ownFromOffset = offset === this.offset ? this.fromOffset : offset;
-    return fromOffset === ownFromOffset && heldBytes === Math.floor(this.#entries[offset - this.offset]! / 4);
+    const own = this.idAt(offset);
+    return fromOffset === own.fromOffset && heldBytes === own.heldBytes;
   }
 
   /**
@@ -82,16 +87,16 @@ export class DeliveryRun {
    * acknowledged records. A record that was acknowledged with its own ID still gets its own response.
    */
   acknowledge(offset: number, endOffset: number, state: Exclude<RecordState, 'open'>): SentRecords {
-    const [entries, code] = [this.#entries, STATES.indexOf(state)];
+    const [entries, stateIndex] = [this.#entries, STATES.indexOf(state)];
     let [count, bytes] = [0, 0];
     for (let at = offset - this.offset; at < endOffset - this.offset; at++) {
       const entry = entries[at]!;
-      const before = entry % 4;
-      if (before === 0) {
+      const isOpen = stateOf(entry) === 'open';
+      if (isOpen) {
         count += 1;
-        bytes += entry / 4;
+        bytes += bytesOf(entry);
       }
-      if (before === 0 || state === 'single') entries[at] = entry - before + code;
+      if (isOpen || state === 'single') entries[at] = entryOf(bytesOf(entry), stateIndex);
     }
     return { count, bytes, sentMs: this.sentMs, acknowledgedBefore: this.acknowledgedBefore };
   }
@@ -106,7 +111,7 @@ export class DeliveryRun {
     visit: (id: RecordDelivery, state: RecordState) => void,
   ): SentRecords {
     for (let each = offset; each < endOffset; each++) {
-      const state = STATES[this.#entries[each - this.offset]! % 4]!;
+      const state = stateOf(this.#entries[each - this.offset]!);
       if (state !== 'covered') visit(this.idAt(each), state);
     }
     const open = this.acknowledge(offset, endOffset, 'covered');

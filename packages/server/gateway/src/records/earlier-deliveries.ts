@@ -3,13 +3,13 @@
 
 import type { RecordDelivery } from '@tidemark/api';
 import { logService } from '@tidemark/grpc';
-import type { PendingAnswer } from './delivery-answers.ts';
+import type { PendingResponse } from './delivery-responses.ts';
 import type { PartitionRef, ReadingClient } from './reading-client.ts';
 
 export interface EarlierDelivery extends RecordDelivery {
   readonly isAcknowledged: boolean;
-  /** The answers that the record is a part of. Without any, it is answered with its own ID. */
-  readonly answers: readonly PendingAnswer[];
+  /** The responses that the record is a part of. Without any, it is answered with its own ID. */
+  readonly responses: readonly PendingResponse[];
 }
 
 interface PartitionId {
@@ -28,11 +28,11 @@ export class EarlierDeliveries {
     return this.#size;
   }
 
-  add(delivery: RecordDelivery, isAcknowledged: boolean, answers: readonly PendingAnswer[]): void {
+  add(delivery: RecordDelivery, isAcknowledged: boolean, responses: readonly PendingResponse[]): void {
     const key = partitionIdKey(delivery);
     const byOffset = this.#partitions.get(key) ?? new Map<number, EarlierDelivery>();
     if (!byOffset.has(delivery.offset)) this.#size += 1;
-    this.#partitions.set(key, byOffset.set(delivery.offset, { ...delivery, isAcknowledged, answers }));
+    this.#partitions.set(key, byOffset.set(delivery.offset, { ...delivery, isAcknowledged, responses }));
   }
 
   /** Returns the deliveries of a partition in the order of their offsets. */

@@ -17,7 +17,7 @@ import {
 } from '@tidemark/api';
 import type { Clock } from '@tidemark/core';
 import type { ConsumerJoin } from './consumer-join.ts';
-import { DeliveryAnswers, type Answer, type PendingAnswer } from './delivery-answers.ts';
+import { DeliveryResponses, type Outcome, type PendingResponse } from './delivery-responses.ts';
 import { DeliveryLedger, type Removed } from './delivery-ledger.ts';
 import { DeliveryRun } from './delivery-run.ts';
 import { DeliveryWindow, type SentRecords } from './delivery-window.ts';
@@ -25,24 +25,24 @@ import { EarlierDeliveries, partitionIdKey, type EarlierDelivery } from './earli
 import type { LogPosition, PartitionPosition, PartitionRef } from './reading-client.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 
-/** The heap of a record in a run, of a run with a part of a `PendingAnswer`, and of an earlier delivery. */
+/** The heap of a record in a run, of a run with a part of a `PendingResponse`, and of an earlier delivery. */
 const RECORD_BYTES = 16;
 const RUN_BYTES = 512;
 const EARLIER_BYTES = 256;
-/** The heap of a range in the ID of a `PendingAnswer`, unless `RUN_BYTES` has paid for it. */
+/** The heap of a range in the ID of a `PendingResponse`, unless `RUN_BYTES` has paid for it. */
 const RANGE_BYTES = 192;
 /** A record of an earlier stream can be acknowledged under this many IDs. Further ones are lost. */
 const MAX_EARLIER_IDS = 4;
 /** A record may begin a run of its own. */
 export const MAX_DELIVERY_BYTES = RECORD_BYTES + RUN_BYTES;
 
-const nothingRemoved = (): Removed => ({ open: [], records: [], answers: [] });
+const nothingRemoved = (): Removed => ({ open: [], records: [], responses: [] });
 
 export class OpenDeliveries {
   readonly window: DeliveryWindow;
   readonly earlier = new EarlierDeliveries();
   readonly #clock: Clock;
-  readonly #answers: DeliveryAnswers;
+  readonly #responses: DeliveryResponses;
   readonly #idWriter = new RecordIdWriter();
   /** By topic ID and partition. */
   readonly #ledgers = new Map<string, Map<number, DeliveryLedger>>();
@@ -60,7 +60,7 @@ export class OpenDeliveries {
 
   constructor(clock: Clock, outbox: Pick<RecordOutbox, 'send'>, join: ConsumerJoin) {
     this.#clock = clock;
-    this.#answers = new DeliveryAnswers(outbox);
+    this.#responses = new DeliveryResponses(outbox);
     this.window = new DeliveryWindow(join);
     this.#inherited = join.resumes ? undefined : new Set();
   }
@@ -80,7 +80,7 @@ export class OpenDeliveries {
       partCount += ledger.partCount;
     }
     const ledgerBytes = count * RECORD_BYTES + Math.max(runCount, partCount) * RUN_BYTES;
-    const rangeBytes = Math.max(0, this.#answers.pendingRangeCount - partCount) * RANGE_BYTES;
+    const rangeBytes = Math.max(0, this.#responses.pendingRangeCount - partCount) * RANGE_BYTES;
     return { count, heapBytes: ledgerBytes + rangeBytes + this.earlier.size * EARLIER_BYTES };
   }
 
@@ -96,13 +96,14 @@ export class OpenDeliveries {
   /** Notes the records of an earlier stream that the client is still working on. */
   addHeld(ids: readonly Delivery[]): void {
     for (const id of ids) {
-      const answer = 'ranges' in id ? this.#answers.open(id) : undefined;
+      const response = 'ranges' in id ? this.#responses.open(id) : undefined;
       for (const range of rangesOf(id))
         for (let { offset } = range; offset < range.offset + range.count; offset++) {
-          for (const each of this.earlier.take(range, offset)?.answers ?? []) this.#answers.withdraw(each);
-          this.earlier.add(recordIn(range, offset), false, answer ? [answer.addPart()] : []);
+          for (const each of this.earlier.take(range, offset)?.responses ?? [])
+            this.#responses.withdraw(each);
+          this.earlier.add(recordIn(range, offset), false, response ? [response.addPart()] : []);
         }
-      if (answer !== undefined) this.#answers.add('acknowledged', answer);
+      if (response !== undefined) this.#responses.add('acknowledged', response);
     }
   }
 
@@ -112,8 +113,9 @@ export class OpenDeliveries {
    */
   inherit(partitions: readonly PartitionRef[]): void {
     const inherited = (this.#inherited ??= new Set(partitions.map(partitionIdKey)));
-    for (const each of this.earlier.takeAll((key) => !inherited.has(key))) this.#answerEarlier('lost', each);
-    this.#answers.flush();
+    for (const each of this.earlier.takeAll((key) => !inherited.has(key)))
+      this.#respondToEarlier('lost', each);
+    this.#responses.flush();
   }
 
   /**
@@ -130,8 +132,8 @@ export class OpenDeliveries {
     // was computed.
     for (const each of kept) this.#keep(ledger, this.earlier.take(each, each.offset) ?? each);
     for (const each of this.earlier.takePartition(position))
-      this.#answerEarlier(each.offset < committedOffset ? 'acknowledged' : 'lost', each);
-    this.#answers.flush();
+      this.#respondToEarlier(each.offset < committedOffset ? 'acknowledged' : 'lost', each);
+    this.#responses.flush();
   }
 
   close(at: PartitionRef): void {
@@ -142,9 +144,9 @@ export class OpenDeliveries {
       const ofTopic = this.#ledgers.get(at.topicId)!;
       if (ofTopic.delete(at.partition) && ofTopic.size === 0) this.#ledgers.delete(at.topicId);
     }
-    for (const each of this.earlier.takePartition(at)) this.#answerEarlier('lost', each);
+    for (const each of this.earlier.takePartition(at)) this.#respondToEarlier('lost', each);
     this.#inherited?.delete(partitionIdKey(at));
-    this.#answers.flush();
+    this.#responses.flush();
   }
 
   /**
@@ -166,7 +168,7 @@ export class OpenDeliveries {
       this.#keep(ledger, { ...earlier, isAcknowledged: true });
       return undefined;
     }
-    if (earlier !== undefined) this.#answerEarlier('lost', earlier);
+    if (earlier !== undefined) this.#respondToEarlier('lost', earlier);
     const { topicId, partition } = at;
     const first = {
       topicId,
@@ -189,7 +191,7 @@ export class OpenDeliveries {
     const runs = this.#sending;
     this.#sending = [];
     this.#extending = undefined;
-    this.#answers.flush();
+    this.#responses.flush();
     const ranges = runs.map(({ range }) => range);
     for (const [at, { count, heldBytes: bytes }] of ranges.entries())
       this.window.add({ count, bytes, sentMs: runs[at]!.sentMs });
@@ -203,13 +205,13 @@ export class OpenDeliveries {
       if (run !== undefined && !('ranges' in id) && run.hasId(id))
         finished.push(run.acknowledge(id.offset, id.offset + 1, 'single'));
       else {
-        const answer = this.#answers.open(id);
-        for (const range of rangesOf(id)) this.#acknowledgeRange(range, answer, finished);
-        this.#answers.add('acknowledged', answer);
+        const response = this.#responses.open(id);
+        for (const range of rangesOf(id)) this.#acknowledgeRange(range, response, finished);
+        this.#responses.add('acknowledged', response);
       }
     }
     this.window.acknowledge(finished, this.#clock.monotonicMs());
-    this.#answers.flush();
+    this.#responses.flush();
   }
 
   /**
@@ -220,9 +222,9 @@ export class OpenDeliveries {
     const removed = nothingRemoved();
     for (const position of positions) this.ledger(position)?.takeStored(position.offset, removed);
     this.window.acknowledge(removed.open, this.#clock.monotonicMs());
-    for (const { id } of removed.records) this.#answers.add('acknowledged', id);
-    for (const answer of removed.answers) this.#answers.add('acknowledged', answer);
-    this.#answers.flush();
+    for (const { id } of removed.records) this.#responses.add('acknowledged', id);
+    for (const response of removed.responses) this.#responses.add('acknowledged', response);
+    this.#responses.flush();
   }
 
   /**
@@ -235,7 +237,7 @@ export class OpenDeliveries {
     ledger.truncatedTo = { offset, leaderEpoch };
     this.#active.add(ledger);
     this.#abandon(ledger, offset);
-    this.#answers.flush();
+    this.#responses.flush();
   }
 
   /** Call this when a partition has advanced without a delivery. */
@@ -243,7 +245,7 @@ export class OpenDeliveries {
     this.#active.add(this.ledger(at)!);
   }
 
-  #acknowledgeRange(range: DeliveryRange, answer: PendingAnswer, finished: SentRecords[]): void {
+  #acknowledgeRange(range: DeliveryRange, response: PendingResponse, finished: SentRecords[]): void {
     const ledger = this.ledger(range);
     const endOffset = range.offset + range.count;
     for (let { offset } = range; offset < endOffset;) {
@@ -251,28 +253,30 @@ export class OpenDeliveries {
       const nextOffset = run === undefined ? offset + 1 : Math.min(endOffset, run.endOffset);
       if (run !== undefined) {
         finished.push(run.acknowledge(offset, nextOffset, 'covered'));
-        ledger!.addAnswer(answer, nextOffset);
+        ledger!.addResponse(response, nextOffset);
       } else if (offset >= (ledger?.committedOffset ?? 0)) {
         const record = recordIn(range, offset);
-        if (this.#mayBeEarlier(record, ledger)) this.#acknowledgeEarlier(record, answer);
-        else answer.answer = 'lost';
+        if (this.#mayBeEarlier(record, ledger)) this.#acknowledgeEarlier(record, response);
+        else response.outcome = 'lost';
       }
       offset = nextOffset;
     }
   }
 
-  /** A record can be named by its own ID and by those of several messages. A repeated ID gets one answer. */
-  #acknowledgeEarlier(record: RecordDelivery, answer: PendingAnswer): void {
+  /**
+   * A record can be named by its own ID and by those of several messages. A repeated ID gets one response.
+   */
+  #acknowledgeEarlier(record: RecordDelivery, response: PendingResponse): void {
     const replaced = this.earlier.take(record, record.offset);
     const isSameRecord = replaced?.leaderEpoch === record.leaderEpoch;
-    const answers: PendingAnswer[] = [];
-    for (const each of replaced?.answers ?? []) {
-      if (!replaced!.isAcknowledged || (each !== answer && each.key === answer.key))
-        this.#answers.withdraw(each);
-      else if (isSameRecord && answers.length + 1 < MAX_EARLIER_IDS) answers.push(each);
-      else this.#answers.add('lost', each);
+    const responses: PendingResponse[] = [];
+    for (const each of replaced?.responses ?? []) {
+      if (!replaced!.isAcknowledged || (each !== response && each.key === response.key))
+        this.#responses.withdraw(each);
+      else if (isSameRecord && responses.length + 1 < MAX_EARLIER_IDS) responses.push(each);
+      else this.#responses.add('lost', each);
     }
-    this.earlier.add(record, true, [...answers, answer.addPart()]);
+    this.earlier.add(record, true, [...responses, response.addPart()]);
   }
 
   #mayBeEarlier(id: RecordDelivery, ledger: DeliveryLedger | undefined): boolean {
@@ -283,33 +287,33 @@ export class OpenDeliveries {
 
   /** Moves a delivery of an earlier stream into the ledger. */
   #keep(ledger: DeliveryLedger, earlier: EarlierDelivery): void {
-    const { offset, isAcknowledged, answers } = earlier;
+    const { offset, isAcknowledged, responses } = earlier;
     const run = new DeliveryRun(earlier, this.#clock.monotonicMs(), this.window.acknowledgedCount);
     ledger.add(run);
     this.#active.add(ledger);
     if (!isAcknowledged) {
       this.window.add({ count: 1, bytes: earlier.heldBytes, sentMs: run.sentMs });
-      for (const answer of answers) this.#answers.withdraw(answer);
-    } else if (answers.length === 0) run.acknowledge(offset, offset + 1, 'single');
+      for (const response of responses) this.#responses.withdraw(response);
+    } else if (responses.length === 0) run.acknowledge(offset, offset + 1, 'single');
     else {
       run.acknowledge(offset, offset + 1, 'covered');
-      for (const answer of answers) {
-        ledger.addAnswer(answer, offset + 1);
-        this.#answers.add('acknowledged', answer);
+      for (const response of responses) {
+        ledger.addResponse(response, offset + 1);
+        this.#responses.add('acknowledged', response);
       }
     }
   }
 
-  #answerEarlier(answer: Answer, earlier: EarlierDelivery): void {
-    if (earlier.answers.length === 0) this.#answers.add(answer, earlier);
-    for (const each of earlier.answers) this.#answers.add(answer, each);
+  #respondToEarlier(outcome: Outcome, earlier: EarlierDelivery): void {
+    if (earlier.responses.length === 0) this.#responses.add(outcome, earlier);
+    for (const each of earlier.responses) this.#responses.add(outcome, each);
   }
 
   #abandon(ledger: DeliveryLedger, offset: number): void {
     const removed = nothingRemoved();
     ledger.takeFrom(offset, removed);
     for (const records of removed.open) this.window.remove(records);
-    for (const { id, state } of removed.records) if (state !== 'open') this.#answers.add('lost', id);
-    for (const answer of removed.answers) this.#answers.add('lost', answer);
+    for (const { id, state } of removed.records) if (state !== 'open') this.#responses.add('lost', id);
+    for (const response of removed.responses) this.#responses.add('lost', response);
   }
 }

@@ -1,13 +1,13 @@
-// Answers the delivery IDs that a consumer has sent, in `acknowledged` and `lost` messages.
+// Responds to the delivery IDs that a consumer has sent, in `acknowledged` and `lost` messages.
 //
-// Contract: the ID of a message gets one answer, when each of its records is stored or lost. The answer is
-// `lost` if one of them is. An earlier answer would make the client forget records that it still holds.
+// Contract: the ID of a message gets one response, when each of its records is stored or lost. Its outcome
+// is `lost` if one of them is. An earlier response would make the client forget records that it still holds.
 
 import { encodeDelivery, type Delivery } from '@tidemark/api';
 import { errorDetail } from '@tidemark/messages';
 import type { RecordOutbox } from './record-outbox.ts';
 
-export type Answer = 'acknowledged' | 'lost';
+export type Outcome = 'acknowledged' | 'lost';
 
 /** The IDs in one response take at most this much, which fits into the smallest `max_message_bytes`. */
 const MAX_LIST_BYTES = 48 * 1024;
@@ -18,12 +18,12 @@ const LOST = errorDetail(
 );
 
 /** An ID whose records are in several places. Each place settles its part. */
-export class PendingAnswer {
+export class PendingResponse {
   readonly id: Delivery;
   /** The creator has the first part, and settles it after handing out the others. */
   openParts = 1;
-  answer: Answer = 'acknowledged';
-  /** A withdrawn answer is not sent. */
+  outcome: Outcome = 'acknowledged';
+  /** A withdrawn response is not sent. */
   isWithdrawn = false;
   #key: string | undefined;
 
@@ -46,57 +46,57 @@ export class PendingAnswer {
   }
 }
 
-export class DeliveryAnswers {
-  /** The number of ranges in the IDs of all answers with open parts. */
+export class DeliveryResponses {
+  /** The number of ranges in the IDs of all responses with open parts. */
   pendingRangeCount = 0;
   readonly #outbox: Pick<RecordOutbox, 'send'>;
-  readonly #unsent: Record<Answer, Delivery[]> = { acknowledged: [], lost: [] };
+  readonly #unsent: Record<Outcome, Delivery[]> = { acknowledged: [], lost: [] };
 
   constructor(outbox: Pick<RecordOutbox, 'send'>) {
     this.#outbox = outbox;
   }
 
-  open(id: Delivery): PendingAnswer {
-    const answer = new PendingAnswer(id);
-    this.pendingRangeCount += answer.rangeCount;
-    return answer;
+  open(id: Delivery): PendingResponse {
+    const response = new PendingResponse(id);
+    this.pendingRangeCount += response.rangeCount;
+    return response;
   }
 
   /** Settles a part of an ID that is answered later, if the client acknowledges it, or was repeated. */
-  withdraw(answer: PendingAnswer): void {
-    answer.isWithdrawn = true;
-    this.add('acknowledged', answer);
+  withdraw(response: PendingResponse): void {
+    response.isWithdrawn = true;
+    this.add('acknowledged', response);
   }
 
-  /** Answers an ID, or settles a part of one. The answer is sent by `flush`. */
-  add(answer: Answer, id: Delivery | PendingAnswer): void {
-    if (!(id instanceof PendingAnswer)) this.#unsent[answer].push(id);
+  /** Responds to an ID, or settles a part of one. The response is sent by `flush`. */
+  add(outcome: Outcome, id: Delivery | PendingResponse): void {
+    if (!(id instanceof PendingResponse)) this.#unsent[outcome].push(id);
     else {
-      if (answer === 'lost') id.answer = answer;
+      if (outcome === 'lost') id.outcome = outcome;
       if (--id.openParts !== 0) return;
       this.pendingRangeCount -= id.rangeCount;
-      if (!id.isWithdrawn) this.#unsent[id.answer].push(id.id);
+      if (!id.isWithdrawn) this.#unsent[id.outcome].push(id.id);
     }
   }
 
   flush(): void {
-    for (const answer of ['acknowledged', 'lost'] as const) {
+    for (const outcome of ['acknowledged', 'lost'] as const) {
       let [deliveryIds, bytes] = [[] as Uint8Array[], 0];
-      for (const id of this.#unsent[answer].splice(0).map(encodeDelivery)) {
+      for (const id of this.#unsent[outcome].splice(0).map(encodeDelivery)) {
         if (bytes > 0 && bytes + id.length > MAX_LIST_BYTES) {
-          this.#send(answer, deliveryIds, bytes);
+          this.#send(outcome, deliveryIds, bytes);
           [deliveryIds, bytes] = [[], 0];
         }
         deliveryIds.push(id);
         bytes += id.length + ID_OVERHEAD_BYTES;
       }
-      if (bytes > 0) this.#send(answer, deliveryIds, bytes);
+      if (bytes > 0) this.#send(outcome, deliveryIds, bytes);
     }
   }
 
-  #send(answer: Answer, deliveryIds: Uint8Array[], bytes: number): void {
+  #send(outcome: Outcome, deliveryIds: Uint8Array[], bytes: number): void {
     const message =
-      answer === 'lost' ? { lost: { deliveryIds, error: LOST } } : { acknowledged: { deliveryIds } };
+      outcome === 'lost' ? { lost: { deliveryIds, error: LOST } } : { acknowledged: { deliveryIds } };
     this.#outbox.send(message, bytes);
   }
 }
