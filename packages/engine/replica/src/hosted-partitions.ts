@@ -31,6 +31,7 @@ import {
   type PartitionLog,
 } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
+import { DirectoryTasks } from './directory-tasks.ts';
 import { type LeadershipListener, type LogRestorer, Partition } from './partition.ts';
 import type { LeadingReplica } from './replication/leading-replica.ts';
 import type { ReplicaContext } from './replication/replica-context.ts';
@@ -91,7 +92,7 @@ const NO_MEMORY = failure(
 export class HostedPartitions {
   readonly #options: HostedPartitionsOptions;
   readonly #topics = new Map<TopicId, HostedTopic>();
-  readonly #steps = new Map<string, Promise<void>>();
+  readonly #tasks: DirectoryTasks;
   /**
    * Failures that are retried: when the disk has free space, or periodically if the operating system rejected
    * the operation.
@@ -110,6 +111,7 @@ export class HostedPartitions {
   constructor(options: HostedPartitionsOptions) {
     this.#options = options;
     this.#image = options.image;
+    this.#tasks = new DirectoryTasks(options.onError);
   }
 
   get image(): MetadataImage {
@@ -234,13 +236,12 @@ export class HostedPartitions {
   }
 
   #repair(topic: HostedTopic, open: Partition, image: PartitionImage): void {
-    const { onError } = this.#options;
     const { name } = open.log;
     open.close(notLeading(image));
-    this.#step(name, async () => {
+    void this.#tasks.run(name, async () => {
       await open.localLog.close();
       await this.#discard(topic, image.partition, `The log ${name} has a damaged batch.`);
-    }).catch((cause: unknown) => onError(cause, name));
+    });
     this.#open(topic, image);
   }
 
@@ -250,7 +251,7 @@ export class HostedPartitions {
     if (!this.#admit(topic, image.partition)) return;
     const opening = new Opening(previous);
     topic.partitions.set(image.partition, opening);
-    opening.done = this.#step(name, () => this.#openLog(topic, image, opening)).catch((cause: unknown) => {
+    const onFailure = (cause: unknown): void => {
       const retry = isCausedByFullDisk(cause)
         ? 'space-available'
         : isCausedByOpenFailure(cause) || isDataLossError(cause)
@@ -272,7 +273,8 @@ export class HostedPartitions {
       topic.partitions.set(image.partition, failed);
       if (isDataLossError(cause)) this.#damaged.add(failed);
       if (retry !== undefined) this.#openable.set(failed, retry);
-    });
+    };
+    opening.done = this.#tasks.run(name, () => this.#openLog(topic, image, opening).catch(onFailure));
   }
 
   /** Counts a replica, or leaves it closed and returns false. Its files are not touched. */
@@ -290,7 +292,7 @@ export class HostedPartitions {
   }
 
   async #openLog(topic: HostedTopic, image: PartitionImage, opening: Opening): Promise<void> {
-    // The topic may have been deleted, the partition moved away or the node closed while this step waited for
+    // The topic may have been deleted, the partition moved away or the node closed while this task waited for
     // its turn or for the disk.
     const isWanted = (): boolean =>
       !this.#closed &&
@@ -391,10 +393,8 @@ export class HostedPartitions {
   }
 
   #deleteFolder(name: string): void {
-    this.#step(name, async () => {
+    void this.#tasks.run(name, async () => {
       await this.#options.logManager.deletePartition(name);
-    }).catch((cause: unknown) => {
-      this.#options.onError(cause, name);
     });
   }
 
@@ -409,21 +409,9 @@ export class HostedPartitions {
     topic.partitions.clear();
   }
 
-  #step(name: string, work: () => Promise<void>): Promise<void> {
-    const before = this.#steps.get(name);
-    const step = before === undefined ? work() : before.then(work);
-    const ended = step
-      .catch(() => undefined)
-      .then(() => {
-        if (this.#steps.get(name) === ended) this.#steps.delete(name);
-      });
-    this.#steps.set(name, ended);
-    return step;
-  }
-
   /** Resolves when no log is being opened or deleted. */
-  async settled(): Promise<void> {
-    while (this.#steps.size > 0) await Promise.all([...this.#steps.values()]);
+  settled(): Promise<void> {
+    return this.#tasks.settled();
   }
 
   /** Resolves when every local partition of the topic is open or has failed to open. */
