@@ -73,7 +73,7 @@ export interface HostedPartitionsOptions {
   readonly restorer: () => LogRestorer;
   readonly logManager: LogManager;
   readonly image: MetadataImage;
-  /** The settings of a topic under the given image. */
+  /** The settings of a topic. They may depend only on its configs and those of this broker. */
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
   /** See `FirstSequenceValidator.formerProducersEnd`. */
   readonly formerProducersEnd: (topic: TopicName) => ProducerId;
@@ -186,22 +186,31 @@ export class HostedPartitions {
     for (const topic of this.#topics.values()) {
       if (image.topicById(topic.id) === undefined) this.#deleteTopic(topic);
     }
-    for (const topic of image.topics()) this.#applyTopic(topic, this.#topics.get(topic.id));
+    for (const topic of image.topics()) this.#applyTopic(topic, true);
   }
 
   /** Handles deleted topics first, because a new topic may have the same name. */
-  #applyTopics(changes: readonly { readonly key: TopicId; readonly after: TopicImage | undefined }[]): void {
+  #applyTopics(
+    changes: readonly {
+      readonly key: TopicId;
+      readonly before: TopicImage | undefined;
+      readonly after: TopicImage | undefined;
+    }[],
+  ): void {
     for (const { key, after } of changes) {
       const hosted = this.#topics.get(key);
       if (after === undefined && hosted !== undefined) this.#deleteTopic(hosted);
     }
-    for (const { key, after } of changes) {
-      if (after !== undefined) this.#applyTopic(after, this.#topics.get(key));
+    for (const { before, after } of changes) {
+      if (after !== undefined) this.#applyTopic(after, after.configs !== before?.configs);
     }
   }
 
-  #applyTopic(topic: TopicImage, known: HostedTopic | undefined): void {
-    const settings = this.#options.settings(this.#image, topic.name);
+  #applyTopic(topic: TopicImage, hasNewConfigs: boolean): void {
+    const known = this.#topics.get(topic.id);
+    // Partitions recognize unchanged settings by their identity.
+    const settings =
+      known === undefined || hasNewConfigs ? this.#options.settings(this.#image, topic.name) : known.settings;
     const hosted: HostedTopic = known ?? {
       name: topic.name,
       id: topic.id,

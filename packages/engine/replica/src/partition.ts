@@ -353,10 +353,11 @@ export class Partition implements WatchablePartition {
   update(image: PartitionImage, settings: TopicSettings): void {
     if (this.#closedBy !== undefined) return;
     const before = this.#image;
+    if (settings.isRemoteDeleted === true || this.#settings.isRemoteDeleted === true)
+      this.localLog.thinning.clearOffloadedEnd();
+    if (image === before && settings === this.#settings) return;
     if (settings !== this.#settings) {
       const hasNewAccessMode = settings.accessMode !== this.#settings.accessMode;
-      if (settings.isRemoteDeleted === true || this.#settings.isRemoteDeleted === true)
-        this.localLog.thinning.clearOffloadedEnd();
       this.#settings = settings;
       this.localLog.updateConfig(settings.log);
       this.log.mayLackUploads &&= isUploading(settings);
@@ -542,13 +543,13 @@ export class Partition implements WatchablePartition {
     const shared = { context: this.#context, topicId, index, log, highWatermark: this.#boundHighWatermark() };
     if (leader === self) {
       const role = new LeadingReplica({
-        ...shared,
         image: this.#image,
         settings: this.#leaderSettings,
         isThrottled: () => isThrottledReplica(this.#settings.leaderThrottled, index, self),
         onHighWatermark: (from) => this.#highWatermarkMoved(role, from),
         onShortfall: (why) => this.#onUnderMinIsr(this.#withName(why)),
         onIsolation: () => this.#isolationChanged(role),
+        ...shared,
       });
       this.#role = role;
       this.log.mayLackUploads = isUploading(this.#settings);
@@ -563,7 +564,6 @@ export class Partition implements WatchablePartition {
         if (this.#role !== role) this.#role?.logStartMoved();
       };
       const role = new FollowingReplica({
-        ...shared,
         leader,
         leaderEpoch,
         codecs: this.#codecs,
@@ -575,6 +575,7 @@ export class Partition implements WatchablePartition {
         onAppendForConsumers: (endOffset, bytes, written) =>
           this.#waiters.appended(endOffset, bytes, written),
         onHighWatermark: () => this.#followerAdvanced(),
+        ...shared,
       });
       this.#role = role;
       role.begin();

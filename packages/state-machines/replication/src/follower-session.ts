@@ -107,7 +107,7 @@ export class FollowerSession<P> {
   subscribe(partition: P, { position, ...where }: SubscriptionRequest): void {
     this.unsubscribe(partition);
     const { fetchOffset, lastFetchedEpoch, leaderEpoch } = position;
-    const subscription = { ...where, leaderEpoch, fetchOffset, lastFetchedEpoch, slot: this.#nextSlot++ };
+    const subscription = { leaderEpoch, fetchOffset, lastFetchedEpoch, slot: this.#nextSlot++, ...where };
     const { acknowledgeableEnd: acknowledged, logStartOffset: logStart } = where;
     invariant(acknowledged <= fetchOffset, 'a follower acknowledges only what it has', {
       acknowledged,
