@@ -93,14 +93,17 @@ const HOLD_MS = 5;
  */
 const PROGRESS_DELAY_MS = 50;
 
+/** A new session subscribes to thousands of partitions at once. This many are decided in one step. */
+export const SUBSCRIPTIONS_PER_STEP = 250;
+
 /** A session ends after this many keep-alive intervals without a message. */
 export const MAX_MISSED_KEEP_ALIVES = 4;
 
 export class LeaderFetchSession {
   readonly #options: LeaderFetchSessionOptions;
   readonly #session: LeaderSession<SessionLeaderReplica>;
-  /** Subscriptions by slot that arrived before this broker knows that it leads the partition. */
-  readonly #early = new Map<number, FollowerSubscription>();
+  /** Subscriptions by slot that wait for their turn, or until this broker knows that it leads. */
+  readonly #unchecked = new Map<number, FollowerSubscription>();
   /** The batches that were read and not yet passed to the network. */
   readonly #unsent = new BufferLease();
   readonly #timer: DeadlineTimer;
@@ -112,6 +115,8 @@ export class LeaderFetchSession {
   #heldUntilMs = -Infinity;
   /** Time until which throttled reads wait for the quota. */
   #throttledUntilMs = -Infinity;
+  /** Whether `#unchecked` may have subscriptions that can be decided now. */
+  #isCheckDue = false;
   #isFlushing = false;
   #isClosed = false;
 
@@ -141,10 +146,9 @@ export class LeaderFetchSession {
     const before = this.#session.id;
     const received = this.#session.receive(message, this.#now);
     const { id } = this.#session;
-    if (id?.number !== before?.number || id?.brokerEpoch !== before?.brokerEpoch) this.#early.clear();
+    if (!isSameSession(id, before)) this.#unchecked.clear();
     if (received.reset !== undefined) this.#options.send(received.reset);
     for (const replica of received.ended) replica.notServedBy(this);
-    for (const slot of message.unsubscribed) this.#early.delete(slot);
     for (const { partition: replica, brokerEpoch, leaderEpoch, endOffset } of received.acknowledged) {
       const { peer: broker } = this.#options;
       replica.followerAcknowledged({ broker, brokerEpoch, leaderEpoch, endOffset });
@@ -152,18 +156,17 @@ export class LeaderFetchSession {
     for (const { partition: replica, brokerEpoch, leaderEpoch, logStartOffset } of received.logStarts) {
       replica.followerLogStartMoved({ broker: this.#options.peer, brokerEpoch, leaderEpoch, logStartOffset });
     }
-    if (this.#early.size > 0) this.#acknowledgeEarly(message);
-    for (const subscription of received.subscriptions) this.#evaluate(subscription);
+    // A late message of the follower's previous process can use the same slots for other partitions.
+    if (this.#unchecked.size > 0 && isSameSession(id, message.session)) this.#updateUnchecked(message);
+    for (const subscription of received.subscriptions) this.#unchecked.set(subscription.slot, subscription);
+    this.#isCheckDue ||= received.subscriptions.length > 0;
     this.wake();
   }
 
   /** Called when this broker may have become the leader of more partitions. */
   rolesChanged(): void {
-    if (this.#early.size === 0) return;
-    for (const subscription of [...this.#early.values()]) {
-      this.#early.delete(subscription.slot);
-      this.#evaluate(subscription);
-    }
+    if (this.#unchecked.size === 0) return;
+    this.#isCheckDue = true;
     this.wake();
   }
 
@@ -199,13 +202,25 @@ export class LeaderFetchSession {
     this.#end();
   }
 
-  #evaluate(subscription: FollowerSubscription): void {
-    const { topicId, partition, leaderEpoch, fetchOffset, lastFetchedEpoch } = subscription;
-    const replica = this.#options.find(topicId, partition, leaderEpoch);
-    if (replica === 'early') {
-      this.#early.set(subscription.slot, subscription);
-      return;
+  #checkSubscriptions(): void {
+    this.#isCheckDue = false;
+    let count = 0;
+    for (const subscription of this.#unchecked.values()) {
+      const { slot, topicId, partition, leaderEpoch } = subscription;
+      const replica = this.#options.find(topicId, partition, leaderEpoch);
+      if (replica === 'early') continue;
+      if (++count > SUBSCRIPTIONS_PER_STEP) {
+        this.#isCheckDue = true;
+        this.wake();
+        return;
+      }
+      this.#unchecked.delete(slot);
+      this.#decide(subscription, replica);
     }
+  }
+
+  #decide(subscription: FollowerSubscription, replica: SessionLeaderReplica | Failure): void {
+    const { leaderEpoch, fetchOffset, lastFetchedEpoch } = subscription;
     if (isFailure(replica)) {
       this.#session.reject(subscription, { type: 'rejected', failure: replica });
       return;
@@ -230,20 +245,24 @@ export class LeaderFetchSession {
    * Acknowledgements and log start offsets that arrive before the position is checked are stored with the
    * subscription.
    */
-  #acknowledgeEarly({ acknowledged, logStarts }: FollowerMessage): void {
+  #updateUnchecked({ unsubscribed, acknowledged, logStarts }: FollowerMessage): void {
+    for (const slot of unsubscribed) this.#unchecked.delete(slot);
     for (const { slot, endOffset } of acknowledged) {
-      const early = this.#early.get(slot);
-      if (early === undefined || endOffset > early.fetchOffset) continue;
-      this.#early.set(slot, { ...early, acknowledgeableEnd: endOffset });
+      const waiting = this.#unchecked.get(slot);
+      if (waiting === undefined || endOffset <= waiting.acknowledgeableEnd || endOffset > waiting.fetchOffset)
+        continue;
+      this.#unchecked.set(slot, { ...waiting, acknowledgeableEnd: endOffset });
     }
     for (const { slot, logStartOffset } of logStarts) {
-      const early = this.#early.get(slot);
-      if (early !== undefined) this.#early.set(slot, { ...early, logStartOffset });
+      const waiting = this.#unchecked.get(slot);
+      if (waiting !== undefined && logStartOffset > waiting.logStartOffset)
+        this.#unchecked.set(slot, { ...waiting, logStartOffset });
     }
   }
 
   #flush(): void {
     if (this.#isClosed) return;
+    if (this.#isCheckDue) this.#checkSubscriptions();
     if (this.#now < this.#heldUntilMs) {
       this.#arm();
       return;
@@ -338,7 +357,7 @@ export class LeaderFetchSession {
 
   #end(): void {
     for (const replica of this.#session.close()) replica.notServedBy(this);
-    this.#early.clear();
+    this.#unchecked.clear();
   }
 
   #arm(): void {
@@ -355,7 +374,7 @@ export class LeaderFetchSession {
   #due(): void {
     this.#session.excuse(this.#delays.take(), this.#now);
     for (const replica of this.#session.tick(this.#now)) replica.notServedBy(this);
-    if (this.#session.id === undefined) this.#early.clear();
+    if (this.#session.id === undefined) this.#unchecked.clear();
     this.#flush();
   }
 
@@ -363,6 +382,9 @@ export class LeaderFetchSession {
     return this.#options.clock.monotonicMs();
   }
 }
+
+const isSameSession = (a?: FollowerMessage['session'], b?: FollowerMessage['session']): boolean =>
+  a?.number === b?.number && a?.brokerEpoch === b?.brokerEpoch;
 
 /**
  * Returns the response for a fetch offset outside the log. The follower will restart at the log start offset,
