@@ -33,7 +33,7 @@ export interface DueTasks {
 }
 
 /** Delay before the next leader balance check if one pass was not enough. */
-const BALANCE_AGAIN_MS = 1000;
+const BALANCE_AGAIN_MS = 250;
 
 /**
  * `nowMs` is monotonic. `config` is the controller's own. `image` should include uncommitted changes.

@@ -228,7 +228,7 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
     const cluster = liveCluster(1);
     for (let batch = 0; batch < 3; batch++) cluster.create({ name: `t${batch}`, partitionCount: 1000 });
     cluster.fence(1);
-    expect(cluster.records, 'bounded').to.have.length(1001);
+    expect(cluster.records, 'bounded').to.have.length(251);
     cluster.register(1, '', 5);
     expect(cluster.image.replicaCounts(1 as BrokerId)).to.include({ inSync: 0, eligible: 0, leads: 0 });
     cluster.heartbeat(1);
@@ -265,10 +265,10 @@ describe('a heartbeat', () => {
 
   it('does not unfence a broker before all its partitions have moved @extended', () => {
     const cluster = liveCluster(2);
-    cluster.create({ name: 'a', partitionCount: 3000, replicationFactor: 2 });
+    cluster.create({ name: 'a', partitionCount: 750, replicationFactor: 2 });
     cluster.fence(1);
     const unsettled = cluster.image.replicaCounts(1 as BrokerId).inSync;
-    expect(unsettled).to.equal(2000);
+    expect(unsettled).to.equal(500);
     expect(states(cluster.heartbeat(1))).to.equal('fenced');
     expect(cluster.runDueTasks()).to.deep.equal(['settlePartitions', 'settlePartitions']);
     expect(states(cluster.heartbeat(1))).to.equal('');

@@ -192,14 +192,14 @@ describe('automatic leader rebalancing', () => {
 
   it('continues soon if one pass was not enough @extended', () => {
     const cluster = liveCluster(2, file);
-    cluster.create({ name: 'a', partitionCount: 4000, replicationFactor: 2 });
+    cluster.create({ name: 'a', partitionCount: 1000, replicationFactor: 2 });
     cluster.fence(1);
     cluster.pass(1, 2);
     cluster.heartbeat(1);
     catchUp(cluster, 'a');
     cluster.pass(60_000, 1, 2);
-    expect(cluster.image.replicaCounts(1 as BrokerId).leads, '1000 in the first pass').to.equal(1000);
+    expect(cluster.image.replicaCounts(1 as BrokerId).leads, '250 in the first pass').to.equal(250);
     cluster.pass(2000, 1, 2);
-    expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(2000);
+    expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(500);
   });
 });

@@ -40,7 +40,7 @@ describe('periodic tasks of the active controller', () => {
 
   it('settle many partitions in bounded batches @extended', () => {
     const cluster = liveCluster(3);
-    cluster.create({ name: 'a', partitionCount: 3500, replicationFactor: 3 });
+    cluster.create({ name: 'a', partitionCount: 875, replicationFactor: 3 });
     cluster.fence(1);
     const counts = [cluster.records.length];
     for (;;) {
@@ -50,19 +50,19 @@ describe('periodic tasks of the active controller', () => {
       cluster.must(commands[0]!);
       counts.push(cluster.records.length);
     }
-    expect(counts).to.deep.equal([1 + MAX_RECONCILED_PARTITIONS, 1000, 1000, 500]);
+    expect(counts).to.deep.equal([1 + MAX_RECONCILED_PARTITIONS, 250, 250, 125]);
     expect(cluster.image.replicaCounts(1 as BrokerId)).to.include({ inSync: 0, leads: 0 });
   });
 
   it('elect leaders for offline partitions in bounded batches when a replica returns', () => {
     const cluster = liveCluster(1);
-    cluster.create({ name: 'a', partitionCount: 2500 });
+    cluster.create({ name: 'a', partitionCount: 625 });
     cluster.fence(1);
     cluster.runDueTasks();
     expect(send(cluster).commands, 'no live replica').to.deep.equal([]);
     cluster.heartbeat(1);
-    expect(cluster.records).to.have.length(1001);
+    expect(cluster.records).to.have.length(1 + MAX_RECONCILED_PARTITIONS);
     expect(cluster.runDueTasks()).to.deep.equal(['settlePartitions', 'settlePartitions']);
-    expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(2500);
+    expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(625);
   });
 });

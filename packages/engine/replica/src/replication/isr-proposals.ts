@@ -2,7 +2,11 @@
 // every proposal gets its outcome while its replica leads. Sequential requests keep the proposals of a
 // partition in order: none is decided after a later one got its response.
 
-import type { AlterPartitionCommand, AlterPartitionResponse } from '@tidemark/controller';
+import {
+  MAX_RECONCILED_PARTITIONS,
+  type AlterPartitionCommand,
+  type AlterPartitionResponse,
+} from '@tidemark/controller';
 import {
   failure,
   isFailure,
@@ -34,9 +38,6 @@ export interface IsrProposalsOptions {
   /** Logs an unexpected exception from `submit`, which indicates a bug. */
   readonly onError: (cause: unknown, doing: string) => void;
 }
-
-/** Maximum number of partitions per request. The rest waits for the next one. */
-const MAX_IN_ONE = 2_000;
 
 const NO_RESPONSE = failure('REQUEST_TIMED_OUT', 'The controller did not respond for this partition.');
 
@@ -94,7 +95,7 @@ export class IsrProposals {
   #take(): readonly (readonly [IsrProposer, IsrProposal])[] {
     const taken: [IsrProposer, IsrProposal][] = [];
     for (const [proposer, proposal] of this.#waiting) {
-      if (taken.length >= MAX_IN_ONE) break;
+      if (taken.length >= MAX_RECONCILED_PARTITIONS) break;
       this.#waiting.delete(proposer);
       if (!proposer.isClosed) taken.push([proposer, proposal]);
     }

@@ -15,8 +15,11 @@ import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition, type PartitionRules, type RequestedPartitionChange } from './partition-change.ts';
 import { TopicRules } from './topic-rules.ts';
 
-/** Maximum number of partitions changed by one of the controller's own commands. */
-export const MAX_RECONCILED_PARTITIONS = 1000;
+/**
+ * Maximum number of partitions changed by one of the cluster's own commands. Each broker changes their roles
+ * in one turn of its event loop, which takes about 0.1 ms for each.
+ */
+export const MAX_RECONCILED_PARTITIONS = 250;
 
 export type BrokerDataLoss = 'disk' | { readonly flushPolicy: 'ack' | 'os' };
 

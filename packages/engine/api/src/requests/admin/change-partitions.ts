@@ -1,10 +1,10 @@
 // Submits elections and reassignments, which have the same form of response.
 
-import type { ControllerCommand } from '@tidemark/controller';
+import { MAX_RECONCILED_PARTITIONS, type ControllerCommand } from '@tidemark/controller';
 import type { Failure } from '@tidemark/core';
 import { failureDetail, type ElectLeadersResponse } from '@tidemark/messages';
 import type { ApiCall } from '../../request.ts';
-import { submitDivided } from '../divided-command.ts';
+import { COMMAND_WEIGHT, submitDivided } from '../divided-command.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
 
@@ -22,6 +22,7 @@ export async function changePartitions<Entry extends { readonly topic: string; r
 ): Promise<ElectLeadersResponse> {
   const results = await submitDivided(context, call, entries, {
     key: ({ topic, partition }) => `${topic}-${partition}`,
+    weight: () => COMMAND_WEIGHT / MAX_RECONCILED_PARTITIONS,
     command,
     results: ({ partitions }) => partitions,
     timeoutMs,
