@@ -7,7 +7,16 @@ import type { Clock } from '@tidemark/core';
 import type { Entry } from '@tidemark/raft';
 
 /** A larger entry has a turn of its own. */
-export const METADATA_RECORDS_PER_TURN = 600;
+export const METADATA_RECORDS_PER_TURN = 300;
+
+/**
+ * Resolves after the event loop has read its sockets. One timer is not enough, because after long work it is
+ * already due and can run at once.
+ */
+export async function afterSockets(clock: Clock): Promise<void> {
+  await sleep(clock, 1);
+  await sleep(clock, 0);
+}
 
 export class CommitPacer {
   /**
@@ -26,7 +35,7 @@ export class CommitPacer {
   }
 
   async nextTurn(clock: Clock): Promise<void> {
-    await sleep(clock, 1);
+    await afterSockets(clock);
     this.#recordCount = 0;
   }
 }

@@ -24,7 +24,7 @@ import {
   type Timer,
 } from '@tidemark/core';
 import type { InstallSnapshot, LogPosition, VoterSet } from '@tidemark/raft';
-import { METADATA_RECORDS_PER_TURN } from './commit-pacer.ts';
+import { afterSockets, METADATA_RECORDS_PER_TURN } from './commit-pacer.ts';
 import { decodeSnapshotChunk, type StoredImageInfo, type MetadataStore } from './metadata-store.ts';
 
 export type ImageListener = (image: MetadataImage, previous: MetadataImage) => void;
@@ -205,7 +205,10 @@ export class MetadataState {
 
   /** The difference to the stored image is computed in one turn, so it must not grow large. */
   get #isFarAhead(): boolean {
-    return this.position.endOffset - this.savedPosition.endOffset > METADATA_RECORDS_PER_TURN;
+    const recordCount = this.position.endOffset - this.savedPosition.endOffset;
+    // One record deletes all partitions of a topic.
+    const deletedCount = this.#saved.image.parts.partitionCount - this.image.parts.partitionCount;
+    return Math.max(recordCount, deletedCount) > METADATA_RECORDS_PER_TURN;
   }
 
   #saveSoon(): void {
@@ -230,7 +233,7 @@ export class MetadataState {
   async #write(sync: boolean): Promise<void> {
     const { store, votersAsOf } = this.#options;
     // Applying these records has already taken this turn.
-    if (this.#isFarAhead) await sleep(this.#options.clock, 1);
+    if (this.#isFarAhead) await afterSockets(this.#options.clock);
     const next = this.#applied;
     if (next === this.#saved && !sync) return;
     const writes = imageWrites(next.image, this.#saved.image);
