@@ -388,6 +388,7 @@ export class LogManager {
     if (this.#context.isStopping) return undefined;
     let dirtiest: { readonly log: PartitionLog; readonly part: CleanableRange } | undefined;
     for (const log of [...this.#open.values()]) {
+      if (!isCompacted(log.config)) continue;
       const highWatermark = highWatermarkOf?.(log.name) ?? log.acknowledgeableEndOffset;
       const part = await log.cleanablePart(nowMs, highWatermark);
       if (part?.isDue !== true) continue;

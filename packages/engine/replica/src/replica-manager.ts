@@ -16,7 +16,7 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { isCausedByFullDisk } from '@tidemark/log';
+import { isCausedByFullDisk, isCompacted } from '@tidemark/log';
 import { METADATA_TOPIC } from '@tidemark/quorum';
 import { validateBatches, type ValidatedBatch } from '@tidemark/record';
 import { BatchTrimmer } from './fetch/batch-trimmer.ts';
@@ -463,6 +463,11 @@ export class ReplicaManager implements TransactionPartitions {
     return descriptions;
   }
 
+  /** The replicas that are open now. */
+  get partitions(): readonly Partition[] {
+    return [...this.#hosted.all()];
+  }
+
   /** The total size of all open replicas. */
   get sizeBytes(): number {
     let sum = 0;
@@ -577,7 +582,7 @@ export class ReplicaManager implements TransactionPartitions {
   async #retain(): Promise<void> {
     this.#refreshFloors();
     const nowMs = this.#options.clock.wallMs();
-    for (const partition of [...this.#hosted.all()]) {
+    for (const partition of this.partitions) {
       try {
         await applyLocalRetention(partition, this.floors, nowMs);
       } catch (cause) {
@@ -585,7 +590,7 @@ export class ReplicaManager implements TransactionPartitions {
         this.#options.onError(cause, `retention of ${partition.log.name}`);
       }
     }
-    this.thinning.start([...this.#hosted.all()]);
+    this.thinning.start(this.partitions);
   }
 
   /**
@@ -594,13 +599,15 @@ export class ReplicaManager implements TransactionPartitions {
   async #clean(): Promise<void> {
     const { clock, logManager } = this.#options;
     this.#refreshFloors();
-    for (const partition of [...this.#hosted.all()]) {
+    for (const partition of this.partitions) {
       const updating = this.floors.update(partition, 'compaction');
       if (updating !== undefined) await updating;
     }
     const removableEnds = (): Map<string, Offset> =>
       new Map(
-        [...this.#hosted.all()].map((each) => [each.log.name, this.floors.removableEnd(each, 'compaction')]),
+        this.partitions
+          .filter(({ localLog }) => isCompacted(localLog.config))
+          .map((each) => [each.log.name, this.floors.removableEnd(each, 'compaction')]),
       );
     for (let type: string | undefined = 'cleaned'; type === 'cleaned';) {
       const known = removableEnds();
@@ -609,7 +616,7 @@ export class ReplicaManager implements TransactionPartitions {
       const report = await logManager.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
       type = report?.type;
     }
-    await this.thinning.compact([...this.#hosted.all()]);
+    await this.thinning.compact(this.partitions);
   }
 
   async #saveHighWatermarks(): Promise<void> {
