@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { groupService } from '@tidemark/grpc';
+import type { ReplicaDescription } from '@tidemark/replica';
 import { writeConsumerGroupMetrics } from '../src/metrics/consumer-group-metrics.ts';
 import { PrometheusWriter } from '../src/metrics/prometheus-writer.ts';
 import { ScenarioMember, type Call } from './group-scenario.ts';
@@ -119,19 +120,17 @@ describe('consumer group lag', () => {
     }));
     const context = {
       config: testConfig('/nowhere'),
-      // Partition 0 is led here, 1 is followed and in sync, 2 is followed and lagging, and 3 is on another
-      // broker.
-      replicas: {
-        groupSelectors: { isFiltered: () => false },
-        describeReplicas: () => [replica(0, true, true), replica(1, false, true), replica(2, false, false)],
-      },
+      replicas: { groupSelectors: { isFiltered: () => false } },
       groups: {
         listEach: () => [[{ groupId: 'g', state: 'Empty', memberCount: 0, offsetCount: 4 }]],
         fetchOffsets: () => ({ ok: true, offsets: committed }),
       },
     } as unknown as BrokerContext;
     const page = new PrometheusWriter();
-    await writeConsumerGroupMetrics(page, context);
+    // Partition 0 is led here, 1 is followed and in sync, 2 is followed and lagging, and 3 is on another
+    // broker.
+    const replicas = [replica(0, true, true), replica(1, false, true), replica(2, false, false)];
+    await writeConsumerGroupMetrics(page, context, replicas as ReplicaDescription[]);
     const lines = page.text.split('\n').filter((line) => !line.startsWith('#') && line !== '');
     const topic = 'consumergroup="g",topic="orders"';
     expect(lines.filter((line) => line.startsWith('kafka_consumergroup_lag'))).to.deep.equal([

@@ -40,9 +40,9 @@ export async function findSlowFollowers(
 /** Returns a map from the ID of each lagging in-sync follower to the partition in which it lags most. */
 function laggingFollowers(replicas: ReplicaManager): ReadonlyMap<number, SlowFollower> {
   const longest = new Map<number, SlowFollower>();
-  for (const { topic, partition, roleState } of replicas.describeReplicas()) {
-    if (roleState.role !== 'leader') continue;
-    for (const { broker: brokerId, isInSync, lagMs } of roleState.followers) {
+  for (const { topic, index: partition, leading } of replicas.partitions) {
+    if (leading === undefined) continue;
+    for (const { broker: brokerId, isInSync, lagMs } of leading.followers()) {
       if (isInSync && Number.isFinite(lagMs) && lagMs >= (longest.get(brokerId)?.lagMs ?? STEADY_LAG_MS))
         longest.set(brokerId, { brokerId, topic, partition, lagMs: Math.round(lagMs) });
     }

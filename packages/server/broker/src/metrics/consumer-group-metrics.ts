@@ -10,6 +10,7 @@ import { setImmediate } from 'node:timers/promises';
 import { isBrokerContext, type BrokerContext, type NodeContext } from '@tidemark/api';
 import { partitionName } from '@tidemark/core';
 import type { GroupSummary, ListedGroup } from '@tidemark/group';
+import type { ReplicaDescription } from '@tidemark/replica';
 import { escapeLabelValue, type PrometheusWriter } from './prometheus-writer.ts';
 
 /** Yields to the event loop after this many partitions, so that a large page does not delay requests. */
@@ -36,9 +37,14 @@ class Shown {
   partitionsWithoutLag = 0;
 }
 
-export async function writeConsumerGroupMetrics(page: PrometheusWriter, context: NodeContext): Promise<void> {
-  const shown = isBrokerContext(context) ? await collect(context) : new Shown();
+export async function writeConsumerGroupMetrics(
+  page: PrometheusWriter,
+  context: NodeContext,
+  replicas: readonly ReplicaDescription[],
+): Promise<void> {
+  const shown = isBrokerContext(context) ? await collect(context, highWatermarks(replicas)) : new Shown();
   for (const [name, help, rows] of families(shown)) {
+    if (rows.length >= PARTITIONS_PER_YIELD) await setImmediate();
     page.family(
       name,
       'gauge',
@@ -108,10 +114,9 @@ const families = (
   ],
 ];
 
-async function collect(context: BrokerContext): Promise<Shown> {
+async function collect(context: BrokerContext, ends: ReadonlyMap<string, number>): Promise<Shown> {
   const shown = new Shown();
   const { groups, config } = context;
-  const ends = highWatermarks(context);
   let left = config.get('metrics.max.group.partitions');
   let sinceYield = 0;
   const all: GroupSummary[] = [];
@@ -195,9 +200,9 @@ function inOrder(groups: readonly GroupSummary[], limit: number): readonly Group
 }
 
 /** High watermarks of the partitions for which this broker is the leader or an in-sync follower. */
-function highWatermarks({ replicas }: BrokerContext): ReadonlyMap<string, number> {
+function highWatermarks(replicas: readonly ReplicaDescription[]): ReadonlyMap<string, number> {
   const ends = new Map<string, number>();
-  for (const { topic, partition, isLeader, inSync, highWatermark } of replicas.describeReplicas()) {
+  for (const { topic, partition, isLeader, inSync, highWatermark } of replicas) {
     if (isLeader || inSync) ends.set(partitionName(topic, partition), highWatermark);
   }
   return ends;

@@ -6,6 +6,7 @@ import type * as PromClientModule from 'prom-client';
 import type { Clock } from '@tidemark/core';
 import { EventLoopBudget } from '@tidemark/log';
 import type { TcpNetwork } from '@tidemark/net';
+import type { ReplicaDescription } from '@tidemark/replica';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { Readiness } from '../listeners/readiness.ts';
 import { addClusterGauges } from './cluster-gauges.ts';
@@ -58,6 +59,8 @@ export class MetricsPage {
   readonly #library = import('prom-client') as unknown as Promise<{ default: PromClient }>;
   #registry: Promise<Registry> | undefined;
   #rendering: Promise<{ readonly contentType: string; readonly text: string }> | undefined;
+  /** Each scrape describes the replicas once, for all of its metrics. */
+  #replicas: ReplicaDescription[] = [];
 
   constructor(sources: MetricsSources) {
     this.#sources = sources;
@@ -67,6 +70,7 @@ export class MetricsPage {
   render(): Promise<{ readonly contentType: string; readonly text: string }> {
     this.#rendering ??= this.#render().finally(() => {
       this.#rendering = undefined;
+      this.#replicas = [];
     });
     return this.#rendering;
   }
@@ -86,13 +90,17 @@ export class MetricsPage {
     replication.write(page);
     storage.write(page);
     MeteredObjectStore.write(page, this.#sources.objectStore);
-    const replicas = context.replicas?.describeReplicas() ?? [];
+    const replicas = this.#replicas;
+    const partitions = context.replicas?.partitions ?? [];
+    await new EventLoopBudget(context.clock, Infinity).forEach(partitions.values(), (partition) =>
+      replicas.push(partition.describe()),
+    );
     writeTieringMetrics(page, context, replicas);
     writePeerMetrics(page, network);
     writeOverloadMetrics(page, context.scheduler);
     writeUnroutableMetrics(page, context);
     await writePartitionMetrics(page, context, replicas);
-    await writeConsumerGroupMetrics(page, context);
+    await writeConsumerGroupMetrics(page, context, replicas);
     return { contentType: registry.contentType, text: (await registry.metrics()) + page.text };
   }
 
@@ -107,7 +115,7 @@ export class MetricsPage {
     const add = gaugeAdder(client, registry, this.#sources.context.clock);
     addClusterGauges(add, this.#sources.context);
     addQuorumGauges(add, this.#sources.context);
-    addNodeGauges(add, this.#sources);
+    addNodeGauges(add, this.#sources, () => this.#replicas);
     addGroupGauges(add, this.#sources.context);
     addTransactionGauges(add, this.#sources.context);
     addShareGauges(add, this.#sources.context);

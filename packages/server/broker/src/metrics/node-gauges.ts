@@ -1,6 +1,7 @@
 // Gauges for this node only: readiness, replicas, memory and disk space.
 
 import type { DiskStatus } from '@tidemark/node';
+import type { ReplicaDescription } from '@tidemark/replica';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { ListenerMemoryPools } from '../listeners/listeners.ts';
 import type { Readiness } from '../listeners/readiness.ts';
@@ -26,7 +27,12 @@ export interface NodeGaugeSources {
   readonly folder: string;
 }
 
-export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
+/** `described` returns the replicas as the current scrape has found them. */
+export function addNodeGauges(
+  add: AddGauge,
+  sources: NodeGaugeSources,
+  described: () => readonly ReplicaDescription[],
+): void {
   const { context, readiness, connections, disk, folder, received } = sources;
   const { version, clusterId, self } = context;
   add(
@@ -60,15 +66,15 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
   );
   addClientMemoryGauges(add, context);
   addDiskGauges(add, disk, folder);
-  if (context.replicas !== undefined) addReplicaGauges(add, context.replicas, context);
+  if (context.replicas !== undefined) addReplicaGauges(add, context.replicas, context, described);
 }
 
 function addReplicaGauges(
   add: AddGauge,
   replicas: NonNullable<ProcessContext['replicas']>,
   { clock, config }: ProcessContext,
+  all: () => readonly ReplicaDescription[],
 ): void {
-  const all = () => replicas.describeReplicas();
   add('tidemark_hosted_partitions', 'Number of replicas on this node.', [], () => singleSample(all().length));
   add('tidemark_leader_partitions', 'Number of partitions that this node leads.', [], () =>
     singleSample(all().filter(({ isLeader }) => isLeader).length),

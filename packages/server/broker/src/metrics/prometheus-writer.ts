@@ -3,16 +3,16 @@
 export type MetricType = 'counter' | 'gauge' | 'histogram';
 
 export class PrometheusWriter {
-  readonly #lines: string[] = [];
+  /** Each family is joined at once, so that the garbage collector need not keep its many small strings. */
+  readonly #families: string[] = [];
 
   /** By convention, `name` includes the unit, and counters end in `_total`. */
   family(name: string, type: MetricType, help: string, rows: Iterable<string>): void {
-    this.#lines.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`);
-    for (const row of rows) this.#lines.push(row);
+    this.#families.push([`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...rows].join('\n'));
   }
 
   get text(): string {
-    return `${this.#lines.join('\n')}\n`;
+    return `${this.#families.join('\n')}\n`;
   }
 }
 
