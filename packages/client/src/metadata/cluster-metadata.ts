@@ -294,6 +294,18 @@ export class ClusterMetadata {
     return this.#waitFor(topic, partition, timeoutMs);
   }
 
+  /** Like `waitForPartition` for each of them, but with only one wait for each topic. */
+  async waitForPartitions(partitions: readonly TopicPartition[], timeoutMs: number): Promise<void> {
+    const highest = new Map<string, number>();
+    for (const { topic, partition } of partitions) {
+      checkPartitionNumber(topic, partition);
+      highest.set(topic, Math.max(partition, highest.get(topic) ?? 0));
+    }
+    await Promise.all(
+      Array.from(highest, ([topic, partition]) => this.#waitFor(topic, partition, timeoutMs)),
+    );
+  }
+
   #waitFor(name: string, partition: number, timeoutMs: number): Promise<TopicInfo> {
     const known = this.#topics.get(name);
     if (known !== undefined && partition < known.partitions.length) {

@@ -60,7 +60,7 @@ export class LeaderCalls {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const responses = new Map<T, A>();
     let lastError: TidemarkError | undefined;
-    await Promise.all(targets.map((target) => metadata.waitForPartition(target, timeoutMs)));
+    await metadata.waitForPartitions(targets, timeoutMs);
     const backoff = new Backoff(retryBackoff, random);
     for (;;) {
       const open = targets.filter((target) => !responses.has(target));

@@ -14,6 +14,8 @@ import type { GatewayContext } from '../context.ts';
 import { chargeTopic, openAdmin } from './caller-admin.ts';
 
 const MAX_LOOKUP_MS = 5_000;
+/** Encoding a lookup and decoding its response each take one turn of the event loop. */
+const PARTITIONS_PER_LOOKUP = 500;
 
 /**
  * Returns the timeout for one lookup, given the timeout of the whole call. The lookup gets at most half, so
@@ -73,15 +75,23 @@ async function addOffsets(
   topic: string,
   partitions: readonly DescribedPartition[],
 ): Promise<void> {
-  const lookUp = (spec: 'start' | 'end') =>
-    admin.topics.listOffsets(partitions.map(({ partition }) => ({ topic, partition: partition!, spec })));
+  const lookUp = async (spec: 'start' | 'end'): Promise<number[]> => {
+    const offsets: number[] = [];
+    for (let at = 0; at < partitions.length; at += PARTITIONS_PER_LOOKUP) {
+      const targets = partitions
+        .slice(at, at + PARTITIONS_PER_LOOKUP)
+        .map(({ partition }) => ({ topic, partition: partition!, spec }));
+      for (const { offset } of await admin.topics.listOffsets(targets)) offsets.push(offset);
+    }
+    return offsets;
+  };
   try {
     if (partitions[0]!.leader === undefined)
       throw new TidemarkError('LEADER_NOT_AVAILABLE', 'the partition has no leader; start its replicas');
     const [starts, ends] = await Promise.all([lookUp('start'), lookUp('end')]);
     for (const [at, partition] of partitions.entries()) {
-      partition.startOffset = starts[at]!.offset;
-      partition.endOffset = ends[at]!.offset;
+      partition.startOffset = starts[at]!;
+      partition.endOffset = ends[at]!;
     }
   } catch (thrown) {
     if (!(thrown instanceof TidemarkError)) throw thrown;

@@ -156,9 +156,9 @@ async function describeProgress(
     described[at]!.flatMap(({ partition, startOffset = 0, endOffset, error = null }): PartitionProgress[] => {
       const progress = known.get(partitionName(name, partition!));
       if (progress === undefined) return [];
-      if (endOffset === undefined) return [{ ...progress, error }];
+      if (endOffset === undefined) return [{ error, ...progress }];
       const lag = Math.max(0, endOffset - Math.max(startOffset, progress.committedOffset ?? 0));
-      return [{ ...progress, endOffset, lag }];
+      return [{ endOffset, lag, ...progress }];
     }),
   );
 }
