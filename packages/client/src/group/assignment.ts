@@ -139,6 +139,12 @@ export function subtractPartitions<T extends TopicPartition>(
   all: readonly T[],
   others: readonly TopicPartition[],
 ): readonly T[] {
-  const names = new Set(others.map(topicPartitionKey));
-  return all.filter((each) => !names.has(topicPartitionKey(each)));
+  if (all.length === 0) return [];
+  const byTopic = new Map<string, Set<number>>();
+  for (const { topic, partition } of others) {
+    const numbers = byTopic.get(topic);
+    if (numbers === undefined) byTopic.set(topic, new Set([partition]));
+    else numbers.add(partition);
+  }
+  return all.filter(({ topic, partition }) => byTopic.get(topic)?.has(partition) !== true);
 }

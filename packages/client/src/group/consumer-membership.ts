@@ -10,7 +10,7 @@ import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { ConsumerGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { revokeAll } from './assignment-handler.ts';
-import { topicPartitionKey, subtractPartitions } from './assignment.ts';
+import { subtractPartitions } from './assignment.ts';
 import type { GroupMembership, MembershipOptions } from './classic-membership.ts';
 import type { CoordinatorCaller } from './coordinator-calls.ts';
 import { fetchGroupDescription } from './group-description.ts';
@@ -48,6 +48,17 @@ export interface HostedMember {
   ) => void;
 }
 
+type Partitions = readonly TopicPartition[];
+
+/** The partitions that a member reports as owned, and what they were computed from. */
+interface Claim {
+  readonly owned: Partitions;
+  readonly target: Partitions | undefined;
+  readonly partitions: Partitions;
+  /** It changes only if the set of partitions does. */
+  readonly version: number;
+}
+
 interface Options extends Omit<MembershipOptions, 'calls' | 'subscription'> {
   readonly calls: CoordinatorCaller;
   readonly subscription: MemberSubscription;
@@ -71,14 +82,14 @@ export class ConsumerMembership implements GroupMembership {
   #identity: MemberIdentity = NO_MEMBER;
   #epoch = JOIN_EPOCH;
   /** All partitions that the member should have. Undefined until the coordinator has responded. */
-  #target: readonly TopicPartition[] | undefined;
+  #target: Partitions | undefined;
   /**
    * The partitions and topics last reported to the coordinator, so that heartbeats can omit unchanged fields.
    * Undefined if the next heartbeat must contain all fields. A new assignment resets `owned` to force a
    * confirmation, because the coordinator cannot otherwise know that the member has taken the partitions.
    */
-  #reported: { readonly owned: string | undefined; readonly topics: string } | undefined;
-  #named: { readonly owned: object; readonly target: object | undefined; readonly names: string } | undefined;
+  #reported: { readonly owned: number | undefined; readonly topics: string } | undefined;
+  #claim: Claim = { owned: [], target: undefined, partitions: [], version: 0 };
   /** Why the member lost its partitions. Undefined once the application was notified. */
   #lost: string | undefined;
   #isWaitingForApplication = false;
@@ -165,7 +176,7 @@ export class ConsumerMembership implements GroupMembership {
     await Promise.resolve();
     const backoff = new Backoff(this.#options.settings.retryBackoff, this.#options.random);
     while (!this.#isClosed) {
-      this.#beat = new AbortController();
+      if (this.#beat.signal.aborted) this.#beat = new AbortController();
       const { signal } = this.#beat;
       try {
         if (this.#lost !== undefined || this.#isWaitingForApplication) {
@@ -219,24 +230,23 @@ export class ConsumerMembership implements GroupMembership {
 
   /** Whether the coordinator does not know yet what the member owns. */
   #hasUpdates(): boolean {
-    return this.#reported?.owned !== this.#ownedNames();
+    return this.#reported?.owned !== this.#claimed().version;
   }
 
   /**
    * Returns the partitions to report as owned: the consumer's current partitions, plus assigned partitions
-   * that it may start reading at any moment.
+   * that it may start reading at any moment. An idle member does not look at each of its partitions, as long
+   * as its holder returns the same array.
    */
-  #claimed(): readonly TopicPartition[] {
-    const owned = this.#options.holder.owned();
-    return [...owned, ...subtractPartitions(this.#target ?? [], owned)];
-  }
-
-  /** An idle member does not look at each of its partitions, as long as its holder returns the same array. */
-  #ownedNames(): string {
-    const [owned, target] = [this.#options.holder.owned(), this.#target];
-    if (this.#named?.owned !== owned || this.#named.target !== target)
-      this.#named = { owned, target, names: this.#claimed().map(topicPartitionKey).sort().join() };
-    return this.#named.names;
+  #claimed(): Claim {
+    const [owned, target, before] = [this.#options.holder.owned(), this.#target, this.#claim];
+    if (before.owned === owned && before.target === target) return before;
+    const coming = subtractPartitions(target ?? [], owned);
+    const partitions = coming.length === 0 ? owned : [...owned, ...coming];
+    const isSame =
+      partitions.length === before.partitions.length &&
+      subtractPartitions(partitions, before.partitions).length === 0;
+    return (this.#claim = { owned, target, partitions, version: before.version + (isSame ? 0 : 1) });
   }
 
   /** Sends one heartbeat, and returns the delay until the next heartbeat in ms. */
@@ -266,7 +276,8 @@ export class ConsumerMembership implements GroupMembership {
   #request(epoch: number, isRepeated: boolean) {
     const { settings } = this.#options;
     const topics = this.#subscription.topicsToSend();
-    const reporting = { owned: this.#ownedNames(), topics: topics.join() };
+    const claim = this.#claimed();
+    const reporting = { owned: claim.version, topics: topics.join() };
     const isFull = isRepeated || this.#reported === undefined || epoch === JOIN_EPOCH;
     const isSame = !isFull && this.#reported?.owned === reporting.owned;
     const hasSameTopics = !isFull && this.#reported?.topics === reporting.topics;
@@ -283,7 +294,7 @@ export class ConsumerMembership implements GroupMembership {
       subscribedTopics: hasSameTopics ? null : { names: [...topics] },
       ownedPartitions: isSame
         ? null
-        : { partitions: this.#claimed().map(({ topic, partition }) => ({ topic, partition })) },
+        : { partitions: claim.partitions.map(({ topic, partition }) => ({ topic, partition })) },
       ...(isFull ? { rebalanceTimeoutMs: settings.maxPollIntervalMs } : {}),
       ...(isFull && settings.remoteAssignor !== undefined ? { serverAssignor: settings.remoteAssignor } : {}),
       ...(isFull && settings.rack !== undefined ? { rackId: settings.rack } : {}),
@@ -331,7 +342,7 @@ export class ConsumerMembership implements GroupMembership {
   async #reconcile(): Promise<void> {
     await Promise.resolve();
     while (!this.#isClosed) {
-      this.#step = new AbortController();
+      if (this.#step.signal.aborted) this.#step = new AbortController();
       try {
         await this.#nextStep(this.#step.signal);
       } catch (error) {
@@ -362,6 +373,8 @@ export class ConsumerMembership implements GroupMembership {
       const assigned = await unlessAborted(this.#subscription.markNew(added), signal);
       await holder.assign(assigned, this.#identity.generation);
     } else {
+      // Both lists have the same partitions now, so the member keeps only one.
+      this.#target &&= owned;
       await this.#quiet(signal);
       return;
     }
