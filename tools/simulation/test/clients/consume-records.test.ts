@@ -1,8 +1,11 @@
 // ConsumeRecords through three brokers on simulated time: what a consumer is told, and how it resumes.
 import { expect } from 'chai';
+import type { BrokerContext } from '@tidemark/api';
+import { failure } from '@tidemark/core';
 import { PartitionFeed } from '../../../../packages/server/gateway/src/records/partition-feed.ts';
 import type { ResumingConsumer, ResumingReader } from '../../src/clients/resuming-readers.ts';
 import { BackedUpCluster } from './lost-cluster.ts';
+import { contextsOf } from './plain-caller.ts';
 import { group, numbers, ReadingScenario, topic, withTopic } from './reading-scenario.ts';
 
 const PARTITION_COUNT = 200;
@@ -49,6 +52,23 @@ describe('ConsumeRecords', () => {
         consumer.open(s.brokers[0], { streamNumber: 2 });
         await s.until(() => consumer.end);
         expect(consumer.end).to.include({ error: 'INVALID_REQUEST' });
+      }),
+    );
+
+    it(
+      'waits with a warning while its group has no coordinator',
+      withTopic(1, async (s) => {
+        await s.send(['a']);
+        const consumer = await s.holding(1, { resumeTimeoutMs: 2_000 });
+        const coordinators = contextsOf(s.fixture).map((context) => (context as BrokerContext).groups);
+        const loading = { response: Promise.resolve(failure('COORDINATOR_LOAD_IN_PROGRESS')), cancel() {} };
+        for (const each of coordinators) Object.assign(each, { send: () => loading });
+        await s.fixture.pause(10_000);
+        expect(consumer.end).to.equal(undefined);
+        expect(consumer.told('warning')[0]).to.include({ name: 'COORDINATOR_NOT_AVAILABLE' });
+        for (const each of coordinators) Reflect.deleteProperty(each, 'send');
+        await s.send(['b']);
+        await s.until(() => consumer.values.includes('b'));
       }),
     );
 

@@ -102,8 +102,6 @@ export class GroupConsumer implements RecordSink {
   #confirmedMs: number;
   /** The send time that is recorded for all records of the message that is being built. */
   #sendingMs = 0;
-  /** `#confirmedMs` on the listening clock. */
-  #coordinatorHeardMs: number;
   #blocked: TidemarkError | undefined;
   #lacksMemory = false;
   #isClosed = false;
@@ -121,7 +119,6 @@ export class GroupConsumer implements RecordSink {
     this.#options = options;
     this.#instanceId = join.instanceId ?? newMemberId(client.calls.random);
     this.#confirmedMs = clock.monotonicMs();
-    this.#coordinatorHeardMs = listening.monotonicMs();
     this.#feed = feed;
     this.#deliveries = deliveries;
     this.#partitions = new OwnedPartitions({
@@ -313,19 +310,14 @@ export class GroupConsumer implements RecordSink {
   }
 
   /**
-   * Fails the stream if the coordinator has not confirmed a heartbeat for three session timeouts. The client
-   * then resumes on another broker, which may be able to reach the coordinator. A timeout can mean that the
-   * coordinator is only busy, so `PeerOutages` judges those.
+   * Tells the client why it gets no records. The stream stays open, because a coordinator that is missing,
+   * loading or busy is no better on another broker. `PeerOutages` ends it if only this broker lacks contact.
    */
-  #onCoordinatorError({ error, message }: TidemarkError): void {
-    if (error === 'REQUEST_TIMED_OUT') return;
-    const { client, join } = this.#options;
-    const silentMs = Math.round(
-      client.context.publicCalls.listening.monotonicMs() - this.#coordinatorHeardMs,
-    );
-    if (silentMs < 3 * join.resumeTimeoutMs) return;
-    const text = `the coordinator of group ${this.groupId} has not accepted a heartbeat for ${silentMs} ms (${message}); resume on another broker`;
-    client.fail(new TidemarkError('COORDINATOR_NOT_AVAILABLE', text));
+  #onCoordinatorError({ message }: TidemarkError): void {
+    const { client, outbox } = this.#options;
+    if (!this.#mayHaveExpired(client.clock.monotonicMs())) return;
+    const text = `the coordinator of group ${this.groupId} accepts no heartbeats (${message}); the broker tries again`;
+    outbox.warn(new TidemarkError('COORDINATOR_NOT_AVAILABLE', text));
   }
 
   async #join(): Promise<void> {
@@ -383,7 +375,6 @@ export class GroupConsumer implements RecordSink {
         onHeartbeat: (assignment) => {
           if (this.#mayHaveExpired(clock.monotonicMs())) this.#feed.wake();
           this.#confirmedMs = clock.monotonicMs();
-          this.#coordinatorHeardMs = client.context.publicCalls.listening.monotonicMs();
           if (assignment !== undefined) this.#partitions.onAssignment(assignment);
           this.#onMember?.();
         },
