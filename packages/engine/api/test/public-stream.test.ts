@@ -75,7 +75,7 @@ describe('a public stream', () => {
     const transport = new FakeTransport();
     const received: Message[] = [];
     let stream!: Stream;
-    definePublicStream({
+    const handler = definePublicStream({
       name: 'Test',
       cost: 0,
       liveness: (first) => first.liveness,
@@ -87,7 +87,7 @@ describe('a public stream', () => {
     }).open({ clock, publicCalls, scheduler }, transport);
     const start = (heartbeatIntervalMs: number, clientTimeoutMs: number): void =>
       transport.receive({ kind: 'data', liveness: { heartbeatIntervalMs, clientTimeoutMs } });
-    return { transport, stream, received, start };
+    return { transport, stream, handler, received, start };
   }
 
   it('does not blame a client whose message waits in the queue of the node', async () => {
@@ -120,6 +120,15 @@ describe('a public stream', () => {
     await clock.advance(600_000);
     expect(transport.messages).to.deep.equal([{ kind: 'data' }, { heartbeat: {} }]);
     expect(transport.status).to.equal(undefined);
+  });
+
+  it('counts its end towards the time of the turn', async () => {
+    const handlers = Array.from({ length: 50 }, () => open().handler);
+    const hasTime = (): boolean => scheduler.mayStart({ owner: '', lane: '' }, 'urgent');
+    await clock.advance(10);
+    expect(hasTime()).to.equal(true);
+    for (const handler of handlers) handler.close!();
+    expect(hasTime()).to.equal(false);
   });
 
   it('ends when the heartbeats of its client stop, and hides them from the handler', async () => {

@@ -120,10 +120,8 @@ describe('the turns of the event loop', () => {
     const calls = new PublicCalls(loop.clock, new ListeningClock(loop.clock), loop.scheduler, undefined);
     for (let count = 0; count < STREAM_COUNT; count++) {
       const stream = {
-        drain: () => {
-          loop.work(STREAM_MS);
-          return Promise.resolve();
-        },
+        // Like a consumer, the stream does its work in a microtask.
+        drain: () => Promise.resolve().then(() => loop.work(STREAM_MS)),
         fail: () => calls.remove(stream),
       };
       calls.add(stream);

@@ -23,6 +23,12 @@ const cutOffError = (): TidemarkError =>
     'this broker has lost contact with the controller; connect to another one',
   );
 
+/**
+ * What the end of a stream counts in the scheduler. Most of its work follows in microtasks, which the
+ * scheduler sees only after it has let all streams of a turn end.
+ */
+export const END_MS = 0.5;
+
 type Isolation = Pick<ReplicaManager, 'isCutOff' | 'onCutOff'>;
 
 export class PublicCalls {
@@ -87,10 +93,11 @@ export class PublicCalls {
   async #mapStreams<T>(visit: (stream: OpenStream) => T): Promise<T[]> {
     const results: T[] = [];
     const work = new LongWork(this.#scheduler, { owner: '', lane: this });
-    await work.forEach(
-      [...this.#streams],
-      (stream) => this.#streams.has(stream) && results.push(visit(stream)),
-    );
+    await work.forEach([...this.#streams], (stream) => {
+      if (!this.#streams.has(stream)) return;
+      this.#scheduler.prepay(END_MS);
+      results.push(visit(stream));
+    });
     return results;
   }
 }

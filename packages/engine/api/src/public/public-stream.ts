@@ -6,7 +6,7 @@ import { TidemarkError } from '@tidemark/core';
 import type { Heartbeat, LivenessOutput } from '@tidemark/messages';
 import type { MessageStream, StreamDefinition, StreamHandler } from '../message-stream.ts';
 import type { NodeContext } from '../node-context.ts';
-import type { OpenStream } from './public-calls.ts';
+import { END_MS, type OpenStream } from './public-calls.ts';
 import { StreamLiveness, type LivenessListener } from './stream-liveness.ts';
 
 export type PublicStreamContext = Pick<NodeContext, 'clock' | 'publicCalls' | 'scheduler'>;
@@ -169,6 +169,7 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
   }
 
   close(): void {
+    this.#context.scheduler.prepay(END_MS);
     this.#stop();
     this.#handler?.close?.();
   }
