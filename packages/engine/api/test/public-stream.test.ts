@@ -122,6 +122,23 @@ describe('a public stream', () => {
     expect(transport.status).to.equal(undefined);
   });
 
+  it('sends its heartbeats together with those of other streams', async () => {
+    const transports: FakeTransport[] = [];
+    for (let count = 0; count < 50; count++) {
+      const { transport, start } = open();
+      start(0, 0);
+      transports.push(transport);
+      await clock.advance(10);
+    }
+    await clock.advance(9_000);
+    const sentCounts = new Set<number>();
+    for (let step = 0; step < 100; step++) {
+      await clock.advance(10);
+      sentCounts.add(transports.filter(({ messages }) => messages.length > 0).length);
+    }
+    expect([...sentCounts]).to.deep.equal([0, 25, 50]);
+  });
+
   it('counts its end towards the time of the turn', async () => {
     const handlers = Array.from({ length: 50 }, () => open().handler);
     const hasTime = (): boolean => scheduler.mayStart({ owner: '', lane: '' }, 'urgent');

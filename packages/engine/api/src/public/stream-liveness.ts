@@ -6,6 +6,11 @@ import type { LivenessOutput } from '@tidemark/messages';
 import { fieldInRange } from './field-range.ts';
 
 const DEFAULT_HEARTBEAT_INTERVAL_MS = 10_000;
+/**
+ * Heartbeats are due at this many fixed times in each interval, so one can be early by a step. Idle streams
+ * then share the wake-ups of the process, and the writes to their connection.
+ */
+const STEPS_PER_INTERVAL = 40;
 /** A stream has no heartbeats before its first request, so that request must arrive in time. */
 const FIRST_REQUEST_TIMEOUT_MS = 30_000;
 
@@ -73,16 +78,19 @@ export class StreamLiveness {
     this.#timer.cancel();
   }
 
+  get #heartbeatDueMs(): number {
+    const intervalMs = this.#heartbeatIntervalMs;
+    return this.#sentMs - (this.#sentMs % Math.ceil(intervalMs / STEPS_PER_INTERVAL)) + intervalMs;
+  }
+
   #schedule(): void {
     if (this.#isStopped) return;
-    this.#timer.setAt(
-      Math.min(this.#sentMs + this.#heartbeatIntervalMs, this.#silentSinceMs + this.#clientTimeoutMs),
-    );
+    this.#timer.setAt(Math.min(this.#heartbeatDueMs, this.#silentSinceMs + this.#clientTimeoutMs));
   }
 
   #check(): void {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs >= this.#sentMs + this.#heartbeatIntervalMs) {
+    if (nowMs >= this.#heartbeatDueMs) {
       this.#sentMs = nowMs;
       this.#listener.onHeartbeatDue();
     }
