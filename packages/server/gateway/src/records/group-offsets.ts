@@ -48,16 +48,14 @@ export class GroupOffsets {
    * 3. The group starts after the record, and never receives it.
    */
   async initialize(partitions: readonly PartitionRef[], start: Start): Promise<void> {
-    const unstarted = await this.#unstarted(partitions, start);
-    if (unstarted.length === 0) return;
-    const positions = await findStart(this.#client, start, unstarted, this.#groupId);
-    // Another member may have begun the topic during the lookup, without knowing of an added partition. The
-    // end that was found for that partition could then follow records that were written after its join.
+    const candidates = await this.#candidates(partitions, start);
+    if (candidates.length === 0) return;
+    const positions = await findStart(this.#client, start, candidates, this.#groupId);
+    // Another member may have begun the topic, even during the lookup, without knowing of an added partition.
+    // The end that was found for that partition could then follow records that were written after its join.
     const usesEnds = start.kind === 'latest' || start.kind === 'time';
-    const remaining = new Set(
-      (usesEnds ? await this.#unstarted(partitions, start) : unstarted).map(partitionKey),
-    );
-    const valid = positions.filter((each) => remaining.has(partitionKey(each)));
+    const remaining = new Set(usesEnds ? await this.#unstarted(candidates, start) : candidates);
+    const valid = positions.filter((_, at) => remaining.has(candidates[at]!));
     await this.commit(valid, { ifAbsent: true });
   }
 
@@ -133,6 +131,17 @@ export class GroupOffsets {
   }
 
   /**
+   * Returns the partitions to which `start` may apply. Most members join a group that already reads their
+   * topics, and the first partition of each topic is enough to show that.
+   */
+  async #candidates(partitions: readonly PartitionRef[], start: Start): Promise<PartitionRef[]> {
+    if (start.kind === 'offsets') return this.#unstarted(partitions, start);
+    const firsts = partitions.filter(({ partition }) => partition === 0);
+    const topics = new Set((await this.#unstarted(firsts, start)).map(({ topic }) => topic));
+    return partitions.filter(({ topic }) => topics.has(topic));
+  }
+
+  /**
    * Returns the partitions to which `start` applies. If the group already reads a topic, a partition without
    * an offset was added later. All its records are new to the group, so it begins at the earliest one, unless
    * `start` gives an offset for exactly this partition.
@@ -143,11 +152,9 @@ export class GroupOffsets {
     const begun = new Set(
       offsets.filter((each) => each.offset >= 0 || each.startsAtBeginning).map(({ topic }) => topic),
     );
-    const isListed = (key: string): boolean => start.kind === 'offsets' && start.offsets.has(key);
-    return partitions.filter((each) => {
-      const key = partitionKey(each);
-      return !known.has(key) && (!begun.has(each.topic) || isListed(key));
-    });
+    const isListed = (key: string): boolean =>
+      start.kind === 'offsets' && start.offsets.has(key) && !known.has(key);
+    return partitions.filter((each) => !begun.has(each.topic) || isListed(partitionKey(each)));
   }
 
   async #fetch(wanted: readonly PartitionRef[]) {

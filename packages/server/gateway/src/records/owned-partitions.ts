@@ -58,6 +58,8 @@ export class OwnedPartitions implements AssignmentHandler {
   #unannounced: RecordPosition[] = [];
   #revocation: Revocation | undefined;
   #owesCaughtUp = false;
+  /** The ends of new partitions are looked up together, when the last of them has started. */
+  #needsEnds = false;
 
   constructor(options: OwnedPartitionsOptions) {
     this.#options = options;
@@ -108,7 +110,7 @@ export class OwnedPartitions implements AssignmentHandler {
     this.#options.outbox.send({ assigned: { positions: this.#unannounced } });
     this.#unannounced = [];
     this.#owesCaughtUp = true;
-    this.#options.feed.findEnds();
+    this.#needsEnds = true;
   }
 
   /**
@@ -121,8 +123,10 @@ export class OwnedPartitions implements AssignmentHandler {
     this.announce();
     if (revocation !== undefined && [...revocation.partitions].every((each) => this.#isFinished(each)))
       revocation.resolve();
-    if (!this.#owesCaughtUp || this.#starting.size > 0 || feed.partitions.size === 0 || !feed.isCaughtUp)
-      return;
+    if (!this.#owesCaughtUp || this.#starting.size > 0) return;
+    if (this.#needsEnds) feed.findEnds();
+    this.#needsEnds = false;
+    if (feed.partitions.size === 0 || !feed.isCaughtUp) return;
     this.#owesCaughtUp = false;
     outbox.send({ caughtUp: {} });
   }
@@ -299,6 +303,7 @@ export class OwnedPartitions implements AssignmentHandler {
     deliveries.open(reading, committed.offset, kept);
     this.#unannounced.push({ topic: entry.topic, partition: entry.partition, offset: reading.offset });
     if (this.#revocation?.partitions.has(entry) === true) feed.remove(reading);
+    else feed.begin(reading);
   }
 
   #end(partitions: readonly Assigned[], lost: boolean): void {

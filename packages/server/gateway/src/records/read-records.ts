@@ -1,7 +1,13 @@
 // Implements RecordService.ReadRecords, which reads a topic without a consumer group. The broker persists
 // nothing about a reader: responses carry a resume token with the offsets at which reading continues.
 
-import { definePublicStream, HANDLER_BYTES, type MessageStream, type StreamHandler } from '@tidemark/api';
+import {
+  definePublicStream,
+  HANDLER_BYTES,
+  longWork,
+  type MessageStream,
+  type StreamHandler,
+} from '@tidemark/api';
 import type { TidemarkError } from '@tidemark/core';
 import type { IdBytes, Trailer } from '@tidemark/grpc';
 import type { ReadRecordsRequestOutput, RecordGap } from '@tidemark/messages';
@@ -32,10 +38,10 @@ export const readRecords = definePublicStream({
       if (thrown === undefined) stream.end();
       else stream.fail(thrown);
     };
-    const start = (plan: ReadPlan): void => {
+    const start = (plan: ReadPlan): Promise<void> => {
       client.signal.throwIfAborted();
       reader = new TopicReader(client, outbox, plan, end);
-      reader.start();
+      return reader.start();
     };
     stream.onMessage((request) => void client.supervise(planRead(client, request).then(start)));
     return { close: stop };
@@ -70,24 +76,29 @@ class TopicReader implements RecordSink {
     return maxTokenBytes(this.#feed.partitions.size);
   }
 
-  start(): void {
+  /** No partition is read before `started` is sent, and every token has all of them. */
+  async start(): Promise<void> {
+    const [client, feed] = [this.#client, this.#feed];
     const { topic, follows, progress, knowsEnds } = this.#plan;
     const { topicId } = progress;
-    for (const { partition, offset, leaderEpoch, length } of progress.ranges) {
+    const work = longWork(client.context, client.caller);
+    await work.forEach(progress.ranges, ({ partition, offset, leaderEpoch, length }) => {
       const endOffset = knowsEnds || !follows ? offset + length : undefined;
-      if (follows || length > 0)
-        this.#feed.add({ topic, topicId, partition, offset, leaderEpoch }, endOffset);
-    }
+      if (follows || length > 0) feed.add({ topic, topicId, partition, offset, leaderEpoch }, endOffset);
+    });
+    client.signal.throwIfAborted();
     const positions = progress.ranges.map(({ partition, offset }) => ({ topic, partition, offset }));
     for (const { partition, offset } of this.#addNewPartitions())
       positions.push({ topic, partition, offset });
-    if (!knowsEnds || positions.length > progress.ranges.length) this.#feed.findEnds();
-    this.#client.watchTopics([topic], () => {
-      this.#addNewPartitions();
-      if (!this.#hasCaughtUp) this.#feed.findEnds();
+    client.watchTopics([topic], () => {
+      for (const added of this.#addNewPartitions()) feed.begin(added);
+      if (!this.#hasCaughtUp) feed.findEnds();
     });
-    this.#feed.wake();
     this.#send({ started: { positions } });
+    await work.forEach([...feed.partitions], (partition) => feed.begin(partition));
+    client.signal.throwIfAborted();
+    if (!knowsEnds || positions.length > progress.ranges.length) feed.findEnds();
+    feed.wake();
   }
 
   room(): Room {
@@ -141,7 +152,7 @@ class TopicReader implements RecordSink {
     this.#outbox.send({ ...message, resumeToken }, resumeToken.length);
   }
 
-  /** Starts to read the partitions that were added to the topic. Throws if the topic was deleted. */
+  /** Gives the feed the partitions that were added to the topic. Throws if the topic was deleted. */
   #addNewPartitions(): readonly PartitionFeed[] {
     const { topic, readsNewPartitions, progress } = this.#plan;
     if (this.#client.topicId(topic) !== progress.topicId) throw deletedTopicError(topic);

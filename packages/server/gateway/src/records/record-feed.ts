@@ -124,7 +124,10 @@ export class RecordFeed implements FetchListener {
     return true;
   }
 
-  /** Throws THROTTLING_QUOTA_EXCEEDED if there is no memory for another partition. */
+  /**
+   * Adds a partition, of which the sink hears nothing before `begin`. Throws THROTTLING_QUOTA_EXCEEDED if
+   * there is no memory for it.
+   */
   add(position: PartitionPosition, endOffset?: number): PartitionFeed {
     this.#client.chargePartitions(this.#partitions.size + 1);
     const partition = this.#fetcher.add(position);
@@ -132,8 +135,12 @@ export class RecordFeed implements FetchListener {
     this.#partitions.add(partition);
     if (!partition.isCaughtUp) this.#behind.add(partition);
     if (this.#isClosed) this.remove(partition);
-    this.wake();
     return partition;
+  }
+
+  begin(partition: PartitionFeed): void {
+    this.#fetcher.begin(partition);
+    this.wake();
   }
 
   remove(partition: PartitionFeed): void {

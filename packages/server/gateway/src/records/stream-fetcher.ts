@@ -100,13 +100,15 @@ export class StreamFetcher implements FeedOwner {
     return groupId !== '' && this.#client.context.replicas.groupSelectors.isFiltered(groupId) ? groupId : '';
   }
 
-  /** Throws THROTTLING_QUOTA_EXCEEDED. */
+  /** The partition is not read before `begin`. Throws THROTTLING_QUOTA_EXCEEDED. */
   add(position: PartitionPosition): PartitionFeed {
     const { context } = this.#client;
     const source = context.partitionSources.acquire(context, position.topicId, position.partition);
-    const partition = new PartitionFeed(this, source, position);
-    source.wait(partition);
-    return partition;
+    return new PartitionFeed(this, source, position);
+  }
+
+  begin(partition: PartitionFeed): void {
+    if (!partition.isClosed) partition.source.wait(partition);
   }
 
   remove(partition: PartitionFeed): void {
