@@ -73,7 +73,7 @@ const HOSTED_WAIT_SHARE = 0.6;
  * The heartbeats of hosted members return at multiples of this time. Those of one broker then share their
  * messages and turns of the event loop, which makes an idle member much cheaper.
  */
-const HOSTED_STEP_MS = 250;
+const HOSTED_STEP_MS = 500;
 
 export class ConsumerMembership implements GroupMembership {
   readonly #options: Options;
@@ -182,9 +182,9 @@ export class ConsumerMembership implements GroupMembership {
         if (this.#lost !== undefined || this.#isWaitingForApplication) {
           await unlessAborted(new Promise(() => undefined), signal);
         }
-        const intervalMs = await this.#heartbeat(signal);
+        const pauseMs = await this.#heartbeat(signal);
         backoff.reset();
-        if (!this.#hasUpdates()) await sleep(this.#options.clock, intervalMs, signal);
+        if (pauseMs !== undefined && !this.#hasUpdates()) await sleep(this.#options.clock, pauseMs, signal);
       } catch (error) {
         this.#reported = undefined;
         if (error instanceof Interrupted) continue;
@@ -249,13 +249,14 @@ export class ConsumerMembership implements GroupMembership {
     return (this.#claim = { owned, target, partitions, version: before.version + (isSame ? 0 : 1) });
   }
 
-  /** Sends one heartbeat, and returns the delay until the next heartbeat in ms. */
-  async #heartbeat(signal: AbortSignal): Promise<number> {
-    const { calls, settings, onEvent, hosted } = this.#options;
+  /** Sends one heartbeat, and returns the pause before the next one in ms, if it needs one. */
+  async #heartbeat(signal: AbortSignal): Promise<number | undefined> {
+    const { calls, clock, settings, onEvent, hosted } = this.#options;
     const epoch = this.#epoch;
     if (epoch === JOIN_EPOCH) onEvent({ type: 'joining', reason: 'the consumer has subscribed' });
     if (this.#reported === undefined) await unlessAborted(this.#subscription.ready(), signal);
     let attempts = 0;
+    const sentMs = clock.monotonicMs();
     const response = await calls.call(
       groupService.ConsumerGroupHeartbeat,
       // A retry sends all fields. The previous response may have been lost, and a full request makes the
@@ -270,7 +271,9 @@ export class ConsumerMembership implements GroupMembership {
     // heartbeat says which partitions to revoke.
     if (hosted?.resumes === true && epoch === JOIN_EPOCH) this.#reported = undefined;
     hosted?.onHeartbeat(response.assignment?.partitions);
-    return response.heartbeatIntervalMs;
+    // A broker has thousands of members, so it saves their timers if the coordinator has done the waiting.
+    const hasWaited = hosted !== undefined && clock.monotonicMs() - sentMs > response.heartbeatIntervalMs;
+    return hasWaited ? undefined : response.heartbeatIntervalMs;
   }
 
   #request(epoch: number, isRepeated: boolean) {

@@ -79,3 +79,30 @@ describe('the start of a stream @extended', () => {
     }),
   );
 });
+
+describe('an idle consumer @extended', () => {
+  it(
+    'sends a heartbeat without partitions as soon as the previous one has returned',
+    withTopic(3, async (s) => {
+      const consumer = s.consume();
+      await s.until(() => consumer.told('caughtUp').length);
+      await s.fixture.pause(1_000);
+      const requests: unknown[] = [];
+      const pausesMs: number[] = [];
+      let respondedMs = Infinity;
+      s.fixture.network.observers.push({
+        arrived(_broker, path, request) {
+          if (!path.endsWith('/ConsumerGroupHeartbeat')) return undefined;
+          requests.push(request);
+          pausesMs.push(s.fixture.nowMs - respondedMs);
+          return () => (respondedMs = s.fixture.nowMs);
+        },
+      });
+      await s.fixture.pause(9_000);
+      // A simulated coordinator holds a heartbeat for 300 ms.
+      expect(requests.length).to.be.within(25, 31);
+      for (const request of requests) expect(request).to.include({ ownedPartitions: null });
+      expect(Math.max(...pausesMs)).to.be.below(100);
+    }),
+  );
+});
