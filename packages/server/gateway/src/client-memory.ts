@@ -18,7 +18,9 @@ const READ_PARTITION_BYTES = { reader: 384, consumer: 768 };
 /** What a consumer keeps for a partition of its assignment, even if it does not read it yet. */
 export const ASSIGNED_PARTITION_BYTES = 384;
 /** The requests and responses with which a stream finds its first offset in a partition. */
-export const STARTING_PARTITION_BYTES = { reader: 768, consumer: 2048 };
+const STARTING_PARTITION_BYTES = { reader: 768, consumer: 2048 };
+/** The calls with which it asks one leader for the starts and the ends of its partitions. */
+const STARTING_LEADER_BYTES = 12 * KIB;
 /** A stream reads or holds the batches of at most this many partitions, each with a cursor of this size. */
 export const MAX_FETCHED_PARTITIONS = 32;
 const FETCHED_PARTITION_BYTES = 1536;
@@ -35,12 +37,16 @@ export const WORKED_PARTITION_BYTES = 2 * KIB;
 export const readPartitionsBytes = (role: 'consumer' | 'reader', count: number): number =>
   count * READ_PARTITION_BYTES[role] + Math.min(count, MAX_FETCHED_PARTITIONS) * FETCHED_PARTITION_BYTES;
 
+/** Returns the price of finding the offsets of `count` partitions. */
+export const startingBytes = (role: 'consumer' | 'reader', count: number, brokerCount: number): number =>
+  count * STARTING_PARTITION_BYTES[role] + Math.min(count, brokerCount) * STARTING_LEADER_BYTES;
+
 /** The price of each kind of client: a fixed one, and one for each other broker to which it may connect. */
 const PRICES = {
   admin: { bytes: 24 * KIB, brokerBytes: 8 * KIB },
   watcher: { bytes: 8 * KIB, brokerBytes: 0 },
-  reader: { bytes: 20 * KIB, brokerBytes: 0 },
-  consumer: { bytes: 56 * KIB, brokerBytes: 0 },
+  reader: { bytes: 4 * KIB, brokerBytes: 0 },
+  consumer: { bytes: 32 * KIB, brokerBytes: 0 },
   worker: { bytes: 52 * KIB, brokerBytes: 8 * KIB },
 };
 

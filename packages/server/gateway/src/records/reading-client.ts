@@ -23,12 +23,7 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
-import {
-  chargeClient,
-  readPartitionsBytes,
-  STARTING_PARTITION_BYTES,
-  WATCHED_TOPIC_BYTES,
-} from '../client-memory.ts';
+import { chargeClient, readPartitionsBytes, startingBytes, WATCHED_TOPIC_BYTES } from '../client-memory.ts';
 import type { GatewayContext } from '../context.ts';
 import { isRetriable, RETRY_BACKOFF, RoutedCalls } from '../routed-calls.ts';
 import type { PartitionSources } from './partition-sources.ts';
@@ -74,7 +69,7 @@ export class ReadingClient {
   readonly #closing = new AbortController();
   readonly #onFailed: (thrown: unknown) => void;
   readonly #stopWatching: () => void;
-  #startingCount = 0;
+  #startingBytes = 0;
   #image: ReadingContext['metadata']['image'];
   #watch: { readonly topics: readonly string[]; readonly onChange: () => void } | undefined;
 
@@ -122,14 +117,14 @@ export class ReadingClient {
    * THROTTLING_QUOTA_EXCEEDED if there is no memory for them.
    */
   async whileStarting<T>(count: number, work: () => Promise<T>): Promise<T> {
-    const price = STARTING_PARTITION_BYTES[this.#role];
-    this.memory.resize('starting', (this.#startingCount + count) * price);
-    this.#startingCount += count;
+    const bytes = startingBytes(this.#role, count, this.context.gateway.brokerCount());
+    this.memory.resize('starting', this.#startingBytes + bytes);
+    this.#startingBytes += bytes;
     try {
       return await work();
     } finally {
-      this.#startingCount -= count;
-      this.memory.resize('starting', this.#startingCount * price);
+      this.#startingBytes -= bytes;
+      this.memory.resize('starting', this.#startingBytes);
     }
   }
 
