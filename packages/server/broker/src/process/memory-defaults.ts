@@ -14,7 +14,7 @@ const STEPS = 32;
 /** The least that the limits for clients and for stored state leave for everything else. */
 const RUNTIME_BYTES = 32 * MIB;
 /**
- * The heap for 1,500 streams of mixed kinds, each with its own connection, and the room that is kept for
+ * The heap for 2,000 streams of mixed kinds, each with its own connection, and the room that is kept for
  * light clients.
  */
 const MIN_CLIENT_BYTES = 208 * MIB;
