@@ -47,7 +47,7 @@ const PRICES = {
   watcher: { bytes: 8 * KIB, brokerBytes: 0 },
   reader: { bytes: 4 * KIB, brokerBytes: 0 },
   consumer: { bytes: 32 * KIB, brokerBytes: 0 },
-  worker: { bytes: 52 * KIB, brokerBytes: 8 * KIB },
+  worker: { bytes: 62 * KIB, brokerBytes: 8 * KIB },
 };
 
 export type ClientRole = keyof typeof PRICES;
