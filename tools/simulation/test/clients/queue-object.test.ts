@@ -410,3 +410,23 @@ describe('a cron job with a key', () => {
     }),
   );
 });
+
+describe('the declaration of a new queue @extended', () => {
+  it('returns when its broker has opened the logs of all three topics', () =>
+    ClientFixture.run(async (fixture) => {
+      const unopened: string[] = [];
+      fixture.network.observers.push({
+        arrived:
+          ({ node }, path, request) =>
+          () => {
+            if (!path.endsWith('/EnsureQueue')) return;
+            const { queue } = request as { readonly queue: string };
+            const open = node.broker!.replicas.partitions.map(({ topic }): string => topic);
+            const topics = [queue, `${queue}-dead`, `${queue}-job-events`];
+            unopened.push(...topics.filter((topic) => !open.includes(topic)));
+          },
+      });
+      for (let at = 0; at < 10; at++) await fixture.admin.queues.declare(`mails-${at}`, { partitions: 1 });
+      expect(unopened).to.deep.equal([]);
+    }));
+});

@@ -4,7 +4,14 @@
 import { retry, Sleeper } from '@tidemark/async';
 import { queueOptionChanges } from '@tidemark/config';
 import { CLUSTER_RESOURCE, newlyDeclared, topicsToAdopt, type ConfigChange } from '@tidemark/controller';
-import { deadLetterTopicName, failure, isFailure, queueNameProblem, type Failure } from '@tidemark/core';
+import {
+  deadLetterTopicName,
+  failure,
+  isFailure,
+  jobEventsTopicName,
+  queueNameProblem,
+  type Failure,
+} from '@tidemark/core';
 import { failureDetail, type EnsureQueueRequestOutput, type EnsureQueueResponse } from '@tidemark/messages';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { checkedByHandler } from '../../access/access-rule.ts';
@@ -123,8 +130,9 @@ async function submitDeclaration(
   // If existing topics were adopted, wait for all brokers, because they are still serving these topics with
   // the previous settings.
   const unconfirmed = adopted.length > 0 ? await waitForBrokersToApply(context, call) : undefined;
-  const topic = metadata.image.topicByName(name);
-  if (topic !== undefined) await waitForLocalReplicas(context, [topic.id]);
+  const topics = [name, deadLetterTopicName(name), jobEventsTopicName(name)];
+  const topicIds = topics.flatMap((topic) => metadata.image.topicByName(topic)?.id ?? []);
+  await waitForLocalReplicas(context, topicIds);
   return unconfirmed ?? response;
 }
 
