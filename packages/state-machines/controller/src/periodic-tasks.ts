@@ -6,8 +6,9 @@
 // The caller submits the commands like any others, and calls again after each change and at `nextAtMs`.
 
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
+import type { BrokerId } from '@tidemark/core';
 import type { SessionsView } from './brokers/broker-sessions.ts';
-import { imbalancedBrokers } from './commands/balance-leaders.ts';
+import { balancingStep, imbalancedBrokers } from './commands/balance-leaders.ts';
 import type { ControllerCommand } from './controller-command.ts';
 import type { MetadataImage } from './image/metadata-image.ts';
 import {
@@ -19,6 +20,8 @@ import {
 export interface PeriodicTaskState {
   /** When to check the leader balance next. Undefined before the first call. */
   readonly balanceAtMs: number | undefined;
+  /** The brokers whose balancing takes further steps, even if they are within the percentage by now. */
+  readonly unfinished?: readonly BrokerId[] | undefined;
 }
 
 export const INITIAL_TASK_STATE: PeriodicTaskState = { balanceAtMs: undefined };
@@ -56,7 +59,7 @@ export function dueTasks(
   return {
     commands: [...fencing, ...settling, ...balance.commands],
     nextAtMs: next,
-    state: { balanceAtMs: balance.nextAtMs },
+    state: { balanceAtMs: balance.nextAtMs, unfinished: balance.unfinished },
   };
 }
 
@@ -82,21 +85,33 @@ function balancing(
   image: MetadataImage,
   nowMs: number,
   config: BrokerConfig,
-  { balanceAtMs }: PeriodicTaskState,
-): { readonly commands: readonly ControllerCommand[]; readonly nextAtMs: number } {
+  { balanceAtMs, unfinished = [] }: PeriodicTaskState,
+): Omit<DueTasks, 'state'> & Pick<PeriodicTaskState, 'unfinished'> {
   const now = brokerConfigWith(config, image.brokerConfigs(''), new Map());
   if (!now.get('auto.leader.rebalance.enable')) return { commands: [], nextAtMs: Infinity };
   const intervalMs = now.get('leader.imbalance.check.interval.seconds') * 1000;
   if (balanceAtMs === undefined || balanceAtMs === Infinity) {
     return { commands: [], nextAtMs: nowMs + intervalMs };
   }
-  if (nowMs < balanceAtMs) return { commands: [], nextAtMs: balanceAtMs };
+  if (nowMs < balanceAtMs) return { commands: [], nextAtMs: balanceAtMs, unfinished };
+  const soonMs = nowMs + Math.min(BALANCE_AGAIN_MS, intervalMs);
+  const partitions = balancingStep(image, now, unfinished).map(({ topicId, partition }) => ({
+    topic: image.topicById(topicId)!.name,
+    partition,
+  }));
+  if (partitions.length > 0)
+    return {
+      commands: [{ type: 'electLeaders', election: 'preferred', partitions }],
+      nextAtMs: soonMs,
+      unfinished,
+    };
   const imbalanced = imbalancedBrokers(image, now);
   if (imbalanced.length === 0) return { commands: [], nextAtMs: nowMs + intervalMs };
   const count = imbalanced.reduce((sum, id) => sum + image.replicaCounts(id).preferredNotLeading, 0);
   const isOnePass = count <= MAX_RECONCILED_PARTITIONS;
   return {
     commands: [{ type: 'balanceLeaders' }],
-    nextAtMs: nowMs + (isOnePass ? intervalMs : Math.min(BALANCE_AGAIN_MS, intervalMs)),
+    nextAtMs: isOnePass ? nowMs + intervalMs : soonMs,
+    unfinished: isOnePass ? [] : imbalanced,
   };
 }

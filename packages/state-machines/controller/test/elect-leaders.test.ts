@@ -190,9 +190,9 @@ describe('automatic leader rebalancing', () => {
     expect(off.image.replicaCounts(1 as BrokerId).leads).to.equal(0);
   });
 
-  it('continues soon if one pass was not enough @extended', () => {
+  it('continues soon if one pass was not enough, even within the percentage @extended', () => {
     const cluster = liveCluster(2, file);
-    cluster.create({ name: 'a', partitionCount: 1000, replicationFactor: 2 });
+    cluster.create({ name: 'a', partitionCount: 600, replicationFactor: 2 });
     cluster.fence(1);
     cluster.pass(1, 2);
     cluster.heartbeat(1);
@@ -200,6 +200,8 @@ describe('automatic leader rebalancing', () => {
     cluster.pass(60_000, 1, 2);
     expect(cluster.image.replicaCounts(1 as BrokerId).leads, '250 in the first pass').to.equal(250);
     cluster.pass(2000, 1, 2);
-    expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(500);
+    expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(300);
+    cluster.nowMs += 1000;
+    expect(cluster.runDueTasks()).to.deep.equal([]);
   });
 });

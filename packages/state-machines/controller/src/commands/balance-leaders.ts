@@ -19,22 +19,33 @@ export const balanceLeaders = defineCommand({
   /** Number of changed partitions. */
   response: { changed: int32() },
   handle: (_, { image, config }) => {
-    const rules = new TopicRules(config, image, (id) => image.isActive(id));
-    const records: PartitionChangeRecord[] = [];
-    for (const preferred of imbalancedBrokers(image, config)) {
-      for (const topic of topicsOf(image, image.replicaCounts(preferred).topics)) {
-        for (const partition of givenBack(topic, preferred)) {
-          if (records.length >= MAX_RECONCILED_PARTITIONS)
-            return commandResult({ changed: records.length }, records);
-          const wanted = { election: 'preferred' } as const;
-          const record = changePartition(topic.id, partition, wanted, rules.of(topic));
-          if (record !== undefined) records.push(record);
-        }
-      }
-    }
+    const records = balancingStep(image, config, imbalancedBrokers(image, config));
     return commandResult({ changed: records.length }, records);
   },
 });
+
+/** Returns up to `MAX_RECONCILED_PARTITIONS` changes that give `brokers` the partitions that prefer them. */
+export function balancingStep(
+  image: MetadataImage,
+  config: BrokerConfig,
+  brokers: readonly BrokerId[],
+): readonly PartitionChangeRecord[] {
+  const rules = new TopicRules(config, image, (id) => image.isActive(id));
+  const records: PartitionChangeRecord[] = [];
+  for (const preferred of brokers.filter((id) => shouldLead(image, id))) {
+    for (const topic of topicsOf(image, image.replicaCounts(preferred).topics)) {
+      for (const partition of givenBack(topic, preferred)) {
+        if (records.length >= MAX_RECONCILED_PARTITIONS) return records;
+        const record = changePartition(topic.id, partition, { election: 'preferred' }, rules.of(topic));
+        if (record !== undefined) records.push(record);
+      }
+    }
+  }
+  return records;
+}
+
+const shouldLead = (image: MetadataImage, id: BrokerId): boolean =>
+  image.isActive(id) && !image.isDrained(id);
 
 /**
  * Active brokers that lack the leadership of more than leader.imbalance.per.broker.percentage of the
@@ -47,7 +58,7 @@ export function imbalancedBrokers(image: MetadataImage, config: BrokerConfig): r
     .map(({ id }) => id)
     .filter((id) => {
       const { prefers, preferredNotLeading } = image.replicaCounts(id);
-      return image.isActive(id) && !image.isDrained(id) && preferredNotLeading * 100 > prefers * percentage;
+      return shouldLead(image, id) && preferredNotLeading * 100 > prefers * percentage;
     });
 }
 
