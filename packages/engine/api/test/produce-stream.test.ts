@@ -44,7 +44,9 @@ describe('a produce request with thousands of partitions', () => {
       send: (message: ProduceStreamResponseData) => sent.push(message),
     } as never);
 
-    const indexes = Array.from({ length: PARTITION_COUNT }, (_, at) => at);
+    // One more partition occurs in both the first and the last slice, and is therefore not appended.
+    const repeated = PARTITION_COUNT;
+    const indexes = [repeated, ...Array.from({ length: PARTITION_COUNT }, (_, at) => at), repeated];
     const batches = new Uint8Array(1);
     const partitions = indexes.map((partition) => ({ topic: 'a', topicId: '', partition, batches }));
     loop.nextTurn(() => receive({ request: { acks: 'ACKS_ALL', transactionalId: '', partitions } }));
@@ -54,12 +56,13 @@ describe('a produce request with thousands of partitions', () => {
       expect(clock.monotonicMs() - startedMs).to.be.below(2 * TURN_MS);
       expect(isPaused).to.equal(appendedCount < PARTITION_COUNT);
     }
+    expect(appendedCount).to.equal(PARTITION_COUNT);
     expect(chargedMs).to.equal(PARTITION_COUNT * PARTITION_MS);
 
     loop.nextTurn(() => committed.resolve());
     await loop.turn();
     expect(sent[0]!.response.results.map(({ partition }) => partition)).to.deep.equal(indexes);
-    expect(memory.bufferBytes, 'the log still needs the first slice').to.equal(PARTITION_COUNT);
+    expect(memory.bufferBytes, 'the log still needs the first slice').to.equal(indexes.length);
     loop.nextTurn(() => firstWritten.resolve());
     await loop.turn();
     expect(memory.bufferBytes).to.equal(0);

@@ -32,4 +32,17 @@ describe('the tasks on the directories of partitions', () => {
     await opened;
     expect(events).to.deep.equal(['t-1 opened', 't-0 failed', 't-0 opened']);
   });
+
+  it('wait for the second task of their directory after the first has ended', async () => {
+    const tasks = new DirectoryTasks(() => undefined);
+    const disk = deferred();
+    const events: string[] = [];
+    const opened = tasks.run('t-0', () => Promise.resolve());
+    void tasks.run('t-0', () => disk.promise.then(() => void events.push('deleted')));
+    await opened;
+    void tasks.run('t-0', () => Promise.resolve(void events.push('created')));
+    disk.resolve();
+    await tasks.settled();
+    expect(events).to.deep.equal(['deleted', 'created']);
+  });
 });

@@ -95,4 +95,22 @@ describe('subscriptions that wait at the leader', () => {
     turn();
     expect(broker.requests.map(({ acknowledgeableEnd }) => acknowledgeableEnd)).to.deep.equal([5, 0]);
   });
+
+  it('end when the follower unsubscribes', () => {
+    const { broker, session, receive, turn } = fixture(2);
+    receive(2, 1, { unsubscribed: [0] });
+    broker.isLeader = true;
+    session.rolesChanged();
+    turn();
+    expect(broker.requests).to.have.length(1);
+  });
+
+  it('end when the follower restarts, because it may have lost their records', () => {
+    const { broker, session, receive, turn } = fixture(2);
+    receive(3, 0, {});
+    broker.isLeader = true;
+    session.rolesChanged();
+    turn();
+    expect(broker.requests).to.deep.equal([]);
+  });
 });
