@@ -16,6 +16,7 @@ async function openLog(
   const logManager = await LogManager.open({
     disk,
     clock: new SimClock(),
+    prng: new SimPrng(1),
     directory: 'logs',
     onOffline,
   });

@@ -1,6 +1,6 @@
 // What a log shares with the other logs of its directory: the disk, caches, limits and checkpoints.
 
-import { type BufferPool, type Clock, type Disk, type Failure, failure } from '@tidemark/core';
+import { type BufferPool, type Clock, type Disk, type Failure, failure, type Prng } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { CleanerSettings } from './compaction/cleaner-settings.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
@@ -36,6 +36,7 @@ export interface IndexCache {
 export interface LogContext {
   readonly disk: Disk;
   readonly clock: Clock;
+  readonly prng: Prng;
   readonly codecs: Codecs | undefined;
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;

@@ -9,6 +9,7 @@ import {
   type Disk,
   DiskError,
   type Failure,
+  type Prng,
   failure,
   TidemarkError,
 } from '@tidemark/core';
@@ -98,6 +99,7 @@ export interface LogDirEvents {
 export class LogDirContext implements LogContext {
   readonly disk: Disk;
   readonly clock: Clock;
+  readonly prng: Prng;
   readonly codecs: Codecs | undefined;
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
@@ -125,12 +127,13 @@ export class LogDirContext implements LogContext {
     disk: Disk,
     clock: Clock,
     checkpoints: LogDirCheckpoints,
-    settings: LogDirSettings & { readonly directory: string },
+    settings: LogDirSettings & { readonly directory: string; readonly prng: Prng },
     events: LogDirEvents,
     abandonLogs: (cause: Failure) => void,
   ) {
     this.disk = disk;
     this.clock = clock;
+    this.prng = settings.prng;
     this.checkpoints = checkpoints;
     this.codecs = settings.codecs;
     this.batchWorker = settings.batchWorker;

@@ -45,10 +45,10 @@ export interface LogManagerOptions extends LogDirSettings, LogDirEvents {
   readonly disk: Disk;
   readonly clock: Clock;
   /**
-   * Generates unique names for deleted partition directories. By default, the names use the time and a
-   * counter.
+   * Generates unique names for deleted partition directories. It also supplies the secret with which
+   * compaction hashes keys, so clients must not be able to predict it.
    */
-  readonly prng?: Prng | undefined;
+  readonly prng: Prng;
   /** Relative to the Disk's root. Created if missing. */
   readonly directory: string;
   /** Called during recovery after an unclean shutdown, with the number of bytes checked so far. */
@@ -534,7 +534,7 @@ export class LogManager {
 
   #deletionId(): string {
     this.#deletions += 1;
-    const random = this.#options.prng?.uint32().toString(36) ?? this.#options.clock.wallMs().toString(36);
+    const random = this.#options.prng.uint32().toString(36);
     return `${random}${this.#deletions.toString(36)}`;
   }
 

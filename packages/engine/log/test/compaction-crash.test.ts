@@ -8,11 +8,14 @@ import {
   lyingDisk,
   type CompactionPointOptions,
 } from '@tidemark/simulation';
-import { OffsetMap } from '../src/compaction/offset-map.ts';
+import { KeyTable } from '../src/compaction/key-table.ts';
+import { ReplacedRecords } from '../src/compaction/replaced-records.ts';
 
 const firstSeed = Number(process.env['SEED'] ?? 1);
 const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 1) }, (_, at) => firstSeed + at);
 const STEPS = 120;
+/** The cleaner has bits for only 16 records, so it also searches in the middle of rewriting a segment. */
+const SEVERAL_WINDOWS = { dedupeBufferBytes: 4 };
 
 describe('a compacted log with disk faults @extended', () => {
   for (const seed of seeds) {
@@ -26,6 +29,13 @@ describe('a compacted log with disk faults @extended', () => {
       expect(states).to.be.greaterThan(1_000);
       expect(cleanedBytes).to.be.greaterThan(1_000);
       expect(report.stepCounts.size, 'kinds of steps').to.be.at.least(6);
+      expect(report.mostScans).to.be.at.least(3);
+    });
+
+    it(`does so if the log has more records than the cleaner has bits (seed ${seed})`, async () => {
+      const report = await exploreCompactionPoints({ seed, steps: STEPS, config: SEVERAL_WINDOWS });
+      expect(report.faults.join('\n')).to.equal('');
+      expect(report.cleanedBytes).to.be.greaterThan(1_000);
     });
   }
   for (const error of ['EIO', 'ENOSPC'] as const) {
@@ -61,18 +71,47 @@ describe('the compaction checker detects', () => {
     await caught({ seed: 2, config: { deleteRetentionMs: 0 } }, /C2.*tombstone/);
   });
 
-  it('a last value that is dropped as if it were replaced @extended', async () => {
-    const get = Object.getOwnPropertyDescriptor(OffsetMap.prototype, 'get')!.value as OffsetMap['get'];
-    OffsetMap.prototype.get = function (bytes, at, length) {
-      const offset = get.call(this, bytes, at, length);
-      return offset < 0 ? offset : offset + 1;
-    };
-    try {
-      await caught({}, /C2/);
-    } finally {
-      OffsetMap.prototype.get = get;
-    }
-  });
+  const mutants: readonly (readonly [
+    name: string,
+    owner: object,
+    member: string,
+    mutant: PropertyDescriptor,
+    as: RegExp,
+  ])[] = [
+    [
+      'a last value that is dropped as if it were replaced',
+      KeyTable.prototype,
+      'has',
+      { value: () => true },
+      /C2/,
+    ],
+    ['a clean record that is never replaced', KeyTable.prototype, 'has', { value: () => false }, /C5/],
+    [
+      'a scan that is not repeated after the table was full',
+      KeyTable.prototype,
+      'hasOverflowed',
+      { get: () => false },
+      /C5/,
+    ],
+    [
+      'a segment that is rewritten without a search',
+      ReplacedRecords.prototype,
+      'enter',
+      { value: () => undefined },
+      /C5/,
+    ],
+  ];
+  for (const [name, owner, member, mutant, as] of mutants) {
+    it(`${name} @extended`, async () => {
+      const original = Object.getOwnPropertyDescriptor(owner, member)!;
+      Object.defineProperty(owner, member, mutant);
+      try {
+        await caught({ config: SEVERAL_WINDOWS }, as);
+      } finally {
+        Object.defineProperty(owner, member, original);
+      }
+    });
+  }
 });
 
 const passing = (disk: Disk): Disk => ({

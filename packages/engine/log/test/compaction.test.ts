@@ -212,12 +212,12 @@ describe('compaction', () => {
     await world.logManager.close();
   });
 
-  it('keeps tombstones that the full offset map did not reach, even after their delete horizon', async () => {
+  it('keeps tombstones that a cleaning did not reach, even after their delete horizon', async () => {
     const world = await openCompacted(
       undefined,
       { segmentBytes: 4_000 },
       {
-        cleaner: { dedupeBufferBytes: 100, ioBytesPerSecond: Infinity },
+        cleaner: { dedupeBufferBytes: 2, ioBytesPerSecond: Infinity },
       },
     );
     const { log } = world;
@@ -430,8 +430,8 @@ describe('compaction', () => {
     await world.logManager.checkpoint();
     const from = world.clock.monotonicMs();
     await world.clock.settle(world.logManager.cleanNext(10_000));
-    // The log is read twice at 100 bytes per second.
-    expect(world.clock.monotonicMs() - from).to.be.within(3_000, 10_000);
+    // The log is read three times at 100 bytes per second.
+    expect(world.clock.monotonicMs() - from).to.be.within(9_000, 12_000);
     await world.logManager.close();
   });
 });

@@ -339,7 +339,13 @@ describe('a log folder', () => {
     await world.logManager.close();
     world.disk.inject({ operation: 'list', error: 'EIO' });
     const clock = new SimClock();
-    const options = { disk: world.disk, clock, directory: 'data', onOffline: () => undefined };
+    const options = {
+      disk: world.disk,
+      clock,
+      prng: new SimPrng(1),
+      directory: 'data',
+      onOffline: () => undefined,
+    };
     expect(await failureOf(LogManager.open(options))).to.be.instanceOf(DiskError);
     const logManager = await LogManager.open(options);
     await logManager.close();

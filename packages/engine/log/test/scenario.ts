@@ -20,7 +20,7 @@ import {
   type ReadResult,
 } from '@tidemark/log';
 import { BatchBuilder, readBatchHeader, RecordCursor, type BatchHeader, type Codecs } from '@tidemark/record';
-import { SimClock, SimDisk } from '@tidemark/simulation';
+import { SimClock, SimDisk, SimPrng } from '@tidemark/simulation';
 
 export const NAME = 'orders-0';
 export const TOPIC_ID: TopicId = topicIdFromBytes(new Uint8Array(16).fill(7));
@@ -163,6 +163,7 @@ export async function openLogManager(
   const logManager = await LogManager.open({
     disk,
     clock,
+    prng: new SimPrng(1),
     directory: 'data',
     onOffline: (cause) => offline.push(cause),
     onWarning: (message) => warnings.push(message),

@@ -67,6 +67,22 @@ describe('compaction of transactions', () => {
     await world.logManager.close();
   });
 
+  it('does so if a transaction spans several segments, scans and windows of records', async () => {
+    const world = await openLogManager(undefined, {
+      cleaner: { dedupeBufferBytes: 4, ioBytesPerSecond: Infinity },
+    });
+    const log = await openLog(world, compacted);
+    const producer = new Transactor(log, 1);
+    const keys = Array.from({ length: 21 }, (_, index) => `k${index}`);
+    for (const text of ['old', 'aborted', 'new', 'aborted']) {
+      for (const key of keys) producer.write(text, { key });
+      producer.end(text === 'aborted' ? 'abort' : 'commit');
+    }
+    await clean(world, log);
+    expect(await valuesBut(log, 'filler')).to.deep.equal(keys.map(() => 'new'));
+    await world.logManager.close();
+  });
+
   it('keeps an abort marker for delete.retention.ms, and a commit marker while a record is left', async () => {
     const world = await openLogManager();
     const log = await openLog(world, compacted);

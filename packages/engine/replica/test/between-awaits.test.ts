@@ -17,7 +17,7 @@ import {
 } from '@tidemark/core';
 import { defaultLogConfig, LogManager, type ReadResult } from '@tidemark/log';
 import { BatchBuilder, validateBatches, type Codecs } from '@tidemark/record';
-import { SimClock, SimDisk } from '@tidemark/simulation';
+import { SimClock, SimDisk, SimPrng } from '@tidemark/simulation';
 import type { FollowerFetchSession } from '../src/replication/follower-fetch-session.ts';
 import { FollowingReplica } from '../src/replication/following-replica.ts';
 import { LeaderFetchSession } from '../src/replication/leader-fetch-session.ts';
@@ -150,6 +150,7 @@ describe('a follower that cannot record its truncation because the disk is full'
     const logManager = await LogManager.open({
       disk,
       clock,
+      prng: new SimPrng(1),
       directory: 'data',
       onOffline: (cause) => expect.fail(String(cause)),
     });

@@ -12,7 +12,7 @@ import {
 import { defaultLogConfig, LogManager, type PartitionLog } from '@tidemark/log';
 import { BatchBuilder, validateBatches, type Codecs } from '@tidemark/record';
 import { validateFetchPosition, type SubscriptionRequest } from '@tidemark/replication';
-import { SimClock, SimDisk } from '@tidemark/simulation';
+import { SimClock, SimDisk, SimPrng } from '@tidemark/simulation';
 import type { FollowerFetchSession } from '../src/replication/follower-fetch-session.ts';
 import { FollowingReplica } from '../src/replication/following-replica.ts';
 import type { ReplicaContext } from '../src/replication/replica-context.ts';
@@ -57,6 +57,7 @@ export class FollowingFixture {
     const logManager = await LogManager.open({
       disk,
       clock,
+      prng: new SimPrng(1),
       directory,
       onOffline: (cause) => expect.fail(String(cause)),
     });

@@ -170,6 +170,7 @@ export class ReplicaNode {
       const logManager = await LogManager.open({
         disk,
         clock,
+        prng: new SimPrng(1),
         directory: 'data',
         onOffline,
         onDiskFull: () => (this.diskFullCount += 1),

@@ -49,6 +49,7 @@ export interface CompactionRules {
   readonly codecs: Codecs | undefined;
   /** The decompressed records, if the caller has them. */
   readonly inflated?: Uint8Array | undefined;
+  /** Called once for each record, in order. */
   readonly isKept: (record: CompactedRecord) => boolean;
   /**
    * Delete horizon for batches that do not have one, 0 to 2^53 - 1. With `NO_LIMIT` tombstones are retained

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { topicIdFromBytes } from '@tidemark/core';
 import { defaultLogConfig, LogManager } from '@tidemark/log';
-import { SimClock } from '@tidemark/simulation';
+import { SimClock, SimPrng } from '@tidemark/simulation';
 import { expect } from 'chai';
 import { NodeDisk } from '../src/disk/node-disk.ts';
 
@@ -15,7 +15,12 @@ describe('a partition directory that is a symbolic link', () => {
   afterEach(() => rm(root, { recursive: true }));
 
   it('is deleted with the files of its log, but without its target', async () => {
-    const options = { disk: new NodeDisk(root), clock: new SimClock(), directory: 'data' };
+    const options = {
+      disk: new NodeDisk(root),
+      clock: new SimClock(),
+      prng: new SimPrng(1),
+      directory: 'data',
+    };
     const open = (): Promise<LogManager> =>
       LogManager.open({ ...options, onOffline: (cause) => expect.fail(String(cause)) });
     let logManager = await open();

@@ -6,6 +6,7 @@
 //       `delete.retention.ms` has passed since it was appended
 //   C3  the log end offset is at least the promised one and at most the end of the appended records
 //   C4  records of aborted transactions may be missing, and do not hide earlier records of their keys
+//   C5  no key has two committed records below the first dirty offset, where tombstones may be removed
 
 export interface ModelRecord {
   readonly offset: number;
@@ -59,6 +60,14 @@ export function compactionViolations(
   );
   faults.push(...(complete.find((each) => each.length === 0) ?? complete[0]!));
   return faults;
+}
+
+export function cleanPartViolations(committed: readonly FoundRecord[], firstDirtyOffset: number): string[] {
+  const clean = committed.filter(({ offset }) => offset < firstDirtyOffset);
+  const last = new Map(clean.map((record) => [record.key, record]));
+  return clean
+    .filter((record) => last.get(record.key) !== record)
+    .map((record) => `C5: ${identity(record)} was replaced, but the log is clean up to ${firstDirtyOffset}`);
 }
 
 function lastRecordFaults(

@@ -3,20 +3,21 @@
 // `compaction-model.ts` contains the rules.
 
 import { DiskError, TidemarkError, type Disk, type DiskErrorCode, type Offset } from '@tidemark/core';
-import type { LogConfig, PartitionLog } from '@tidemark/log';
+import type { PartitionLog } from '@tidemark/log';
 import { crc32c } from '@tidemark/record';
 import { crashPointOperations } from '../ports/disk-step.ts';
 import { SimClock } from '../ports/sim-clock.ts';
 import { SimDisk } from '../ports/sim-disk.ts';
 import { SimPrng } from '../ports/sim-prng.ts';
 import { crashModes } from '../ports/state-after-crash.ts';
-import { compactionViolations, type CompactionExpectation } from './compaction-model.ts';
+import { cleanPartViolations, compactionViolations, type CompactionExpectation } from './compaction-model.ts';
 import {
   readCommittedRecords,
   compactedScenarioConfig,
   CompactionScenario,
   openCompactedLog,
   readAllRecords,
+  type CompactedScenarioConfig,
 } from './compaction-scenario.ts';
 import { timestampViolations } from './log-checks.ts';
 
@@ -26,7 +27,7 @@ export interface CompactionPointOptions {
   /** Wraps the disk of the log, to plant faults. */
   readonly disguise?: (disk: Disk) => Disk;
   /** Overrides the story's configuration for the log but not for the model, to plant faults. */
-  readonly config?: Partial<LogConfig>;
+  readonly config?: Partial<CompactedScenarioConfig>;
   readonly maxFaults?: number;
 }
 
@@ -35,6 +36,7 @@ export interface CompactionPointReport {
   readonly states: number;
   readonly distinct: number;
   readonly cleanedBytes: number;
+  readonly mostScans: number;
   readonly stepCounts: ReadonlyMap<string, number>;
   readonly faults: readonly string[];
 }
@@ -105,6 +107,7 @@ export async function exploreCompactionPoints(
     states,
     distinct,
     cleanedBytes: scenario.cleaned,
+    mostScans: scenario.mostScans,
     stepCounts: scenario.stepCounts,
     faults,
   };
@@ -156,7 +159,7 @@ export async function exploreCompactionFaults(
 
 async function stateFaults(
   { disk, expected, where }: State,
-  config: LogConfig,
+  config: CompactedScenarioConfig,
   disguise: (disk: Disk) => Disk,
   prng: SimPrng,
 ): Promise<string[]> {
@@ -202,7 +205,11 @@ async function committedFaults(
 ): Promise<string[]> {
   const { found, endOffset } = await readCommittedRecords(log, highWatermark);
   const rules = { ...expected, aborted: [], durableEnd: 0 };
-  return compactionViolations(found, endOffset, rules).map((fault) => `committed data: ${fault}`);
+  const faults = [
+    ...compactionViolations(found, endOffset, rules),
+    ...cleanPartViolations(found, log.firstDirtyOffset),
+  ];
+  return faults.map((fault) => `committed data: ${fault}`);
 }
 
 function digestOf(disk: SimDisk): string {

@@ -22,7 +22,7 @@ import {
   RecordCursor,
 } from '@tidemark/record';
 import type { SimClock } from '../ports/sim-clock.ts';
-import type { SimPrng } from '../ports/sim-prng.ts';
+import { SimPrng } from '../ports/sim-prng.ts';
 import type { CompactionExpectation, FoundRecord, ModelRecord } from './compaction-model.ts';
 import { parseBatches } from './log-checks.ts';
 import { scenarioCodecs } from './scenario-batches.ts';
@@ -32,7 +32,11 @@ const TOPIC_ID = 'c3RvcnktdG9waWMtaWQtMQ' as TopicId;
 const DELETE_RETENTION_MS = 4_000;
 const KEYS = 7;
 
-export const compactedScenarioConfig: LogConfig = {
+export interface CompactedScenarioConfig extends LogConfig {
+  readonly dedupeBufferBytes: number;
+}
+
+export const compactedScenarioConfig: CompactedScenarioConfig = {
   ...defaultLogConfig,
   segmentBytes: 900,
   indexIntervalBytes: 200,
@@ -40,6 +44,8 @@ export const compactedScenarioConfig: LogConfig = {
   cleanupPolicy: 'compact',
   minCleanableDirtyRatio: 0,
   deleteRetentionMs: DELETE_RETENTION_MS,
+  // The table holds three of the keys, so a cleaning needs several scans.
+  dedupeBufferBytes: 100,
 };
 
 export interface CompactedLog {
@@ -50,16 +56,17 @@ export interface CompactedLog {
 export async function openCompactedLog(
   disk: Disk,
   clock: Clock,
-  config: LogConfig,
+  config: CompactedScenarioConfig,
   onOffline: (cause: unknown) => void = () => undefined,
 ): Promise<CompactedLog> {
   const logManager = await LogManager.open({
     disk,
     clock,
+    prng: new SimPrng(1),
     codecs: scenarioCodecs,
     directory: 'logs',
     tailBytes: 0,
-    cleaner: { dedupeBufferBytes: 220, ioBytesPerSecond: Infinity },
+    cleaner: { dedupeBufferBytes: config.dedupeBufferBytes, ioBytesPerSecond: Infinity },
     onOffline,
   });
   return { logManager, log: await logManager.openPartition(PARTITION, TOPIC_ID, config) };
@@ -141,7 +148,7 @@ export class CompactionScenario {
   readonly #disk: Disk;
   readonly #clock: SimClock;
   readonly #prng: SimPrng;
-  readonly #config: LogConfig;
+  readonly #config: CompactedScenarioConfig;
   readonly #builder = new BatchBuilder({ capacityBytes: 1024 });
   #open: CompactedLog | undefined;
   #records: ScenarioRecord[] = [];
@@ -157,8 +164,10 @@ export class CompactionScenario {
   #sequence = 0;
   /** Size of the records removed by compactions, in bytes. */
   cleaned = 0;
+  /** The highest number of scans in one cleaning. */
+  mostScans = 0;
 
-  constructor(disk: Disk, clock: SimClock, prng: SimPrng, config: LogConfig) {
+  constructor(disk: Disk, clock: SimClock, prng: SimPrng, config: CompactedScenarioConfig) {
     this.#disk = disk;
     this.#clock = clock;
     this.#prng = prng;
@@ -335,7 +344,9 @@ export class CompactionScenario {
     const { logManager } = this.#open!;
     const report = await logManager.cleanNext(this.#clock.wallMs(), () => this.#highWatermark as Offset);
     if (report?.type === 'uncleanable') throw new Error(report.failure.message);
-    if (report?.type === 'cleaned') this.cleaned += report.bytesBefore - report.bytesAfter;
+    if (report?.type !== 'cleaned') return;
+    this.mostScans = Math.max(this.mostScans, report.scans);
+    this.cleaned += report.bytesBefore - report.bytesAfter;
   }
 
   /** Never truncates below the high watermark. */

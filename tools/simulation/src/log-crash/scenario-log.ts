@@ -3,6 +3,7 @@
 
 import { invariant, TidemarkError, type Clock, type Disk, type TopicId } from '@tidemark/core';
 import { defaultLogConfig, LogManager, type LogConfig, type PartitionLog } from '@tidemark/log';
+import { SimPrng } from '../ports/sim-prng.ts';
 import { parseBatches, type LogView } from './log-checks.ts';
 import { scenarioCodecs } from './scenario-batches.ts';
 
@@ -48,6 +49,7 @@ export class ScenarioLog {
     this.#logManager = await LogManager.open({
       disk: this.#disk,
       clock: this.#clock,
+      prng: new SimPrng(1),
       codecs: scenarioCodecs,
       directory: SCENARIO_FOLDER,
       // Checkpoints save the files of the log in some cases, and only sync it in others.

@@ -12,6 +12,13 @@ export const cleanupMutants: readonly Mutant[] = [
     expected: ['removed-record-kept'],
   },
   {
+    name: 'dirty records do not replace each other',
+    file: 'log/dist/compaction/replaced-records.js',
+    find: 'previous !== NEW_KEY && previous < window.records',
+    replace: 'false',
+    expected: ['removed-record-kept'],
+  },
+  {
     name: 'records without a timestamp never expire',
     file: 'log/dist/read/time-lookup.js',
     find: 'return Math.max(largest, segment.writtenMs);',

@@ -13,6 +13,16 @@ import { MAX_SEGMENT_BYTES, newSegment, type Segment } from '../segment/segment.
 
 const WRITE_BYTES = 1024 * 1024;
 
+/**
+ * Returns an empty segment, still without a file, that can replace `old`. It inherits their times. Otherwise
+ * every cleaning would extend the retention of its records.
+ */
+export function replacementFor(state: LogState, old: readonly Segment[]): Segment {
+  const segment = newSegment(state, old[0]!.baseOffset, old[0]!.createdMs);
+  segment.writtenMs = Math.max(...old.map(({ writtenMs }) => writtenMs));
+  return segment;
+}
+
 export class CleanedSegment {
   readonly segment: Segment;
   readonly #context: LogContext;
@@ -28,13 +38,12 @@ export class CleanedSegment {
     this.#buffer = new Uint8Array(bufferBytes);
   }
 
-  /**
-   * `old` are the segments to replace. The new segment inherits their times. Otherwise every cleaning would
-   * extend the retention of its records.
-   */
-  static async begin(context: LogContext, state: LogState, old: readonly Segment[]): Promise<CleanedSegment> {
-    const segment = newSegment(state, old[0]!.baseOffset, old[0]!.createdMs);
-    segment.writtenMs = Math.max(...old.map(({ writtenMs }) => writtenMs));
+  /** Creates the file of `segment`, which comes from `replacementFor(state, old)`. */
+  static async begin(
+    context: LogContext,
+    segment: Segment,
+    old: readonly Segment[],
+  ): Promise<CleanedSegment> {
     const file = await context.disk.open(segment.path + CLEANED_SUFFIX, 'create');
     segment.isCreated = true;
     try {

@@ -3,8 +3,8 @@
 
 export interface CleanerSettings {
   /**
-   * `log.cleaner.dedupe.buffer.size`: memory for the keys of one cleaning in bytes, including the overhead
-   * per entry.
+   * `log.cleaner.dedupe.buffer.size`: memory in bytes with which one cleaning finds the replaced records.
+   * With less of it, the log is read more often.
    */
   readonly dedupeBufferBytes: number;
   /** `log.cleaner.io.max.bytes.per.second`: limit for reads and writes together. */

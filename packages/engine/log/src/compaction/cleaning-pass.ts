@@ -1,6 +1,5 @@
-// One cleaning of one log. First maps each key of the dirty part to its last offset, as far as memory allows.
-// Then rewrites all segments up to there without the records that were replaced by later ones (Kafka's
-// Cleaner).
+// One cleaning of one log. It counts the records (cleaning-plan.ts), finds those that later ones have
+// replaced (replaced-records.ts), and rewrites each segment that changes once.
 //
 // Contract:
 // - Offsets and order do not change. The last value of each key is kept.
@@ -20,7 +19,6 @@ import { NO_LIMIT } from '@tidemark/config';
 import {
   batchEndTxnMarker,
   batchHasDeleteHorizon,
-  hasStoredRecordIds,
   toEmptyBatch,
   isScheduledBatch,
   readBatchHeader,
@@ -31,8 +29,9 @@ import type { Segment } from '../segment/segment.ts';
 import type { BatchCleaner, CleanedBatch } from './batch-cleaner.ts';
 import type { CleanableRange } from './cleanable-range.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
+import { planCleaning, type CleaningPlan } from './cleaning-plan.ts';
 import { isInRecordIdWindow } from './held-record-ids.ts';
-import { OffsetMap } from './offset-map.ts';
+import { maxWindowRecords, ReplacedRecords } from './replaced-records.ts';
 import { groupSegments, type GroupedSegment } from './segment-groups.ts';
 import { SegmentRewriter, type CleaningHost } from './segment-rewriter.ts';
 
@@ -41,7 +40,10 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 export interface CleaningResult {
   /** False if interrupted. Nothing is lost and the next pass starts at the same offset. */
   readonly isComplete: boolean;
-  readonly keys: number;
+  /** How often the keys were read in the search for replaced records. */
+  readonly scans: number;
+  /** The memory that was allocated for that search. */
+  readonly memoryBytes: number;
   readonly segmentsBefore: number;
   readonly segmentsAfter: number;
   readonly bytesBefore: number;
@@ -55,16 +57,34 @@ export interface CleaningResult {
   readonly firstDirtyOffset: number;
 }
 
-export class CleaningPass {
+/**
+ * Cleans `part`, or as much of it as one window of dirty records. `share`, from 0 to 1, lowers that limit.
+ */
+export async function cleanRange(
+  host: CleaningHost,
+  part: CleanableRange,
+  nowMs: number,
+  share: number,
+): Promise<CleaningResult> {
+  const rewriter = new SegmentRewriter(host);
+  const windowRecords = maxWindowRecords(host.context.cleaner.dedupeBufferBytes);
+  const plan = await planCleaning(rewriter, part, {
+    windowRecords,
+    dirtyRecords: share * windowRecords,
+    holdsRecordIds: (segment) => isInRecordIdWindow(segment, host.state.config, nowMs),
+  });
+  return new CleaningPass(host, rewriter, part, plan, nowMs).run();
+}
+
+class CleaningPass {
   readonly #rewriter: SegmentRewriter;
   readonly #state: LogState;
   readonly #part: CleanableRange;
   readonly #nowMs: number;
-  readonly #keys: OffsetMap;
+  readonly #replaced: ReplacedRecords;
   readonly #batches: BatchCleaner;
   readonly #transactions = new CleanedTransactions();
-  /** The map contains all records of the dirty part below this offset. */
-  #mappedEnd: number;
+  readonly #mappedEnd: number;
   /**
    * End of the last batch of the current group from which a tombstone or marker was removed; undefined if
    * there is none.
@@ -72,21 +92,26 @@ export class CleaningPass {
   #purgedEnd: number | undefined;
   #delayedBatches = 0;
 
-  constructor(host: CleaningHost, part: CleanableRange, nowMs: number) {
-    const { context } = host;
-    this.#rewriter = new SegmentRewriter(host);
+  constructor(
+    host: CleaningHost,
+    rewriter: SegmentRewriter,
+    part: CleanableRange,
+    plan: CleaningPlan,
+    nowMs: number,
+  ) {
+    this.#rewriter = rewriter;
     this.#state = host.state;
     this.#part = part;
     this.#nowMs = nowMs;
-    this.#keys = new OffsetMap(context.cleaner.dedupeBufferBytes);
+    this.#replaced = new ReplacedRecords(host.context, rewriter, part, plan);
     this.#batches = this.#rewriter.batches;
-    this.#mappedEnd = part.endOffset;
+    this.#mappedEnd = plan.mappedEnd;
   }
 
   async run(): Promise<CleaningResult> {
     const grouped: GroupedSegment[] = [];
     let [bytesBefore, bytesAfter, segmentsAfter] = [0, 0, 0];
-    let isComplete = await this.#mapKeys();
+    let isComplete = !this.#rewriter.isInterrupted;
     for (const each of await this.#rewriter.measure(this.#part)) {
       if (each.segment.baseOffset >= this.#mappedEnd) break;
       grouped.push(each);
@@ -101,7 +126,8 @@ export class CleaningPass {
     if (isComplete) this.#state.purges.delayedBatches = this.#delayedBatches;
     return {
       isComplete,
-      keys: this.#keys.count,
+      scans: this.#replaced.scans,
+      memoryBytes: this.#replaced.memoryBytes,
       segmentsBefore: grouped.length,
       segmentsAfter,
       bytesBefore,
@@ -114,53 +140,19 @@ export class CleaningPass {
     };
   }
 
-  /** Maps the keys of the dirty part to their last offsets. Returns false if interrupted. */
-  async #mapKeys(): Promise<boolean> {
-    const { firstDirtyOffset, segments, endOffset } = this.#part;
-    const transactions = new CleanedTransactions();
-    for (const [index, segment] of segments.entries()) {
-      const segmentEnd = segments[index + 1]?.baseOffset ?? endOffset;
-      if (segmentEnd <= firstDirtyOffset) continue;
-      if (this.#mappedEnd < endOffset) break;
-      await this.#rewriter.enter(transactions, segment, segmentEnd);
-      const isRecent = isInRecordIdWindow(segment, this.#state.config, this.#nowMs);
-      const isDone = await this.#rewriter.eachBatch(segment, (batch) => {
-        const header = readBatchHeader(batch);
-        const marker = batchEndTxnMarker(batch);
-        if (marker !== undefined) transactions.markerRead(header, marker.type);
-        // An aborted value must not replace the committed one before it.
-        const isData = !header.isControl || isScheduledBatch(header);
-        const isAborted = isData && transactions.batchRead(header);
-        const isDirty = this.#mappedEnd === endOffset && header.lastOffset >= firstDirtyOffset;
-        if (!isDirty || header.isControl || isAborted) return undefined;
-        if (!isRecent || !hasStoredRecordIds(batch, header)) return this.#mapBatch(batch);
-        segment.hasRecordIds = true;
-        this.#mappedEnd = Math.max(firstDirtyOffset, header.baseOffset);
-        return undefined;
-      });
-      if (!isDone) return false;
-    }
-    return true;
-  }
-
-  #mapBatch(batch: Uint8Array): Promise<void> | undefined {
-    let isFull = false;
-    return this.#batches.forEach(batch, ({ bytes, keyAt, keyLength, offset }) => {
-      if (isFull || offset < this.#part.firstDirtyOffset) return;
-      // A key that exceeds the whole memory limit is not tracked, and its records are always kept.
-      if (keyLength < 0 || !this.#keys.takes(keyLength)) return;
-      if (this.#keys.put(bytes, keyAt, keyLength, offset)) return;
-      isFull = true;
-      this.#mappedEnd = offset;
-    });
-  }
-
   /** Returns the segments that replace the group, or undefined if interrupted. */
   #cleanGroup(group: readonly GroupedSegment[]): Promise<readonly Segment[] | undefined> {
     this.#purgedEnd = undefined;
     return this.#rewriter.rewrite(group, {
       transactions: this.#transactions,
-      clean: (batch, into) => this.#clean(batch, into),
+      clean: (batch, into) => {
+        const header = readBatchHeader(batch);
+        const searching = this.#replaced.enter(header);
+        if (searching === undefined) return this.#clean(batch, header, into);
+        return searching.then(() =>
+          this.#rewriter.isInterrupted ? batch : this.#clean(batch, header, into),
+        );
+      },
       purgedEnd: () => this.#purgedEnd,
     });
   }
@@ -169,29 +161,27 @@ export class CleaningPass {
    * Returns the batch unchanged, a smaller batch, or undefined if it can be removed. `into` is the new
    * segment.
    */
-  #clean(batch: Uint8Array, into: Segment): CleanedBatch | Promise<CleanedBatch> {
-    const header = readBatchHeader(batch);
+  #clean(batch: Uint8Array, header: BatchHeader, into: Segment): CleanedBatch | Promise<CleanedBatch> {
     const isScheduled = isScheduledBatch(header);
     if (header.isControl && !isScheduled) return this.#cleanMarker(batch, header, into);
     if (this.#transactions.batchRead(header)) return this.#withoutRecords(batch, header);
     if (isScheduled) return this.#cleanExpiring(batch, header);
-    // Keys of batches above `#mappedEnd` are not in the map. No delete horizon is set either, because the
+    // Keys of batches above `#mappedEnd` were not searched. No delete horizon is set either, because the
     // values deleted by these tombstones are not removed yet.
     if (header.lastOffset >= this.#mappedEnd) return batch;
-    const { deleteRetentionMs = DAY_MS } = this.#state.config;
     // Tombstones in the dirty part are never removed, and get a new delete horizon. Any horizon that they
     // already have was copied from a leader. This log still contains the values that they delete, and
     // consumers that read those values need the tombstones.
     const isDirty = header.lastOffset >= this.#part.firstDirtyOffset;
     const mayPurge = !isDirty && this.#mayPurge(header);
+    let index = 0;
     const kept = this.#batches.compact(batch, {
-      deleteHorizonMs: this.#nowMs + deleteRetentionMs,
+      deleteHorizonMs: this.#deleteHorizonMs(),
       renewsHorizon: isDirty,
-      isKept: ({ bytes, keyAt, keyLength, offset, isTombstone }) => {
+      isKept: ({ keyLength, offset, isTombstone }) => {
+        const isReplaced = this.#replaced.has(index++);
         if (this.#part.held?.has(offset) === true) return true;
-        if (keyLength < 0) return false;
-        if (!this.#keys.takes(keyLength)) return true;
-        if (offset < this.#keys.get(bytes, keyAt, keyLength)) return false;
+        if (keyLength < 0 || isReplaced) return false;
         if (!isTombstone || !mayPurge) return true;
         this.#purgedEnd = header.lastOffset + 1;
         return false;
@@ -216,19 +206,27 @@ export class CleaningPass {
    * allows them to be cleaned only after they were copied to `__schedules`.
    */
   #cleanExpiring(batch: Uint8Array, header: BatchHeader): CleanedBatch | Promise<CleanedBatch> {
-    const { deleteRetentionMs = DAY_MS } = this.#state.config;
     if (header.recordCount === 0) return this.#withoutRecords(batch, header);
-    if (deleteRetentionMs === NO_LIMIT) return batch;
+    if (this.#state.config.deleteRetentionMs === NO_LIMIT) return batch;
     if (batchHasDeleteHorizon(header)) {
       if (!this.#mayPurge(header)) return batch;
       this.#purgedEnd = header.lastOffset + 1;
       return this.#withoutRecords(batch, header);
     }
     return this.#batches.compact(batch, {
-      deleteHorizonMs: this.#nowMs + deleteRetentionMs,
+      deleteHorizonMs: this.#deleteHorizonMs(),
       isExpiring: true,
       isKept: () => true,
     });
+  }
+
+  /**
+   * The horizon moves with each second of the cleaning. Readers can see deleted values until their segments
+   * are replaced, so a long search must not use up their time to reach the tombstones.
+   */
+  #deleteHorizonMs(): number {
+    const { deleteRetentionMs = DAY_MS } = this.#state.config;
+    return this.#nowMs + 1_000 * Math.floor(this.#rewriter.elapsedMs / 1_000) + deleteRetentionMs;
   }
 
   /** Whether neither readers nor other replicas need the tombstones or the marker of this batch any more. */

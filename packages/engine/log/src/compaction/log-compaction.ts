@@ -8,9 +8,12 @@ import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { CleanableRange } from './cleanable-range.ts';
-import { CleaningPass, type CleaningResult } from './cleaning-pass.ts';
+import { cleanRange, type CleaningResult } from './cleaning-pass.ts';
 import type { CleaningHost, LogPrefix } from './segment-rewriter.ts';
 import { swapInCleanedSegment } from './segment-swap.ts';
+
+/** With this share, the keys of a cleaning need only one or two scans. */
+const MIN_SHARE = 1 / 128;
 
 export type CleaningReport =
   | ({ readonly type: 'cleaned' | 'interrupted'; readonly name: string } & CleaningResult)
@@ -39,6 +42,11 @@ export class LogCompaction {
   readonly #host: CompactionHost;
   #running: Promise<unknown> | undefined;
   #uncleanable: Failure | undefined;
+  /**
+   * The part of the usual number of dirty records that the next cleaning takes. Each cleaning that does not
+   * complete halves it. Otherwise retention could interrupt the long search of a large log every time.
+   */
+  #share = 1;
 
   constructor(context: LogContext, state: LogState, host: CompactionHost) {
     this.#context = context;
@@ -61,7 +69,10 @@ export class LogCompaction {
       async (host): Promise<CleaningReport> => {
         await this.#begin(part.firstDirtyOffset, host.isWanted);
         if (part.held !== undefined) await this.#beginBehindHeld(part.endOffset, host.isWanted);
-        const result = await new CleaningPass(host, part, nowMs).run();
+        const share = this.#share;
+        this.#share = Math.max(MIN_SHARE, share / 2);
+        const result = await cleanRange(host, part, nowMs, share);
+        if (result.isComplete) this.#share = Math.min(1, share * 2);
         if (result.isComplete) await this.#finish(result.firstDirtyOffset, host.isWanted);
         return { type: result.isComplete ? 'cleaned' : 'interrupted', name: this.#state.name, ...result };
       },

@@ -1,6 +1,6 @@
 // Reads closed segments and replaces them with smaller ones, for one pass of compaction or thinning.
 // Contract: it stays within `log.cleaner.io.max.bytes.per.second`, and never rewrites a batch with an invalid
-// CRC.
+// CRC. It writes nothing for a segment that neither changes nor is merged.
 
 import { sleep, TokenBucket } from '@tidemark/async';
 import { TidemarkError, type DiskFile } from '@tidemark/core';
@@ -11,7 +11,7 @@ import { BatchScanner } from '../segment/batch-scanner.ts';
 import type { Segment } from '../segment/segment.ts';
 import { findAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
 import { BatchCleaner, type CleanedBatch } from './batch-cleaner.ts';
-import { CleanedSegment } from './cleaned-segment.ts';
+import { CleanedSegment, replacementFor } from './cleaned-segment.ts';
 import type { CleanedTransactions } from './cleaned-transactions.ts';
 import type { GroupedSegment } from './segment-groups.ts';
 
@@ -62,14 +62,29 @@ export class SegmentRewriter {
   readonly #context: LogContext;
   readonly #state: LogState;
   readonly #ioQuota = new TokenBucket();
+  readonly #startedMs: number;
+  #isInterrupted = false;
 
   constructor(host: CleaningHost) {
     const { context } = host;
     this.#host = host;
     this.#context = context;
     this.#state = host.state;
-    this.#ioQuota.setRate(context.cleaner.ioBytesPerSecond, context.clock.monotonicMs());
+    this.#startedMs = context.clock.monotonicMs();
+    this.#ioQuota.setRate(context.cleaner.ioBytesPerSecond, this.#startedMs);
     this.batches = new BatchCleaner(context);
+  }
+
+  /**
+   * Whether the pass must stop. This stays true even if the pass is wanted again, because batches may have
+   * been skipped. No batch is read and no segment is replaced afterwards.
+   */
+  get isInterrupted(): boolean {
+    return (this.#isInterrupted ||= !this.#host.isWanted());
+  }
+
+  get elapsedMs(): number {
+    return this.#context.clock.monotonicMs() - this.#startedMs;
   }
 
   /** Returns the segments with the sizes that `groupSegments` needs. */
@@ -99,29 +114,39 @@ export class SegmentRewriter {
     rules: RewriteRules,
   ): Promise<readonly Segment[] | undefined> {
     const group = grouped.map(({ segment }) => segment);
-    const cleaned = await CleanedSegment.begin(this.#context, this.#state, group);
+    const into = replacementFor(this.#state, group);
+    let cleaned = group.length > 1 ? await CleanedSegment.begin(this.#context, into, group) : undefined;
+    let unchangedBytes = 0;
+    const write = (kept: CleanedBatch): Promise<void> | undefined =>
+      kept === undefined || cleaned!.add(kept) ? undefined : this.#write(cleaned!, kept);
+    // A single segment gets a new file only at its first change. The batches before that are read again.
+    const beginWith = async (kept: CleanedBatch): Promise<void> => {
+      cleaned = await CleanedSegment.begin(this.#context, into, group);
+      await this.eachBatch(group[0]!, write, () => into.sizeBytes === unchangedBytes);
+      await write(kept);
+    };
+    const add = (batch: Uint8Array, kept: CleanedBatch): Promise<void> | undefined => {
+      if (cleaned !== undefined) return write(kept);
+      if (kept !== batch) return beginWith(kept);
+      unchangedBytes += batch.length;
+      return undefined;
+    };
     let isSynced = false;
     try {
-      let isChanged = group.length > 1;
-      const add = (batch: Uint8Array, kept: CleanedBatch): Promise<void> | undefined => {
-        if (kept !== batch) isChanged = true;
-        return kept === undefined || cleaned.add(kept) ? undefined : this.#write(cleaned, kept);
-      };
       for (const { segment, endOffset } of grouped) {
         await this.enter(rules.transactions, segment, endOffset);
-        const isDone = await this.eachBatch(segment, (batch) => {
-          const kept = rules.clean(batch, cleaned.segment);
+        await this.eachBatch(segment, (batch) => {
+          const kept = rules.clean(batch, into);
           return kept instanceof Promise ? kept.then((later) => add(batch, later)) : add(batch, kept);
         });
-        if (!isDone) return undefined;
+        if (this.isInterrupted) return undefined;
       }
-      if (!isChanged) return group;
+      if (cleaned === undefined) return group;
       await cleaned.finish();
       isSynced = true;
-      const { segment } = cleaned;
-      return (await this.#host.swap(group, segment, rules.purgedEnd())) ? [segment] : undefined;
+      return (await this.#host.swap(group, into, rules.purgedEnd())) ? [into] : undefined;
     } finally {
-      if (!isSynced) await cleaned.abandon();
+      if (!isSynced) await cleaned?.abandon();
     }
   }
 
@@ -140,14 +165,19 @@ export class SegmentRewriter {
     return last?.lastOffset === lastOffset;
   }
 
-  /** Calls `visit` for each batch. The bytes are valid until the next call. Returns false if interrupted. */
+  /**
+   * Calls `visit` for each batch, until `isDone` or the pass is interrupted. The bytes are valid until the
+   * next call.
+   */
   async eachBatch(
     segment: Segment,
     visit: (batch: Uint8Array) => Promise<void> | undefined,
-  ): Promise<boolean> {
+    isDone = (): boolean => false,
+  ): Promise<void> {
+    if (isDone() || this.isInterrupted) return;
     const held = await this.#context.files.hold(segment.path);
     try {
-      return await this.#scan(segment, held.file, visit);
+      await this.#scan(segment, held.file, visit, isDone);
     } finally {
       await held.release();
     }
@@ -157,15 +187,15 @@ export class SegmentRewriter {
     segment: Segment,
     file: DiskFile,
     visit: (batch: Uint8Array) => Promise<void> | undefined,
-  ): Promise<boolean> {
+    isDone: () => boolean,
+  ): Promise<void> {
     const scanner = new BatchScanner(file, segment.sizeBytes, {
       checkCrc: true,
       expectedOffset: segment.baseOffset,
     });
-    for (;;) {
-      if (!this.#host.isWanted()) return false;
+    while (!isDone() && !this.isInterrupted) {
       const step = scanner.next();
-      if (step === 'end') return true;
+      if (step === 'end') return;
       if (step === 'corrupt') {
         const where = `${segment.path} at byte ${scanner.position}`;
         throw new TidemarkError('CORRUPT_MESSAGE', `The batch in ${where} is damaged: ${scanner.fault}.`);
@@ -193,7 +223,7 @@ export class SegmentRewriter {
     this.#ioQuota.charge(bytes, clock.monotonicMs());
     for (;;) {
       const waitMs = this.#ioQuota.waitMs(clock.monotonicMs());
-      if (waitMs === 0 || !this.#host.isWanted()) return;
+      if (waitMs === 0 || this.isInterrupted) return;
       await sleep(clock, Math.min(waitMs, THROTTLE_CHECK_MS));
     }
   }

@@ -64,7 +64,7 @@ const buffers = {
   'log.search.cache.bytes': { smallMib: 4, minMib: 4 },
   'remote.log.object.bytes': { smallMib: 4, minMib: 4 },
   'remote.log.cache.bytes': { smallMib: 8, minMib: 8 },
-  'log.cleaner.dedupe.buffer.size': { smallMib: 8, minMib: 4 },
+  'log.cleaner.dedupe.buffer.size': { smallMib: 16, minMib: 8 },
 } satisfies Record<string, BufferSize>;
 
 /** The largest default of each setting that limits objects in the heap. */

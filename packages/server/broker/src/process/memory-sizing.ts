@@ -33,8 +33,7 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     'client.buffer.max.bytes': config.get('client.buffer.max.bytes'),
     // zlib's output and the buffer into which it is joined. Node decompresses one batch at a time.
     '2 x max.inflated.batch.bytes': 2 * config.get('max.inflated.batch.bytes'),
-    // Counted twice, because the log cleaner's tables are copied when they grow.
-    '2 x log.cleaner.dedupe.buffer.size': 2 * config.get('log.cleaner.dedupe.buffer.size'),
+    'log.cleaner.dedupe.buffer.size': config.get('log.cleaner.dedupe.buffer.size'),
     // One window in each direction for each other broker.
     [`${2 * OTHER_BROKERS} x replica.fetch.window.bytes`]:
       2 * OTHER_BROKERS * config.get('replica.fetch.window.bytes'),
