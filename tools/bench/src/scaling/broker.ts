@@ -1,6 +1,6 @@
 // One broker whose data survives restarts, so that the time of a start can be measured.
 import { processUsage } from '@tidemark/harness';
-import type { LocalCluster, LocalNode } from '@tidemark/launcher';
+import type { LocalCluster, LocalNode, ServerSettings } from '@tidemark/launcher';
 import { startSingleBroker } from '../tidemark-system.ts';
 
 export interface Usage {
@@ -22,12 +22,16 @@ export class ScalingBroker {
     this.#server = cluster.node(1);
   }
 
-  static async start(): Promise<ScalingBroker> {
-    return new ScalingBroker(await startSingleBroker());
+  static async start(settings: ServerSettings = {}): Promise<ScalingBroker> {
+    return new ScalingBroker(await startSingleBroker(settings));
   }
 
   get address(): string {
     return this.#server.address;
+  }
+
+  get dataDirectory(): string {
+    return this.#server.dataDirectory;
   }
 
   get pid(): number {

@@ -1,4 +1,4 @@
-// Runs the series of series.ts. All of them take about ten minutes, 11 GB of disk space and 5,000 file
+// Runs the series of this folder. All of them take about ten minutes, 11 GB of disk space and 5,000 file
 // descriptors.
 import {
   defineScenario,
@@ -8,6 +8,7 @@ import {
   type OptionValues,
   type Verdict,
 } from '@tidemark/harness';
+import { compactionSeries } from './compaction-series.ts';
 import { plotScript, renderSeries, type Series } from './figures.ts';
 import { connectionSeries, consumerSeries, logSeries, partitionSeries } from './series.ts';
 import { streamSeries, watchSeries, wideStreamSeries } from './stream-series.ts';
@@ -16,6 +17,7 @@ const known = {
   partitions: partitionSeries,
   consumers: consumerSeries,
   log: logSeries,
+  compaction: compactionSeries,
   connections: connectionSeries,
   streams: streamSeries,
   'wide-streams': wideStreamSeries,

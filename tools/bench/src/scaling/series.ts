@@ -1,7 +1,9 @@
-// The four series. Each size starts with a new broker, so that earlier sizes leave no memory or files behind.
+// The series for partitions, consumers, log size and connections.
+// Each size starts with a new broker, so that earlier sizes leave no memory or files behind.
 import { connect, type ClientHttp2Session } from 'node:http2';
 import { Producer } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
+import type { ServerSettings } from '@tidemark/launcher';
 import { ScalingBroker, type Usage } from './broker.ts';
 import type { Line, Series } from './figures.ts';
 import { steadyLoad, TOPIC, type Load, type LoadResult } from './load.ts';
@@ -26,11 +28,12 @@ export async function eachSize(
   isSmall: boolean,
   progress: (size: number) => void,
   measure: (size: number, broker: ScalingBroker) => Promise<readonly number[]>,
+  settings: ServerSettings = {},
 ): Promise<readonly Line[]> {
   const lines: Line[] = [];
   for (const size of isSmall ? sizes.slice(0, -1) : sizes) {
     progress(size);
-    const broker = await ScalingBroker.start();
+    const broker = await ScalingBroker.start(settings);
     try {
       lines.push({ size, figures: await measure(size, broker) });
     } finally {
