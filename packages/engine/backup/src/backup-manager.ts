@@ -37,6 +37,7 @@ import { FailingCopies } from './take/failing-copies.ts';
 import { ObsoleteBackups } from './take/obsolete-backups.ts';
 import { StateReader } from './take/state-reader.ts';
 import { takeBackup, type BackupSources } from './take/take-backup.ts';
+import { transactionHistory } from './take/transaction-history.ts';
 
 const NO_STORE = failure(
   'INVALID_CONFIG',
@@ -84,6 +85,7 @@ export class BackupManager {
     });
     replicas.floors.add(states);
     replicas.floors.add(retention);
+    replicas.floors.add(transactionHistory(context));
     replicas.followLeaderships(cuts);
     const failing = new FailingCopies();
     this.#sources = { copies, cuts, failing, states, uploads: new CutUploads(context, failing) };

@@ -1,10 +1,10 @@
-// Decides which part of a log retention, DeleteRecords and compaction may work on, and rolls an idle segment
-// for them. Contract: retention and compaction stop at the last stable offset, DeleteRecords at the
+// Decides which part of a log retention, DeleteRecords and compaction may work on, and rolls the active
+// segment for them. Contract: retention and compaction stop at the last stable offset, DeleteRecords at the
 // acknowledgeable end. `PartitionLog` documents the methods.
 
 import { failure, type Failure, type Offset } from '@tidemark/core';
 import type { LogWriter } from './append/log-writer.ts';
-import { findCleanableRange, type CleanableRange } from './compaction/cleanable-range.ts';
+import { findCleanableRange, firstDirtyOffsetOf, type CleanableRange } from './compaction/cleanable-range.ts';
 import { LogCompaction } from './compaction/log-compaction.ts';
 import { hasRetention, isCompacted, maxSegmentMs } from './log-config.ts';
 import { logClosedFailure, type LogContext } from './log-context.ts';
@@ -15,6 +15,7 @@ import type { TimeLookup } from './read/time-lookup.ts';
 import { LogRetention, NOTHING_EXPIRED, type ExpiredSegments } from './retention/log-retention.ts';
 import { LogThinning } from './retention/log-thinning.ts';
 import type { RetentionLimits } from './retention/retention.ts';
+import { sizeFrom } from './segment/size-from.ts';
 
 interface LogParts {
   readonly writer: LogWriter;
@@ -110,6 +111,18 @@ export class LogCleanup implements BackgroundWork {
       if (this.#maintenance.isStopped) return NOTHING_EXPIRED;
       return this.#retention.expiredSegments(nowMs, lastStableOffset(this.#state, endOffset), limits);
     });
+  }
+
+  async prepareCleaning(): Promise<void> {
+    if (this.#context.isStopping) return;
+    const needsCheckpoint = await this.#maintenance.run(async () => {
+      if (this.#maintenance.isStopped) return false;
+      const { name, segments, nextOffset } = this.#state;
+      const dirty = sizeFrom(segments, firstDirtyOffsetOf(this.#context, this.#state), nextOffset);
+      if (dirty.estimatedBytes <= segments.active.sizeBytes) await this.#writer.roll();
+      return (await this.#context.durableRecoveryPoint(name)) < segments.active.baseOffset;
+    });
+    if (needsCheckpoint) await this.#maintenance.checkpoint();
   }
 
   async cleanablePart(

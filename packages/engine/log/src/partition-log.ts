@@ -3,6 +3,7 @@
 // nextOffset`. Readers see all written data, but the acknowledgeable end depends on `flush.policy`. All other
 // operations on the files (checkpoint, truncation, retention, close) run one at a time.
 
+import { NO_LIMIT } from '@tidemark/config';
 import {
   type Failure,
   type LeaderEpoch,
@@ -61,6 +62,8 @@ export class PartitionLog {
   readonly #reader: LogReader;
   readonly #committedReader: CommittedReader;
   readonly #times: TimeLookup;
+  #purgeDelayMs = (): number => 0;
+  #purgeBlockers = 0;
   /** Finds the parts of the log that a search must read. */
   readonly search: LogSearch;
   readonly producers: LogProducers;
@@ -72,6 +75,7 @@ export class PartitionLog {
     this.#context = context;
     const state = initialLogState(context, options);
     this.#state = state;
+    state.purges.delayMs = () => (this.#purgeBlockers > 0 ? NO_LIMIT : this.#purgeDelayMs());
     const files = new LogFiles(context, state, options.recovered.unsavedBytes);
     this.#writer = new LogWriter(context, state, files, () => this.#maintenance.finishRolled());
     this.#maintenance = new LogMaintenance(context, state, this.#writer, files, options.onClosed);
@@ -447,7 +451,20 @@ export class PartitionLog {
    * `NO_LIMIT` keeps them.
    */
   delayPurges(delayMs: () => number): void {
-    this.#state.purges.delayMs = delayMs;
+    this.#purgeDelayMs = delayMs;
+  }
+
+  /**
+   * Keeps tombstones and transaction markers until `read` settles. A reader that has seen a value then also
+   * sees its tombstone, however long it takes.
+   */
+  async withoutPurges<T>(read: () => Promise<T>): Promise<T> {
+    this.#purgeBlockers += 1;
+    try {
+      return await read();
+    } finally {
+      this.#purgeBlockers -= 1;
+    }
   }
 
   /**
@@ -461,6 +478,15 @@ export class PartitionLog {
   /** Why this log is not cleaned until it is reopened; undefined if it can be cleaned. */
   get uncleanable(): Failure | undefined {
     return this.#cleanup.compaction.uncleanable;
+  }
+
+  /**
+   * Rolls the active segment and saves a checkpoint, so that the records appended so far can be cleaned as
+   * soon as they are stable. It does not roll while a closed segment is dirty, so repeated calls do not pile
+   * up segments.
+   */
+  prepareCleaning(): Promise<void> {
+    return this.#cleanup.prepareCleaning();
   }
 
   /**

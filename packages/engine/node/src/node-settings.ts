@@ -39,7 +39,7 @@ export interface NodeSettings extends FeatureSettings {
   >;
   readonly replicas: Pick<
     ReplicaManagerOptions,
-    'intervals' | 'limits' | 'replication' | 'settings' | 'throttle'
+    'coordinatorLogs' | 'intervals' | 'limits' | 'replication' | 'settings' | 'throttle'
   >;
   /** `disk.hang.timeout.ms` */
   readonly diskHangTimeoutMs: number;

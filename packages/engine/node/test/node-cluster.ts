@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
 import { DiskError, type NodeId } from '@tidemark/core';
-import { nodeSettings, openNode, type OpenNode } from '@tidemark/node';
+import { nodeSettings, openNode, type NodeSettings, type OpenNode } from '@tidemark/node';
 import type { Codecs } from '@tidemark/record';
 import {
   DiskHang,
@@ -26,7 +26,15 @@ interface Machine {
   readonly disk: SimDisk;
 }
 
-export async function startCluster(count: number, settings = '', { hasRealReserve = false } = {}) {
+interface ClusterOptions extends Pick<NodeSettings['replicas'], 'coordinatorLogs'> {
+  readonly hasRealReserve?: boolean;
+}
+
+export async function startCluster(
+  count: number,
+  settings = '',
+  { hasRealReserve = false, coordinatorLogs }: ClusterOptions = {},
+) {
   const clock = new SimClock();
   const network = new SimNetwork({ clock, prng: new SimPrng(2) });
   const ids = Array.from({ length: count }, (_, at) => at + 1);
@@ -36,7 +44,8 @@ export async function startCluster(count: number, settings = '', { hasRealReserv
     const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=${voters}\n${settings}`;
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new RangeError('not a configuration');
-    const usual = nodeSettings(resolved.config);
+    const defaults = nodeSettings(resolved.config);
+    const usual = { ...defaults, replicas: { ...defaults.replicas, coordinatorLogs } };
     const hang = new DiskHang();
     const errors: string[] = [];
     const [disk, store] = former ?? [new SimDisk({ clock, hang }), new SimKeyValueStore({ clock, hang })];

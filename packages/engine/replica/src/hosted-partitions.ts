@@ -129,6 +129,13 @@ export class HostedPartitions {
     }
   }
 
+  /** The open partitions of one topic. */
+  ofTopic(name: TopicName): Partition[] {
+    const id = this.#image.topicByName(name)?.id;
+    const topic = id === undefined ? undefined : this.#topics.get(id);
+    return [...(topic?.partitions.values() ?? [])].filter((each) => each instanceof Partition);
+  }
+
   /** All partitions that failed to open, with the reason. */
   *unopened(): IterableIterator<LogOpenFailure> {
     for (const { name, id, partitions } of this.#topics.values()) {

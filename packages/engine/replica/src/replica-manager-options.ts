@@ -13,6 +13,7 @@ import type { BrokerEpoch, BrokerId, Clock, Failure, TopicName } from '@tidemark
 import type { BatchWorker, LogManager } from '@tidemark/log';
 import type { PeerRequests, PeerChannel } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
+import type { CoordinatorLogLimits } from './coordinator-log-cleaner.ts';
 import type { ReadBarrier } from './fetch/offset-out-of-range-check.ts';
 import type { ReplicaObserver } from './replica-observer.ts';
 import type { ReplicationSettings } from './replication/replication-settings.ts';
@@ -85,6 +86,8 @@ export interface ReplicaManagerOptions {
   readonly throttle: (image: MetadataImage) => ReplicationThrottleRates;
   readonly limits: ReplicaLimits;
   readonly intervals: ReplicaIntervals;
+  /** When the internal topics are compacted. Default: `defaultCoordinatorLogLimits`. */
+  readonly coordinatorLogs?: CoordinatorLogLimits | undefined;
   /** Receives measurements. Optional. */
   readonly observer?: ReplicaObserver | undefined;
   /** Called when a background task failed and will continue, for the process log. */

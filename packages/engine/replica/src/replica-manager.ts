@@ -9,7 +9,9 @@ import {
   type BrokerId,
   type BufferPool,
   type Failure,
+  INTERNAL_TOPICS,
   isFailure,
+  isInternalTopic,
   type Offset,
   type PartitionIndex,
   TidemarkError,
@@ -19,6 +21,7 @@ import {
 import { isCausedByFullDisk, isCompacted } from '@tidemark/log';
 import { METADATA_TOPIC } from '@tidemark/quorum';
 import { validateBatches, type ValidatedBatch } from '@tidemark/record';
+import { CoordinatorLogCleaner, defaultCoordinatorLogLimits } from './coordinator-log-cleaner.ts';
 import { BatchTrimmer } from './fetch/batch-trimmer.ts';
 import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
@@ -249,8 +252,12 @@ export class ReplicaManager implements TransactionPartitions {
     every(intervals.retentionMs, 'retention', () => this.#retain());
     const { cleanMs } = intervals;
     if (cleanMs !== Infinity) {
-      every(typeof cleanMs === 'number' ? cleanMs : () => cleanMs(metadata.image), 'cleaning', () =>
-        this.#clean(),
+      const backoffMs = (): number => (typeof cleanMs === 'number' ? cleanMs : cleanMs(metadata.image));
+      every(backoffMs, 'cleaning', () => this.#clean());
+      const limits = this.#options.coordinatorLogs ?? defaultCoordinatorLogLimits;
+      const cleaner = new CoordinatorLogCleaner({ clock, limits, floors: this.floors, backoffMs, onError });
+      every(limits.checkMs, 'cleaning internal topics', () =>
+        cleaner.run(INTERNAL_TOPICS.flatMap((topic) => this.#hosted.ofTopic(topic))),
       );
     }
     every(intervals.checkpointMs, 'checkpoint', () => this.#options.logManager.checkpoint());
@@ -606,13 +613,13 @@ export class ReplicaManager implements TransactionPartitions {
     const removableEnds = (): Map<string, Offset> =>
       new Map(
         this.partitions
-          .filter(({ localLog }) => isCompacted(localLog.config))
+          .filter(({ topic, localLog }) => isCompacted(localLog.config) && !isInternalTopic(topic))
           .map((each) => [each.log.name, this.floors.removableEnd(each, 'compaction')]),
       );
     for (let type: string | undefined = 'cleaned'; type === 'cleaned';) {
       const known = removableEnds();
       // Logs that are not hosted here, i.e. the metadata log and partitions being removed, get offset 0 and
-      // are not cleaned.
+      // are not cleaned. So do the internal topics, which have their own cleaner.
       const report = await logManager.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
       type = report?.type;
     }

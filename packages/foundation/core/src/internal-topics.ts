@@ -20,12 +20,14 @@ export const SHARE_STATE_TOPIC = '__share_group_state' as TopicName;
 /** Records that are delivered to their topics later. */
 export const SCHEDULES_TOPIC = '__schedules' as TopicName;
 
-const internalTopics: ReadonlySet<string> = new Set([
+export const INTERNAL_TOPICS: readonly TopicName[] = [
   OFFSETS_TOPIC,
   TRANSACTIONS_TOPIC,
   SHARE_STATE_TOPIC,
   SCHEDULES_TOPIC,
-]);
+];
+
+const internalTopics: ReadonlySet<string> = new Set(INTERNAL_TOPICS);
 
 export const isInternalTopic = (name: string): boolean => internalTopics.has(name);
 

@@ -1,7 +1,8 @@
 // Reads the internal topics from their leaders, up to a backup's offsets (the cut).
 //
-// Compaction must not pass the cut until a partition has been read. Otherwise, it could remove a record in
-// favor of a newer record above the cut, and the backup would contain neither.
+// No compaction may begin until a partition has been read. Otherwise, it could remove a record in favor of a
+// newer record above the cut, and the backup would contain neither. It could also remove the tombstone of a
+// record that the backup has already read.
 
 import { struct, text, type CodecValue, type FieldCodec } from '@tidemark/codec';
 import {
@@ -91,8 +92,8 @@ export class StateReader implements RetentionHolder {
   }
 
   /**
-   * Keeps the compaction of an internal partition below its current high watermark until the backup has read
-   * it. Call this method while commits are frozen for the backup.
+   * Blocks the compaction of an internal partition until the backup has read it up to its current high
+   * watermark. Call this method while commits are frozen for the backup.
    */
   hold(partition: Partition): void {
     const { topic, leaderEpoch, highWatermark: offset, log } = partition;
@@ -106,7 +107,9 @@ export class StateReader implements RetentionHolder {
   }
 
   neededFrom(partition: Partition, _from: Offset, removal: RecordRemovalKind): number {
-    return removal === 'compaction' ? (this.#heldOffset(partition) ?? Infinity) : Infinity;
+    return removal === 'compaction' && this.#heldOffset(partition) !== undefined
+      ? partition.log.logStartOffset
+      : Infinity;
   }
 
   /**

@@ -33,7 +33,17 @@ export interface LoadOptions {
   readonly onChunk: (endOffset: number, keyBytes: number) => boolean;
 }
 
-export async function loadPartition<T extends ShardTypes>(
+export function loadPartition<T extends ShardTypes>(
+  options: CoordinatedPartitionOptions,
+  shard: Shard<T>,
+  sleeper: Sleeper,
+  load: LoadOptions,
+): Promise<Outcome> {
+  // The log can be compacted meanwhile. An entry would come back if its tombstone went after it was replayed.
+  return options.partition.localLog.withoutPurges(() => replayLog(options, shard, sleeper, load));
+}
+
+async function replayLog<T extends ShardTypes>(
   options: CoordinatedPartitionOptions,
   shard: Shard<T>,
   sleeper: Sleeper,

@@ -11,6 +11,8 @@ export function offsetsTopicSettings(config: BrokerConfig): InternalTopicSetting
     partitionCount: config.get('offsets.topic.num.partitions'),
     replicationFactor: config.get(replicationFactorSetting),
     replicationFactorSetting,
+    // Unlike the other internal topics, this one keeps tombstones for the usual time. Tools that follow the
+    // topic need them, and backups find in them the groups that a transaction has touched.
     configs: {
       'cleanup.policy': 'compact',
       'compression.type': 'producer',

@@ -12,10 +12,7 @@ import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 const OVERHEAD_BYTES = 1_048_576;
 /** With two copies, a stored schedule survives the loss of a broker. */
 const MIN_IN_SYNC_REPLICAS = 2;
-/**
- * Segments are kept small, because the active segment is not compacted, and a new coordinator must read it
- * before it delivers records.
- */
+/** The default of the other internal topics. */
 const SEGMENT_BYTES = 100 * 1024 * 1024;
 
 export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSettings {
@@ -29,6 +26,8 @@ export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSetti
     configs: {
       'cleanup.policy': 'compact',
       'compression.type': 'producer',
+      // A new coordinator has to read every tombstone that is kept.
+      'delete.retention.ms': '0',
       'max.message.bytes': String(MAX_SCHEDULED_BYTES + OVERHEAD_BYTES),
       'min.insync.replicas': String(Math.min(replicationFactor, MIN_IN_SYNC_REPLICAS)),
       'segment.bytes': String(SEGMENT_BYTES),

@@ -16,6 +16,8 @@ export function shareStateTopicSettings(config: BrokerConfig): InternalTopicSett
     configs: {
       'cleanup.policy': 'compact',
       'compression.type': 'producer',
+      // A new coordinator has to read every tombstone that is kept.
+      'delete.retention.ms': '0',
       'min.insync.replicas': String(minIsr),
       'segment.bytes': String(config.get('share.coordinator.state.topic.segment.bytes')),
     },

@@ -15,6 +15,8 @@ export function transactionTopicSettings(config: BrokerConfig): InternalTopicSet
     configs: {
       'cleanup.policy': 'compact',
       'compression.type': 'producer',
+      // A new coordinator has to read every tombstone that is kept.
+      'delete.retention.ms': '0',
       'min.insync.replicas': String(Math.min(replicationFactor, config.get('transaction.state.log.min.isr'))),
       'segment.bytes': String(config.get('transaction.state.log.segment.bytes')),
     },

@@ -133,16 +133,16 @@ export class Appender {
   }
 
   /**
-   * Starts a new segment unless the active one is empty. Used by retention to remove an old active segment.
+   * Starts a new segment unless the active one is empty. Returns the write that creates its file.
    */
-  roll(): boolean {
+  roll(): Promise<void> | undefined {
     const { segments } = this.#state;
-    if (segments.active.sizeBytes === 0) return false;
+    if (segments.active.sizeBytes === 0) return undefined;
     const group = this.#queue.open(this.#state, 0);
     const next = this.#roll(group, segments.active, this.#state.nextOffset);
     group.runs.push({ segment: next, position: 0, parts: [] });
     this.#onQueued();
-    return true;
+    return group.written.promise;
   }
 
   #queueAppend(bytes: Uint8Array, batches: readonly AppendBatch[], options: AppendOptions): AppendInfo {

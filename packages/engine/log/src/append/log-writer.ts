@@ -89,9 +89,17 @@ export class LogWriter {
     this.sync.release();
   }
 
+  /**
+   * Starts a new segment behind the queued appends. If that write fails, the commit loop reports the error
+   * and reverts the roll.
+   */
+  async roll(): Promise<void> {
+    await Promise.allSettled([this.appender.roll()]);
+  }
+
   /** Starts a new segment without an append. Skipped while appends wait to be written. */
   async rollIdle(): Promise<void> {
-    if (this.queue.isEmpty && this.appender.roll()) await this.#commit.idle();
+    if (this.queue.isEmpty && this.appender.roll() !== undefined) await this.#commit.idle();
   }
 
   /** Rejects all pending operations. */

@@ -36,7 +36,7 @@ export interface CleanableRange {
 const DEFAULT_DIRTY_RATIO = 0.5;
 
 /**
- * Returns the part of the log that can be compacted now, or undefined if that part has no dirty bytes.
+ * Returns the part of the log that can be compacted now, or undefined if that part is empty.
  * Segments that end at or below `visitedEnd` were processed by an earlier pass, and do not count as dirty
  * here.
  */
@@ -79,7 +79,7 @@ export async function findCleanableRange(
     part.push(segment);
     endOffset = end;
   }
-  if (dirtyBytes === 0) return undefined;
+  if (cleanBytes + dirtyBytes === 0) return undefined;
   const dirtyRatio = dirtyBytes / (cleanBytes + dirtyBytes);
   const isOverdue = nowMs - oldestDirtyMs > (config.maxCompactionLagMs ?? NO_LIMIT);
   const isDue = isOverdue || dirtyRatio > (config.minCleanableDirtyRatio ?? DEFAULT_DIRTY_RATIO);

@@ -165,7 +165,7 @@ const logSpecs = {
   }),
   'log.cleaner.io.max.bytes.per.second': double(NO_LIMIT, {
     min: 1,
-    doc: 'The maximum rate at which the cleaner reads and writes, in bytes per second. Lower it if cleaning slows down clients.',
+    doc: 'The maximum rate at which the cleaner reads and writes, in bytes per second. Lower it if cleaning slows down clients. The internal topics have their own cleaner, with the same limit.',
   }),
   'log.cleaner.backoff.ms': long(15_000, {
     dynamic: true,

@@ -95,6 +95,6 @@ export const groupSpecs = {
   'offsets.topic.segment.bytes': int(100 * MIB, {
     min: MIB,
     unit: 'bytes',
-    doc: 'The segment size of `__consumer_offsets`. Keep it small: a new coordinator reads everything that is not yet compacted before it serves its groups.',
+    doc: 'The maximum segment size of `__consumer_offsets`. It does not affect how fast a coordinator starts, because brokers compact this topic without waiting for a full segment.',
   }),
 };

@@ -58,6 +58,6 @@ export const shareSpecs = {
   'share.coordinator.state.topic.segment.bytes': int(100 * MIB, {
     min: MIB,
     unit: 'bytes',
-    doc: 'The segment size of `__share_group_state`. Keep it small: a new coordinator reads everything that is not yet compacted before it serves its groups.',
+    doc: 'The maximum segment size of `__share_group_state`. It does not affect how fast a coordinator starts, because brokers compact this topic without waiting for a full segment.',
   }),
 };

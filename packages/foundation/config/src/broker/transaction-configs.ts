@@ -48,6 +48,6 @@ export const transactionSpecs = {
   'transaction.state.log.segment.bytes': int(100 * MIB, {
     min: MIB,
     unit: 'bytes',
-    doc: 'The segment size of `__transaction_state`. Keep it small: a new coordinator reads everything that is not yet compacted before it serves its transactions.',
+    doc: 'The maximum segment size of `__transaction_state`. It does not affect how fast a coordinator starts, because brokers compact this topic without waiting for a full segment.',
   }),
 };
