@@ -76,6 +76,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
         checkpointMs: 700,
         highWatermarkMs: variant.highWatermarkMs,
       },
+      coordinatorLogs: { slackBytes: 2_048, checkMs: 100, revisitMs: 1_000 },
       settings: (image, topic) => topicSettingsOf(variant, usual.config, topic, image.topicConfigs(topic)),
       throttle: () => ({ leaderBytesPerSecond: Infinity, followerBytesPerSecond: Infinity }),
     },
