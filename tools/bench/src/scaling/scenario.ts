@@ -9,6 +9,7 @@ import {
   type Verdict,
 } from '@tidemark/harness';
 import { compactionSeries } from './compaction-series.ts';
+import { coordinatorSeries } from './coordinator-series.ts';
 import { plotScript, renderSeries, type Series } from './figures.ts';
 import { connectionSeries, consumerSeries, logSeries, partitionSeries } from './series.ts';
 import { streamSeries, watchSeries, wideStreamSeries } from './stream-series.ts';
@@ -18,6 +19,7 @@ const known = {
   consumers: consumerSeries,
   log: logSeries,
   compaction: compactionSeries,
+  coordinator: coordinatorSeries,
   connections: connectionSeries,
   streams: streamSeries,
   'wide-streams': wideStreamSeries,
