@@ -82,6 +82,8 @@ export class GroupShard implements Shard<GroupShardTypes> {
   #serving: Serving = 'loading';
   /** Topics of the offsets that were loaded, by id and name. */
   #loadedTopics = new Map<string, DeletedTopic>();
+  /** Saves most lookups, because consecutive offsets usually belong to the same topic. */
+  #lastLoadedTopic: DeletedTopic | undefined;
   /**
    * No offsets expire before this time, so that all consumers without membership can report the offsets they
    * use (`refreshOffsets`).
@@ -171,10 +173,14 @@ export class GroupShard implements Shard<GroupShardTypes> {
   /** Remembers the topic of a loaded offset. Returns the offset with the topic's one copy of its ID. */
   #noteTopic(name: string, value: CommittedOffset | undefined): CommittedOffset | undefined {
     if (this.#serving !== 'loading' || value === undefined) return value;
-    const key = `${value.topicId ?? ''}:${name}`;
-    const known = this.#loadedTopics.get(key);
-    if (known === undefined) this.#loadedTopics.set(key, { name, id: value.topicId });
-    return known?.id === undefined ? value : { ...value, topicId: known.id };
+    let known = this.#lastLoadedTopic;
+    if (known?.name !== name || known.id !== value.topicId) {
+      const key = `${value.topicId ?? ''}:${name}`;
+      known = this.#loadedTopics.get(key) ?? { name, id: value.topicId };
+      this.#loadedTopics.set(key, known);
+      this.#lastLoadedTopic = known;
+    }
+    return known.id === undefined ? value : { ...value, topicId: known.id };
   }
 
   /** Topics that may have been deleted while no coordinator was active. Returns them once. */

@@ -166,11 +166,13 @@ function decode(key: Uint8Array, value: Uint8Array | null): DecodedShardRecord<G
     return upTo(VALUE_VERSION, () => ({ type: 'group', groupId, value: groupValue.decodeValue(value) }));
   }
   if (keyVersion < 0 || keyVersion > OFFSET_KEY_VERSION) return tooNew(`a key of version ${keyVersion}`);
-  const fields = offsetKey.decode(key);
-  if (fields.partition < 0) throw new MalformedRecord('has a negative partition');
+  const { groupId, topic, partition } = offsetKey.decode(key);
+  if (partition < 0) throw new MalformedRecord('has a negative partition');
   return upTo(TAGGED_VALUE_VERSION, () => ({
     type: 'offset',
-    ...fields,
+    groupId,
+    topic,
+    partition,
     value: value === null ? undefined : decodeOffset(value),
   }));
 }
