@@ -203,6 +203,13 @@ describe('a coordinator', () => {
     return loadedBytes;
   }
 
+  function addStateReader(): StateReader {
+    const calls = { requests: { serve: () => undefined } };
+    const reader = new StateReader({ clock: cluster.clock, calls } as unknown as BackupContext);
+    coordinator().replicas.floors.add(reader);
+    return reader;
+  }
+
   afterEach(() => expect(cluster.machines.flatMap(({ errors }) => errors)).to.deep.equal([]));
 
   for (const each of [groups, transactions, shareStates, schedules]) {
@@ -284,19 +291,34 @@ describe('a coordinator', () => {
     expect(await versions()).to.deep.equal([1]);
   });
 
-  it('keeps its log unchanged while a backup reads it, so the backup sees all tombstones @extended', async () => {
+  it('keeps the tombstones of the values that a backup may have read @extended', async () => {
     await start(schedules);
+    // The deleted value is still in the log when the backup begins.
+    let floor = 0;
+    coordinator().replicas.floors.add({ name: 'a test', neededFrom: () => floor });
     await repeat(2, (broker, at) => schedule(broker, at, 4 * LIMITS.slackBytes));
     await repeat(1, deliverNow);
     await cluster.clock.advance(500);
     const partition = replicaOf(coordinator());
-    const calls = { requests: { serve: () => undefined } };
-    const reader = new StateReader({ clock: cluster.clock, calls } as unknown as BackupContext);
-    coordinator().replicas.floors.add(reader);
-    reader.hold(partition);
-    const { version } = partition.localLog;
-    await cluster.clock.advance(3 * LIMITS.revisitMs);
-    expect(partition.localLog.version).to.equal(version);
+    const reader = addStateReader();
+    floor = Infinity;
+    for (let attempt = 0; attempt < 3; attempt++) {
+      reader.hold(partition);
+      await cluster.clock.advance(LIMITS.revisitMs);
+    }
+    const hasPurged = ({ localLog }: Partition): boolean => localLog.purgeCount > 0;
+    expect(hasPurged(partition)).to.equal(false);
+    expect(brokers.map(replicaOf).filter(hasPurged)).to.have.length(2);
+  });
+
+  it('has a short log while every backup fails before it has read the log', async () => {
+    await start(schedules);
+    const reader = addStateReader();
+    const peakBytes = await repeat(2 * N, (broker, at) => {
+      reader.hold(replicaOf(broker));
+      return schedules.commit(broker, at);
+    });
+    expect(peakBytes).to.be.below(2 * MAX_LOG_BYTES);
   });
 
   it('keeps the history of transactions until the next backup @extended', async () => {

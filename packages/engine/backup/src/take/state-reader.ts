@@ -1,8 +1,8 @@
 // Reads the internal topics from their leaders, up to a backup's offsets (the cut).
 //
-// No compaction may begin until a partition has been read. Otherwise, it could remove a record in favor of a
-// newer record above the cut, and the backup would contain neither. It could also remove the tombstone of a
-// record that the backup has already read.
+// Compaction must not pass the cut until a partition has been read. Otherwise, it could remove a record in
+// favor of a newer record above the cut, and the backup would contain neither. Nor may it remove the
+// tombstone of a record that the backup has already read.
 
 import { struct, text, type CodecValue, type FieldCodec } from '@tidemark/codec';
 import {
@@ -70,6 +70,8 @@ type StateResponse = CodecValue<typeof responseCodec>;
 interface Hold {
   readonly leaderEpoch: number;
   readonly offset: number;
+  /** The values that the tombstones below this offset delete were already gone when the hold began. */
+  readonly firstDirtyOffset: number;
   /** The time, on the monotonic clock, at which this hold on compaction expires. */
   readonly untilMs: number;
 }
@@ -92,24 +94,30 @@ export class StateReader implements RetentionHolder {
   }
 
   /**
-   * Blocks the compaction of an internal partition until the backup has read it up to its current high
-   * watermark. Call this method while commits are frozen for the backup.
+   * Keeps the compaction of an internal partition below its current high watermark until the backup has read
+   * it. Call this method while commits are frozen for the backup.
    */
   hold(partition: Partition): void {
-    const { topic, leaderEpoch, highWatermark: offset, log } = partition;
+    const { topic, leaderEpoch, highWatermark: offset, log, localLog } = partition;
     if (!STATE_TOPICS.includes(topic) || topic === TRANSACTIONS_TOPIC || offset === log.logStartOffset)
       return;
+    // An earlier attempt with the same cut may still be reading.
+    const earlier = this.#validHold(partition);
     this.#holds.set(partition, {
       leaderEpoch,
       offset,
+      firstDirtyOffset: earlier?.offset === offset ? earlier.firstDirtyOffset : localLog.firstDirtyOffset,
       untilMs: this.#context.clock.monotonicMs() + MAX_HOLD_MS,
     });
   }
 
   neededFrom(partition: Partition, _from: Offset, removal: RecordRemovalKind): number {
-    return removal === 'compaction' && this.#heldOffset(partition) !== undefined
-      ? partition.log.logStartOffset
-      : Infinity;
+    const hold = removal === 'compaction' ? this.#validHold(partition) : undefined;
+    if (hold === undefined) return Infinity;
+    // Each hold allows one cleaning, so that the log stays short while one attempt after another fails. Only
+    // a second cleaning could remove the tombstones of the values that the first one has removed.
+    const { firstDirtyOffset, logStartOffset } = partition.localLog;
+    return firstDirtyOffset > hold.firstDirtyOffset ? logStartOffset : hold.offset;
   }
 
   /**
@@ -131,11 +139,11 @@ export class StateReader implements RetentionHolder {
     }
   }
 
-  #heldOffset(partition: Partition): number | undefined {
+  #validHold(partition: Partition): Hold | undefined {
     const hold = this.#holds.get(partition);
     const isValid =
       hold?.leaderEpoch === partition.leaderEpoch && this.#context.clock.monotonicMs() < hold.untilMs;
-    return isValid ? hold.offset : undefined;
+    return isValid ? hold : undefined;
   }
 
   async #readLocal(request: StateRequest): Promise<StateResponse | Failure> {
@@ -173,7 +181,7 @@ export class StateReader implements RetentionHolder {
       await sleeper.sleep(0);
     }
     if (mode !== 'state') return { records: latest.take(), nextOffset: offset };
-    if (this.#heldOffset(partition) !== highWatermark || partition.leaderEpoch !== leaderEpoch)
+    if (this.#validHold(partition)?.offset !== highWatermark || partition.leaderEpoch !== leaderEpoch)
       return failure(
         'OFFSET_NOT_AVAILABLE',
         `${partition.log.name} may have been compacted while it was read`,
