@@ -500,9 +500,10 @@ export class PartitionLog {
   /**
    * Cleans the part returned by `findCleanableRange`, concurrently with other operations. A truncation, a
    * removal of these segments or a close interrupts it. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
+   * `memoryBytes` replaces the folder's `dedupeBufferBytes`, for a cleaner that runs beside the folder's.
    */
-  clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
-    return this.#cleanup.compaction.clean(part, nowMs);
+  clean(part: CleanableRange, nowMs: number, memoryBytes?: number): Promise<CleaningReport> {
+    return this.#cleanup.compaction.clean(part, nowMs, { memoryBytes });
   }
 
   /**

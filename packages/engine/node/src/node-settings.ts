@@ -62,6 +62,9 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
   const retryBackoffMs = config.get('controller.quorum.retry.backoff.ms');
   const sessionTimeoutMs = config.get('broker.session.timeout.ms');
   const preferred = config.get('controller.quorum.preferred.leader');
+  // The two cleaners can run at the same time. The logs of the internal topics are short.
+  const dedupeBytes = config.get('log.cleaner.dedupe.buffer.size');
+  const internalDedupeBytes = Math.floor(dedupeBytes / 8);
   return {
     config,
     folder: {
@@ -71,7 +74,7 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
       indexCacheBytes: config.get('log.index.cache.bytes'),
       searchIndexCacheBytes: config.get('log.search.cache.bytes'),
       cleaner: {
-        dedupeBufferBytes: config.get('log.cleaner.dedupe.buffer.size'),
+        dedupeBufferBytes: dedupeBytes - internalDedupeBytes,
         ioBytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),
       },
     },
@@ -123,6 +126,7 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
         maxWaitingFetches: 10_000,
         maxPartitionsPerStream: 10_000,
       },
+      coordinatorLogs: { dedupeBufferBytes: internalDedupeBytes },
       intervals: {
         retentionMs: config.get('log.retention.check.interval.ms'),
         cleanMs: config.get('log.cleaner.enable')

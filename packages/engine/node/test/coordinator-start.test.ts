@@ -2,6 +2,7 @@
 
 import { expect } from 'chai';
 import { sleep, Sleeper } from '@tidemark/async';
+import { brokerConfigs, resolveConfig } from '@tidemark/config';
 import { defaultCoordinatorLimits } from '@tidemark/coordinators';
 import {
   isFailure,
@@ -15,7 +16,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { NO_GENERATION, NO_MEMBER_ID, type GroupId } from '@tidemark/group';
-import type { OpenBroker } from '@tidemark/node';
+import { nodeSettings, type OpenBroker } from '@tidemark/node';
 import type { Partition } from '@tidemark/replica';
 import { encodePayload } from '@tidemark/schedule';
 import type { TransactionalId } from '@tidemark/transaction';
@@ -233,6 +234,24 @@ describe('a coordinator', () => {
     await cluster.clock.advance(200);
     expect(busyCount).to.equal(3);
     expect(await repeat(3 * N)).to.be.below(MAX_LOG_BYTES);
+  });
+
+  it('cleans its log with the memory that the cleaner of the other topics leaves', async () => {
+    const totalBytes = 65_536;
+    const file = `log.cleaner.dedupe.buffer.size=${totalBytes}`;
+    await start(groups, file);
+    const log = replicaOf(coordinator()).localLog;
+    const clean = log.clean.bind(log);
+    let peakBytes = 0;
+    log.clean = async (...parameters) => {
+      const report = await clean(...parameters);
+      if (report.type === 'cleaned') peakBytes = Math.max(peakBytes, report.memoryBytes);
+      return report;
+    };
+    await repeat(1, (broker) => Promise.all(Array.from({ length: 500 }, (_, at) => kind.commit(broker, at))));
+    await cluster.clock.advance(200);
+    const { folder } = nodeSettings(succeeded(resolveConfig(brokerConfigs, { file })).config);
+    expect(peakBytes + folder.cleaner!.dedupeBufferBytes).to.be.within(0.99 * totalBytes, totalBytes);
   });
 
   it('piles up no segments while compaction is held, and has a short log soon afterwards', async () => {

@@ -45,7 +45,8 @@ export async function startCluster(
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new RangeError('not a configuration');
     const defaults = nodeSettings(resolved.config);
-    const usual = { ...defaults, replicas: { ...defaults.replicas, coordinatorLogs } };
+    const limits = { ...defaults.replicas.coordinatorLogs, ...coordinatorLogs };
+    const usual = { ...defaults, replicas: { ...defaults.replicas, coordinatorLogs: limits } };
     const hang = new DiskHang();
     const errors: string[] = [];
     const [disk, store] = former ?? [new SimDisk({ clock, hang }), new SimKeyValueStore({ clock, hang })];

@@ -23,12 +23,15 @@ export interface CoordinatorLogLimits {
    * tombstones can delete most of the state, and only a further cleaning removes the tombstones themselves.
    */
   readonly revisitMs: number;
+  /** This cleaner's part of `log.cleaner.dedupe.buffer.size`, in bytes. */
+  readonly dedupeBufferBytes: number;
 }
 
 export const defaultCoordinatorLogLimits: CoordinatorLogLimits = {
   slackBytes: 2 * 1024 * 1024,
   checkMs: 250,
   revisitMs: 300_000,
+  dedupeBufferBytes: 16 * 1024 * 1024,
 };
 
 /** A log that cannot be cleaned at the moment skips up to this many checks. */
@@ -107,11 +110,11 @@ export class CoordinatorLogCleaner {
 
   /** Resolves with whether the log was cleaned. */
   async #cleanIf(partition: Partition, isWorthIt: (part: CleanableRange) => boolean): Promise<boolean> {
-    const { clock, floors } = this.#options;
+    const { clock, floors, limits } = this.#options;
     const log = partition.localLog;
     const part = await log.cleanablePart(clock.wallMs(), floors.removableEnd(partition, 'compaction'));
     if (part === undefined || !isWorthIt(part)) return false;
-    return (await log.clean(part, clock.wallMs())).type === 'cleaned';
+    return (await log.clean(part, clock.wallMs(), limits.dedupeBufferBytes)).type === 'cleaned';
   }
 
   #progressOf(partition: Partition): Progress {

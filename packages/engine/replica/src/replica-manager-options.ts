@@ -86,8 +86,8 @@ export interface ReplicaManagerOptions {
   readonly throttle: (image: MetadataImage) => ReplicationThrottleRates;
   readonly limits: ReplicaLimits;
   readonly intervals: ReplicaIntervals;
-  /** When the internal topics are compacted. Default: `defaultCoordinatorLogLimits`. */
-  readonly coordinatorLogs?: CoordinatorLogLimits | undefined;
+  /** How the internal topics are compacted. Defaults: `defaultCoordinatorLogLimits`. */
+  readonly coordinatorLogs?: Partial<CoordinatorLogLimits> | undefined;
   /** Receives measurements. Optional. */
   readonly observer?: ReplicaObserver | undefined;
   /** Called when a background task failed and will continue, for the process log. */

@@ -254,7 +254,7 @@ export class ReplicaManager implements TransactionPartitions {
     if (cleanMs !== Infinity) {
       const backoffMs = (): number => (typeof cleanMs === 'number' ? cleanMs : cleanMs(metadata.image));
       every(backoffMs, 'cleaning', () => this.#clean());
-      const limits = this.#options.coordinatorLogs ?? defaultCoordinatorLogLimits;
+      const limits = { ...defaultCoordinatorLogLimits, ...this.#options.coordinatorLogs };
       const cleaner = new CoordinatorLogCleaner({ clock, limits, floors: this.floors, backoffMs, onError });
       every(limits.checkMs, 'cleaning internal topics', () =>
         cleaner.run(INTERNAL_TOPICS.flatMap((topic) => this.#hosted.ofTopic(topic))),

@@ -3,8 +3,8 @@
 
 export interface CleanerSettings {
   /**
-   * `log.cleaner.dedupe.buffer.size`: memory in bytes with which one cleaning finds the replaced records.
-   * With less of it, the log is read more often.
+   * The part of `log.cleaner.dedupe.buffer.size` with which one cleaning finds the replaced records, in
+   * bytes. With less of it, the log is read more often.
    */
   readonly dedupeBufferBytes: number;
   /** `log.cleaner.io.max.bytes.per.second`: limit for reads and writes together. */

@@ -59,16 +59,18 @@ export interface CleaningResult {
 
 /**
  * Cleans `part`, or as much of it as one window of dirty records. `share`, from 0 to 1, lowers that limit.
+ * The search for replaced records takes up to `memoryBytes`.
  */
 export async function cleanRange(
   host: CleaningHost,
   part: CleanableRange,
   nowMs: number,
-  share: number,
+  { share, memoryBytes }: { readonly share: number; readonly memoryBytes: number },
 ): Promise<CleaningResult> {
   const rewriter = new SegmentRewriter(host);
-  const windowRecords = maxWindowRecords(host.context.cleaner.dedupeBufferBytes);
+  const windowRecords = maxWindowRecords(memoryBytes);
   const plan = await planCleaning(rewriter, part, {
+    memoryBytes,
     windowRecords,
     dirtyRecords: share * windowRecords,
     holdsRecordIds: (segment) => isInRecordIdWindow(segment, host.state.config, nowMs),

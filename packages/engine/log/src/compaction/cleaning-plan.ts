@@ -24,10 +24,13 @@ export interface CleaningPlan {
   readonly dirtyRecords: number;
   /** The windows cover all batches that end below `mappedEnd`. */
   readonly windows: readonly Readonly<RecordWindow>[];
+  /** The memory for the bits of one window and for the keys. */
+  readonly memoryBytes: number;
 }
 
 /** A single batch may exceed the limits, so that every cleaning makes progress. */
 export interface PlanLimits {
+  readonly memoryBytes: number;
   readonly windowRecords: number;
   readonly dirtyRecords: number;
   /** Whether the record IDs of the segment are still needed, see held-record-ids.ts. */
@@ -67,5 +70,5 @@ export async function planCleaning(
   };
   const isDone = (): boolean => mappedEnd < endOffset;
   for (const segment of segments) await rewriter.eachBatch(segment, (batch) => count(segment, batch), isDone);
-  return { mappedEnd, dirtyRecords, windows };
+  return { mappedEnd, dirtyRecords, windows, memoryBytes: limits.memoryBytes };
 }

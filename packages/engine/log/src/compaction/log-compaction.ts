@@ -26,6 +26,11 @@ type FailedPass =
 
 type Pass<T> = (host: CleaningHost) => Promise<T>;
 
+interface CleaningOptions {
+  readonly isAllowed?: () => boolean;
+  readonly memoryBytes?: number | undefined;
+}
+
 export interface CompactionHost {
   /** Whether the log is closed or being truncated. */
   isClosed(): boolean;
@@ -63,7 +68,8 @@ export class LogCompaction {
     while (this.#running !== undefined) await this.#running;
   }
 
-  clean(part: CleanableRange, nowMs: number, isAllowed?: () => boolean): Promise<CleaningReport> {
+  clean(part: CleanableRange, nowMs: number, options: CleaningOptions): Promise<CleaningReport> {
+    const { isAllowed, memoryBytes = this.#context.cleaner.dedupeBufferBytes } = options;
     return this.runPass(
       part,
       async (host): Promise<CleaningReport> => {
@@ -71,7 +77,7 @@ export class LogCompaction {
         if (part.held !== undefined) await this.#beginBehindHeld(part.endOffset, host.isWanted);
         const share = this.#share;
         this.#share = Math.max(MIN_SHARE, share / 2);
-        const result = await cleanRange(host, part, nowMs, share);
+        const result = await cleanRange(host, part, nowMs, { share, memoryBytes });
         if (result.isComplete) this.#share = Math.min(1, share * 2);
         if (result.isComplete) await this.#finish(result.firstDirtyOffset, host.isWanted);
         return { type: result.isComplete ? 'cleaned' : 'interrupted', name: this.#state.name, ...result };

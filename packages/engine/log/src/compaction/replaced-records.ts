@@ -59,7 +59,7 @@ export class ReplacedRecords {
     this.#hasher = new KeyHasher(context.prng.bytes(SECRET_BYTES));
     const mostRecords = plan.windows.reduce((most, { records }) => Math.max(most, records), 0);
     this.#bits = new Int32Array(Math.ceil(mostRecords / 32));
-    this.#table = new KeyTable(plan.dirtyRecords, context.cleaner.dedupeBufferBytes - this.#bits.byteLength);
+    this.#table = new KeyTable(plan.dirtyRecords, plan.memoryBytes - this.#bits.byteLength);
   }
 
   get memoryBytes(): number {

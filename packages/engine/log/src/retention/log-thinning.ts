@@ -164,7 +164,7 @@ export class LogThinning {
     const part = await this.#parts.cleanablePart(nowMs, limit, visitedEnd);
     if (part?.isDue !== true || needed.complement().next(needed.first) >= part.endOffset || !isAllowed())
       return undefined;
-    const pass = this.#parts.compaction.clean({ ...part, held: needed }, nowMs, isAllowed);
+    const pass = this.#parts.compaction.clean({ ...part, held: needed }, nowMs, { isAllowed });
     const report = await this.#track(pass, part.endOffset);
     return report.type === 'cleaned'
       ? { mappedEnd: report.mappedEnd, visitedEnd: part.endOffset }
