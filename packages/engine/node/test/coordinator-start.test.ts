@@ -13,6 +13,8 @@ import {
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
+  type ProducerEpoch,
+  type ProducerId,
   type TopicName,
 } from '@tidemark/core';
 import { NO_GENERATION, NO_MEMBER_ID, type GroupId } from '@tidemark/group';
@@ -87,18 +89,21 @@ const deliverNow = (broker: OpenBroker, at: number): Promise<unknown> =>
     dueMs: cluster.clock.wallMs(),
   });
 
+const commitOffset = (broker: OpenBroker, offset: number, fields: object = {}): Promise<unknown> =>
+  broker.groups.send<'commitOffsets'>({
+    type: 'commitOffsets',
+    groupId: GROUP,
+    memberId: NO_MEMBER_ID,
+    instanceId: undefined,
+    generation: NO_GENERATION,
+    offsets: [{ ...orders(broker), topic: TOPIC, offset, leaderEpoch: -1, metadata: '' }],
+    ...fields,
+  }).response;
+
 const groups: Kind = {
   topic: OFFSETS_TOPIC,
   create: (broker) => broker.offsetsTopic.ensure(TIMEOUT_MS),
-  commit: (broker, offset) =>
-    broker.groups.send<'commitOffsets'>({
-      type: 'commitOffsets',
-      groupId: GROUP,
-      memberId: NO_MEMBER_ID,
-      instanceId: undefined,
-      generation: NO_GENERATION,
-      offsets: [{ ...orders(broker), topic: TOPIC, offset, leaderEpoch: -1, metadata: '' }],
-    }).response,
+  commit: commitOffset,
   versions: (broker) =>
     succeeded(broker.groups.fetchOffsets(GROUP, undefined)).offsets.map(({ committed }) => committed!.offset),
 };
@@ -338,6 +343,40 @@ describe('a coordinator', () => {
       return schedules.commit(broker, at);
     });
     expect(peakBytes).to.be.below(2 * MAX_LOG_BYTES);
+  });
+
+  for (const committed of [true, false]) {
+    it(`compacts past an open transaction, which its successor ${committed ? 'commits' : 'aborts'} @extended`, async () => {
+      await start(groups);
+      const producer = { producerId: 7 as ProducerId, producerEpoch: 0 as ProducerEpoch };
+      await repeat(1);
+      await repeat(1, (broker) => commitOffset(broker, 5, { producer }));
+      const other = { groupId: 'shipping' as GroupId };
+      expect(await repeat(3 * N, (broker, at) => commitOffset(broker, at, other))).to.be.below(MAX_LOG_BYTES);
+      await failOver();
+      expect(await versions()).to.deep.equal([0]);
+      const marker = { ...producer, coordinatorEpoch: 0, transactionVersion: 1, committed } as const;
+      await repeat(1, (broker) => broker.groups.endTransaction(FIRST, marker));
+      expect(await versions()).to.deep.equal([committed ? 5 : 0]);
+    });
+  }
+
+  it('keeps tombstones for a stopped follower, which then continues its log @extended', async () => {
+    await start(schedules);
+    await repeat(N);
+    const stopped = cluster.machines.find(({ node }) => node.broker !== coordinator())!;
+    brokers = brokers.filter((each) => each !== stopped.node.broker);
+    const { highWatermark } = replicaOf(coordinator());
+    await cluster.clock.settle(stopped.node.close(noClients));
+    await cluster.clock.advance(1_000);
+    await repeat(N, (broker, at) => kind.commit(broker, N + at));
+    const log = replicaOf(coordinator()).localLog;
+    expect(log.firstDirtyOffset).to.be.above(highWatermark);
+    expect(log.purgeOffset).to.be.at.most(highWatermark);
+    brokers.push((await cluster.clock.settle(stopped.startAgain())).node.broker!);
+    await cluster.clock.advance(3 * LIMITS.revisitMs);
+    expect(replicaOf(coordinator()).inSyncReplicas).to.have.length(3);
+    expect(longestLog()).to.be.below(LIMITS.slackBytes);
   });
 
   it('keeps the history of transactions until the next backup @extended', async () => {

@@ -23,6 +23,8 @@ interface Machine {
   readonly errors: readonly string[];
   /** Stops the node, and starts it again on a disk without free space. */
   readonly restartFull: () => Promise<Machine>;
+  /** Starts the node again after it was closed. */
+  readonly startAgain: () => Promise<Machine>;
   readonly disk: SimDisk;
 }
 
@@ -83,7 +85,9 @@ export async function startCluster(
       full.capacityBytes = full.usedBytes;
       return start(id, [full, store.fork('all', new SimPrng(id), { clock })]);
     };
-    return { node, hang, setFull, errors, restartFull, disk };
+    const startAgain = (): Promise<Machine> =>
+      start(id, [disk.passOn({ clock }), store.fork('all', new SimPrng(id), { clock })]);
+    return { node, hang, setFull, errors, restartFull, startAgain, disk };
   };
   const machines = await clock.settle(Promise.all(ids.map((id) => start(id))));
   await clock.advance(2_000);
