@@ -3,7 +3,6 @@
 
 import { DeadlineQueue, partitionName, type ProducerId } from '@tidemark/core';
 import {
-  deliveringCount,
   isPositionAfter,
   newDestinationState,
   type DestinationState,
@@ -209,10 +208,13 @@ function applyProgress(state: DestinationState, progress: DeliveryProgress): Und
 }
 
 /**
- * Whether two progress values describe the same ongoing delivery. A new delivery has a later sequence in the
- * same producer epoch, whereas a new epoch only restarts the current delivery.
+ * Whether two progress values describe the same ongoing delivery of waiting records. A new delivery has a
+ * later sequence in the same producer epoch, whereas a new epoch only restarts the current delivery. The
+ * offsets must match too, because compaction may have removed other deliveries between the two values.
  */
 function isSameDelivery(before: DeliveryProgress, now: DeliveryProgress): boolean {
-  if (deliveringCount(before) === 0 || deliveringCount(now) === 0) return false;
+  const { delivering } = now;
+  if (delivering.length === 0 || delivering.length !== before.delivering.length) return false;
+  if (delivering.some((offset, at) => offset !== before.delivering[at])) return false;
   return before.nextSequence === now.nextSequence || before.producerEpoch !== now.producerEpoch;
 }

@@ -142,6 +142,28 @@ describe('scheduled records', () => {
     });
   });
 
+  for (const isRecurring of [false, true]) {
+    it(`continue the right ${isRecurring ? 'recurring ' : ''}delivery if only the end of __schedules is compacted`, () => {
+      const before = new Schedules();
+      if (isRecurring) before.repeat('report', '0/10 * * * * ?');
+      else before.accept(record(4, 10_000), record(5, 20_000), record(6, 30_000));
+      before.pass(10_000);
+      // The next delivery gets a new producer epoch.
+      before.topic.lose(1);
+      before.pass(10_000);
+      before.commitsAtOnce = false;
+      before.pass(10_000);
+      before.commit();
+      expect(before.deliveries).to.have.length(1);
+      const { stored: whole, topic, nowMs } = before;
+      before.compact(() => true);
+      for (const { offset: from } of whole) {
+        const stored = whole.filter((each) => each.offset < from || before.stored.includes(each));
+        expect(new Schedules({ stored, topic, nowMs }).deliveries).to.deep.equal(before.deliveries);
+      }
+    });
+  }
+
   it('stay cancelled when __schedules is compacted and they are sent again', () => {
     const schedules = new Schedules();
     schedules.accept(record(4, 10));
