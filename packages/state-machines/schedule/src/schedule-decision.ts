@@ -157,8 +157,15 @@ function accept(
 ): ScheduleDecision<'accept'> {
   const records: ScheduleRecord[] = [];
   let accepted: SourcePosition = progress.accepted;
+  const delivering = new Set(progress.delivering);
   for (const { source, offset, dueMs, payload, owner } of request.records) {
     if (!isPositionAfter(source, accepted)) continue;
+    // After an unclean election, a new record can have the offset, and so the key, of one in delivery.
+    // Compaction would then remove the payload that the delivery still needs.
+    if (delivering.has(offset)) {
+      const message = `an earlier scheduled record with offset ${offset} is still being delivered; try again later`;
+      return { records: [], response: failure('OFFSET_NOT_AVAILABLE', message) };
+    }
     accepted = source;
     records.push({ type: 'waiting', destination, offset, source, dueMs, payload, owner });
   }
@@ -186,7 +193,10 @@ function forward(
     const message = `${state.waiting.size} unroutable records wait for their topic, and schedules.max.records.per.partition is ${maxWaiting}`;
     return { records: [], response: failure('THROTTLING_QUOTA_EXCEEDED', message) };
   }
-  const { records } = accept(state, { records: request.records.map((record) => ({ ...record, dueMs: 0 })) });
+  const { records, response } = accept(state, {
+    records: request.records.map((record) => ({ ...record, dueMs: 0 })),
+  });
+  if (!response.ok) return { records, response };
   const first = state.progress.producerId === undefined ? [progressOf(state, { producerId })] : [];
   return { records: [...first, ...records], response: { ok: true, newCount: records.length } };
 }
@@ -266,10 +276,9 @@ function forget(state: DestinationState): ScheduleDecision<'forget'> {
   return { records: [...records, { type: 'forgotten', destination }], response: { ok: true, isDone: true } };
 }
 
-/** Tombstones of the delivered records, unless a new record has the same offset after an unclean election. */
-function removals({ destination, waiting, progress }: DestinationState): readonly ScheduleRecord[] {
-  const gone = progress.delivering.filter((offset) => waiting.get(offset) === undefined);
-  return gone.map((offset) => ({ type: 'removed', destination, offset }));
+/** Returns the tombstones of the delivered records. */
+function removals({ destination, progress }: DestinationState): readonly ScheduleRecord[] {
+  return progress.delivering.map((offset) => ({ type: 'removed', destination, offset }));
 }
 
 function progressOf(

@@ -65,6 +65,23 @@ describe('scheduled records', () => {
     expect(schedules.delivered).to.deep.equal(['r4', 'new r4', 'new r5']);
   });
 
+  it('do not take the offset of a record in delivery, whose payload compaction would then remove', () => {
+    const before = new Schedules();
+    before.accept(record(4, 10));
+    before.commitsAtOnce = false;
+    before.pass(10);
+    before.commit();
+    const reused = record(4, 60, 'new r4', 1);
+    const response = before.accept(reused);
+    before.commit();
+    before.compact();
+    const after = before.failedOver();
+    after.deliver();
+    expect([response, after.accept(reused)]).to.deep.equal(['OFFSET_NOT_AVAILABLE', 'ok']);
+    after.pass(100);
+    expect(after.delivered).to.deep.equal(['r4', 'new r4']);
+  });
+
   it('are counted while they wait', () => {
     const schedules = new Schedules();
     const accept = (...records: ReturnType<typeof record>[]): unknown =>
