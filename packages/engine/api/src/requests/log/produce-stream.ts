@@ -52,7 +52,7 @@ interface AcceptedRequest {
   readonly arrival: ProduceArrival;
   readonly lease: BufferLease;
   readonly memory: MemoryAccount;
-  /** Set if the request has so many partitions that it takes turns. */
+  /** This is set if the request has `MIN_LONG_PARTITIONS` or more, and therefore takes turns. */
   readonly work: LongWork | undefined;
 }
 
