@@ -105,14 +105,16 @@ describe('three controllers and two separate brokers @extended', () => {
     const sent: { readonly value: string; readonly atMs: number }[] = [];
     const read: string[] = [];
     const over = new AbortController();
+    let totalCount = Infinity;
     const producing = (async () => {
       for (let n = 0; !over.signal.aborted; n++) {
         await producer.send({ topic: 'flow', partition: n % 2, value: `${n}` });
         sent.push({ value: `${n}`, atMs: Date.now() });
       }
+      totalCount = sent.length;
     })();
     const consuming = (async () => {
-      while (!over.signal.aborted || read.length < sent.length) {
+      while (read.length < totalCount) {
         for (const { value } of await consumer.poll({ timeoutMs: 200 })) read.push(value!);
       }
     })();
