@@ -320,7 +320,11 @@ describe('the guarantees of job queues', () => {
    * retention.
    */
   async function verify(guarantee: Guarantee, orders: readonly Order[]): Promise<void> {
-    const scenes = orders.map((order) => setUp(guarantee, order));
+    const scenes: ReturnType<typeof setUp>[] = [];
+    // Plain stubs do not retry, and a slow node refuses the calls of too many setups at once.
+    for (const order of orders) {
+      if (scenes.push(setUp(guarantee, order)) % 4 === 0) await Promise.allSettled(scenes);
+    }
     await Promise.allSettled(scenes);
     const results = await Promise.allSettled(
       scenes.map(async (pending) => {
