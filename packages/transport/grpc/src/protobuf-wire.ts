@@ -15,9 +15,6 @@ const MAX_COPIED_BYTES = 256;
 /** Up to this length, a loop is faster than creating a view. */
 const MAX_LOOPED_BYTES = 48;
 
-const viewOf = (source: Uint8Array, from: number, length: number): Uint8Array =>
-  length === source.length ? source : new Uint8Array(source.buffer, source.byteOffset + from, length);
-
 function malformed(what: string): TidemarkError {
   return new TidemarkError('INVALID_REQUEST', `malformed protobuf message: ${what}`);
 }
@@ -29,10 +26,7 @@ const MAX_VARINT_BYTES = 10;
 export function varintBytes(value: number): number {
   if (value < 0) return MAX_VARINT_BYTES;
   let bytes = 1;
-  while (value >= 128) {
-    value = Math.floor(value / 128);
-    bytes += 1;
-  }
+  for (let limit = 128; value >= limit; limit *= 128) bytes += 1;
   return bytes;
 }
 
@@ -48,6 +42,21 @@ export function writeVarint(target: Uint8Array, at: number, value: number): numb
   }
   target[at] = low;
   return at + 1;
+}
+
+/** Copies `length` bytes of `source` from `from` on, and returns the position after them. */
+export function writeRange(
+  target: Uint8Array,
+  at: number,
+  source: Uint8Array,
+  from: number,
+  length: number,
+): number {
+  if (length === source.length) target.set(source, at);
+  else if (length > MAX_LOOPED_BYTES)
+    target.set(new Uint8Array(source.buffer, source.byteOffset + from, length), at);
+  else for (let index = 0; index < length; index++) target[at + index] = source[from + index]!;
+  return at + length;
 }
 
 /**
@@ -140,32 +149,12 @@ export class MessageWriter {
 
   /** Like `presentBytes`, but copies a short value, which costs less than a reference to it. */
   compactBytes(field: number, value: Uint8Array): void {
-    this.compactRange(field, value, 0, value.length);
-  }
-
-  /** Like `compactBytes`, for `length` bytes of `source` from `from` on. */
-  compactRange(field: number, source: Uint8Array, from: number, length: number): void {
-    this.presentLength(field, length);
-    if (length <= MAX_COPIED_BYTES) this.encoded(source, from, length);
+    if (value.length > MAX_COPIED_BYTES) this.presentBytes(field, value);
     else {
-      this.#references.push({ at: this.#at, bytes: viewOf(source, from, length) });
-      this.#referencedBytes += length;
+      this.#write(field * 8 + WIRE_BYTES, value.length);
+      this.#reserve(value.length);
+      this.#at = writeRange(this.#fields, this.#at, value, 0, value.length);
     }
-  }
-
-  /** Starts a field whose contents the caller writes next, and which have exactly this length. */
-  presentLength(field: number, length: number): void {
-    this.#write(field * 8 + WIRE_BYTES, length);
-  }
-
-  /** Copies bytes that are already in the wire format. */
-  encoded(source: Uint8Array, from: number, length: number): void {
-    this.#reserve(length);
-    const fields = this.#fields;
-    const at = this.#at;
-    if (length > MAX_LOOPED_BYTES) fields.set(viewOf(source, from, length), at);
-    else for (let index = 0; index < length; index++) fields[at + index] = source[from + index]!;
-    this.#at = at + length;
   }
 
   /** Writes one `bytes` field that consists of several parts, without copying them. */

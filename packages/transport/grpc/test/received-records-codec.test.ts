@@ -1,11 +1,14 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
+import { BufferPool, occupiedBytesOf, releaseBytes } from '@tidemark/core';
 import { recordService } from '../src/definitions.ts';
+import { FRAME_PREFIX_BYTES, frameOf } from '../src/message-frame.ts';
 import { receivedRecordBytes, ReceivedRecordsWriter } from '../src/server/received-records-codec.ts';
 
 const bytes = (maxLength: number) =>
   fc.uint8Array({ maxLength, size: 'max' }).map((each) => Buffer.from(each));
-const content = fc.option(fc.oneof(bytes(3), bytes(400)), { nil: undefined });
+const large = fc.nat(20_000).map((length) => Buffer.alloc(length, 'content'));
+const content = fc.option(fc.oneof(bytes(3), bytes(400), large), { nil: undefined });
 const record = fc.record({
   deliveryId: bytes(50),
   topic: fc.stringMatching(/^[a-z]{1,200}$/),
@@ -14,7 +17,7 @@ const record = fc.record({
   timestampMs: fc.oneof(fc.constantFrom(-1, 0), fc.maxSafeNat()),
   key: content,
   value: content,
-  headers: fc.array(fc.record({ key: fc.string(), value: content }), { maxLength: 2 }),
+  headers: fc.array(fc.record({ key: fc.string({ unit: 'grapheme' }), value: content }), { maxLength: 2 }),
 });
 
 describe('the writer of received records', () => {
@@ -23,7 +26,8 @@ describe('the writer of received records', () => {
   it('writes what protobufjs reads, within the size that it announces', () => {
     fc.assert(
       fc.property(fc.array(record, { minLength: 1, maxLength: 5 }), bytes(300), (records, deliveryId) => {
-        const writer = new ReceivedRecordsWriter();
+        const buffers = new BufferPool({ poison: true });
+        const writer = new ReceivedRecordsWriter(buffers, 1_000);
         for (const each of records) {
           const { key, value } = each;
           const source = {
@@ -43,9 +47,17 @@ describe('the writer of received records', () => {
           );
         }
         const expected = responseSerialize({ records: { records, deliveryId } } as never);
-        expect(responseDeserialize(writer.finish({ deliveryId }).toBuffer())).to.deep.equal(
+        const message = writer.finish({ deliveryId });
+        const frame = frameOf(message, buffers);
+        expect(frame, 'the message is not copied').to.equal(message.frame);
+        releaseBytes(message.frame);
+        expect(frame.readUInt32BE(1)).to.equal(frame.length - FRAME_PREFIX_BYTES);
+        expect(occupiedBytesOf(frame)).to.be.below(2 * frame.length + 16);
+        expect(responseDeserialize(frame.subarray(FRAME_PREFIX_BYTES))).to.deep.equal(
           responseDeserialize(expected),
         );
+        releaseBytes(frame);
+        expect(buffers.usedCount).to.equal(0);
       }),
     );
   });

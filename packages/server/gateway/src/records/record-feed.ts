@@ -5,7 +5,7 @@
 
 import { longWork } from '@tidemark/api';
 import type { LongWork } from '@tidemark/async';
-import type { TidemarkError } from '@tidemark/core';
+import { releaseBytes, type TidemarkError } from '@tidemark/core';
 import { ReceivedRecordsWriter, receivedRecordBytes, type IdBytes, type Trailer } from '@tidemark/grpc';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
@@ -222,6 +222,7 @@ export class RecordFeed implements FetchListener {
     for (const partition of this.#partitions) if (!partition.isClosed) this.#fetcher.remove(partition);
     this.#releaseMemory();
     this.#fetcher.close();
+    this.#outbox.abandonFrames();
   }
 
   #run(): void {
@@ -295,7 +296,7 @@ export class RecordFeed implements FetchListener {
     const nowMs = this.#client.context.clock.monotonicMs();
     const bytes = Math.min(room.bytes, window.isFast(nowMs) ? LARGE_MESSAGE_BYTES : MESSAGE_BYTES);
     const share = { records: Math.ceil(room.records / ready.length), bytes: bytes / ready.length };
-    const writer = new ReceivedRecordsWriter();
+    const writer = new ReceivedRecordsWriter(this.#client.context.replicas.buffers, bytes);
     for (const partition of ready) {
       const records = Math.min(room.records, writer.count + share.records);
       const { contentBytes } = writer;
@@ -306,11 +307,13 @@ export class RecordFeed implements FetchListener {
       if (writer.count >= room.records || writer.sizeBytes >= bytes) break;
     }
     const trailer = this.#sink.finishMessage();
-    if (writer.count === 0) return 0;
+    if (writer.count === 0) {
+      writer.discard();
+      return 0;
+    }
     const encoded = writer.finish(trailer);
-    // Messages refer to the bytes of their batches, and the transport takes them in order.
-    const { spentCount } = this.#fetcher;
-    this.#outbox.send({ encoded }, encoded.byteLength, () => this.#fetcher.releaseSpent(spentCount));
+    this.#outbox.send({ encoded }, encoded.byteLength);
+    releaseBytes(encoded.frame);
     window.onSent(encoded.byteLength, nowMs);
     return writer.count;
   }
@@ -344,8 +347,6 @@ export class RecordFeed implements FetchListener {
   }
 
   #releaseMemory(): void {
-    const { unsentBytes } = this.#outbox;
-    if (unsentBytes === 0) this.#fetcher.releaseSpent();
-    this.#fetcher.shrinkReservation(unsentBytes);
+    this.#fetcher.shrinkReservation(this.#outbox.unsentBytes);
   }
 }

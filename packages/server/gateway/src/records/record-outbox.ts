@@ -2,7 +2,7 @@
 // accepted yet.
 
 import type { MessageStream } from '@tidemark/api';
-import type { TidemarkError } from '@tidemark/core';
+import { releaseBytes, retainBytes, unpoolBytes, type TidemarkError } from '@tidemark/core';
 import type { EncodedResponse } from '@tidemark/grpc';
 import { errorDetail, type ConsumeRecordsResponse, type ReadRecordsResponse } from '@tidemark/messages';
 import type { ReadingContext } from './reading-client.ts';
@@ -36,6 +36,8 @@ export class RecordOutbox {
   onTaken: (() => void) | undefined;
   readonly #context: ReadingContext;
   readonly #stream: MessageStream<unknown, RecordsResponse>;
+  /** The pooled frames of unsent messages, in the order in which the transport takes them. */
+  readonly #frames: Uint8Array[] = [];
   #unsentBytes = 0;
   #warnedMs = -Infinity;
 
@@ -52,22 +54,35 @@ export class RecordOutbox {
     return this.#unsentBytes >= MESSAGE_BYTES;
   }
 
-  /** `taken` is called when the transport no longer needs the message, unless the stream ends first. */
-  send(message: RecordsResponse, contentBytes = 0, taken?: () => void): void {
+  /** The frame of an encoded message is retained until the transport has taken it. */
+  send(message: RecordsResponse, contentBytes = 0): void {
     const stream = this.#stream;
     if (stream.isClosed) return;
     const bytes = contentBytes + OVERHEAD_BYTES;
     this.#unsentBytes += bytes;
     if (this.#unsentBytes > MAX_UNSENT_BYTES) stream.pause();
+    const frame = message.encoded?.frame;
+    if (frame !== undefined && retainBytes(frame)) this.#frames.push(frame);
     stream.send(message, () => {
       const wasFull = this.#unsentBytes >= MESSAGE_BYTES;
       this.#unsentBytes -= bytes;
-      taken?.();
+      if (frame !== undefined && frame === this.#frames[0]) releaseBytes(this.#frames.shift()!);
       this.onTaken?.();
       if (!wasFull || this.isFull) return;
       stream.resume();
       this.onRoom?.();
     });
+  }
+
+  /**
+   * Leaves the frames of unsent messages to the garbage collector. The transport may still read them, and
+   * does not say when it has dropped the messages of an ended stream.
+   */
+  abandonFrames(): void {
+    for (const frame of this.#frames.splice(0)) {
+      unpoolBytes(frame);
+      releaseBytes(frame);
+    }
   }
 
   /**

@@ -68,9 +68,6 @@ export class StreamFetcher implements FeedOwner {
   #downloads: DownloadQueue<PartitionFeed> | undefined;
   /** It is set from a failed read until one succeeds. */
   #failing: Failing | undefined;
-  /** The leases of batches that are no longer needed, except by messages that are not sent yet. */
-  readonly #spent: BufferLease[] = [];
-  #releasedCount = 0;
   #heldBytes = 0;
   #pendingCount = 0;
   /** The memory for pending reads, and for one that has been waited for. */
@@ -178,16 +175,6 @@ export class StreamFetcher implements FeedOwner {
     } else if (batches.peakBytes > peakBytes && !this.#cover(0)) this.#discardAsTooLarge(partition);
   }
 
-  /** The number of reads whose batches have been used up or discarded since the start. */
-  get spentCount(): number {
-    return this.#releasedCount + this.#spent.length;
-  }
-
-  /** Releases the buffers of the first `count` spent reads. No unsent message may refer to them. */
-  releaseSpent(count = this.spentCount): void {
-    for (; this.#releasedCount < count; this.#releasedCount++) this.#spent.shift()!.release();
-  }
-
   /**
    * Call this after sending. Batches that are left wait for a slow client, so they are discarded if other
    * streams need the memory.
@@ -217,13 +204,9 @@ export class StreamFetcher implements FeedOwner {
     this.#readAhead.shrinkTo(this.#heldBytes + this.#pendingBytes + this.#grantedBytes + unsentBytes);
   }
 
-  /**
-   * The caller must have removed all partitions. Spent buffers are left to the garbage collector, because the
-   * transport may still read them, and does not say when it has dropped the messages of an ended stream.
-   */
+  /** The caller must have removed all partitions. */
   close(): void {
     this.#isClosed = true;
-    for (const lease of this.#spent) lease.abandon();
     this.#timer.cancel();
     this.#readAhead.close();
   }
@@ -433,7 +416,7 @@ export class StreamFetcher implements FeedOwner {
     partition.batches = partition.record = undefined;
     this.fetched.delete(partition);
     this.#heldBytes -= batches.peakBytes;
-    if (batches.lease !== undefined) this.#spent.push(batches.lease);
+    batches.lease?.release();
   }
 }
 

@@ -1,7 +1,16 @@
 // Writes the `records` of ReadRecords and ConsumeRecords straight from a cursor over a batch.
 
 import type { MethodDefinition } from '@grpc/grpc-js';
-import { MessageWriter, varintBytes, type GatheredMessage } from '../protobuf-wire.ts';
+import { releaseBytes, type BufferPool } from '@tidemark/core';
+import { FRAME_PREFIX_BYTES, FramedMessage } from '../message-frame.ts';
+import {
+  MessageWriter,
+  varintBytes,
+  WIRE_BYTES,
+  WIRE_VARINT,
+  writeRange,
+  writeVarint,
+} from '../protobuf-wire.ts';
 
 /** The part of a `RecordCursor` that is sent. */
 interface RecordSource {
@@ -34,7 +43,7 @@ type Headers = readonly { readonly key: string; readonly value: Uint8Array | nul
  * ignored.
  */
 export interface EncodedResponse {
-  readonly encoded?: GatheredMessage;
+  readonly encoded?: FramedMessage;
 }
 
 /** Field number of `records` in the responses of both ReadRecords and ConsumeRecords. */
@@ -57,23 +66,34 @@ export function receivedRecordBytes(topic: string, record: RecordSource, headers
   return bytes;
 }
 
+/** The frame's prefix, and the tag and the length of `records`, are written last, into this room. */
+const HEADROOM_BYTES = FRAME_PREFIX_BYTES + 6;
+/** The last record and the trailer usually exceed the target size of a message by less than this. */
+const SLACK_BYTES = 16 * 1024;
+
+/** Writes one response into the frame in which it is sent. The caller must call `finish` or `discard`. */
 export class ReceivedRecordsWriter {
-  readonly #writer = new MessageWriter();
+  readonly #buffers: BufferPool;
+  #bytes: Uint8Array;
+  #at = HEADROOM_BYTES;
   /** The encoded fields `topic` and `partition`. */
-  #location: Uint8Array = new Uint8Array(0);
+  #location = new Uint8Array(0);
   #count = 0;
   #contentBytes = 0;
 
-  constructor() {
-    this.#writer.begin(RECORDS_FIELD);
+  /** The message can grow beyond `targetBytes`, at the cost of a copy. */
+  constructor(buffers: BufferPool, targetBytes: number) {
+    this.#buffers = buffers;
+    this.#bytes = buffers.acquire(targetBytes + SLACK_BYTES);
   }
 
   get count(): number {
     return this.#count;
   }
 
+  /** The size of the records so far. */
   get sizeBytes(): number {
-    return this.#writer.sizeBytes;
+    return this.#at - HEADROOM_BYTES;
   }
 
   /** The size of the keys, values and headers. */
@@ -86,63 +106,99 @@ export class ReceivedRecordsWriter {
     const writer = new MessageWriter();
     writer.string(2, topic);
     writer.int(3, partition);
-    this.#location = writer.finish().toBuffer();
+    writer.finish().copy((this.#location = new Uint8Array(writer.sizeBytes)));
   }
 
+  /** Copies the record, so its batch is not needed afterwards. */
   add(id: IdBytes, record: RecordSource, headers: Headers): void {
-    const writer = this.#writer;
-    const { keyLength, valueLength } = record;
-    // Most records have no headers. Their length is known in advance, which saves moving their fields.
-    if (headers.length > 0) writer.begin(1);
-    else
-      writer.presentLength(
-        1,
-        this.#positionBytes(id, record) + fieldBytes(keyLength) + fieldBytes(valueLength),
-      );
-    this.#writePosition(id, record);
-    if (keyLength >= 0) writer.compactRange(6, record.source, record.keyAt, keyLength);
-    if (valueLength >= 0) writer.compactRange(7, record.source, record.valueAt, valueLength);
-    this.#contentBytes += Math.max(0, keyLength) + Math.max(0, valueLength);
-    if (headers.length === 0) return;
-    for (const { key, value } of headers) {
-      this.#contentBytes += key.length + (value?.length ?? 0);
-      writer.begin(8);
-      writer.string(1, key);
-      if (value !== null) writer.compactBytes(2, value);
-      writer.end();
+    const { source, keyLength, valueLength } = record;
+    let restBytes = fieldBytes(keyLength) + fieldBytes(valueLength);
+    for (const header of headers) restBytes += fieldBytes(headerBytes(header));
+    this.#begin(id, record, restBytes);
+    if (keyLength >= 0) this.#writeContent(6, source, record.keyAt, keyLength);
+    if (valueLength >= 0) this.#writeContent(7, source, record.valueAt, valueLength);
+    for (const header of headers) {
+      const key = Buffer.from(header.key);
+      this.#at = writeLength(this.#bytes, this.#at, 8, headerBytes(header));
+      this.#writeContent(1, key, 0, key.length);
+      if (header.value !== null) this.#writeContent(2, header.value, 0, header.value.length);
     }
-    writer.end();
   }
 
   /** Adds a record without its key, value and headers. */
   addOmitted(id: IdBytes, record: RecordSource, omittedBytes: number): void {
-    this.#writer.begin(1);
-    this.#writePosition(id, record);
-    this.#writer.int(9, omittedBytes);
-    this.#writer.end();
+    this.#begin(id, record, 1 + varintBytes(omittedBytes));
+    this.#at = writeInt(this.#bytes, this.#at, 9, omittedBytes);
   }
 
-  finish({ deliveryId, resumeToken }: Trailer): GatheredMessage {
-    if (deliveryId !== undefined) this.#writer.compactBytes(DELIVERY_ID_FIELD, deliveryId);
-    this.#writer.end();
-    if (resumeToken !== undefined) this.#writer.compactBytes(RESUME_TOKEN_FIELD, resumeToken);
-    return this.#writer.finish();
+  /** The caller must release the result's `frame`. */
+  finish({ deliveryId, resumeToken }: Trailer): FramedMessage {
+    if (deliveryId !== undefined) this.#writeTrailer(DELIVERY_ID_FIELD, deliveryId);
+    const { sizeBytes } = this;
+    if (resumeToken !== undefined) this.#writeTrailer(RESUME_TOKEN_FIELD, resumeToken);
+    const start = HEADROOM_BYTES - 1 - varintBytes(sizeBytes);
+    writeLength(this.#bytes, start, RECORDS_FIELD, sizeBytes);
+    // A small message must not occupy a large buffer while it waits for its client.
+    if (2 * this.#at < this.#bytes.buffer.byteLength) this.#moveTo(this.#at);
+    return new FramedMessage(this.#bytes.subarray(start - FRAME_PREFIX_BYTES, this.#at));
   }
 
-  #positionBytes(id: IdBytes, { offset, timestampMs }: RecordSource): number {
+  discard(): void {
+    releaseBytes(this.#bytes);
+  }
+
+  /** Writes a record up to its timestamp, and makes room for the `restBytes` that follow. */
+  #begin(id: IdBytes, { offset, timestampMs }: RecordSource, restBytes: number): void {
+    const location = this.#location;
     const idBytes = id.length === 0 ? 0 : fieldBytes(id.length);
-    return idBytes + this.#location.length + 2 + varintBytes(offset) + varintBytes(timestampMs);
+    const length = idBytes + location.length + 2 + varintBytes(offset) + varintBytes(timestampMs) + restBytes;
+    const bytes = this.#reserve(fieldBytes(length));
+    let at = writeLength(bytes, this.#at, 1, length);
+    if (id.length > 0) at = writeRange(bytes, writeLength(bytes, at, 1, id.length), id.bytes, 0, id.length);
+    at = writeRange(bytes, at, location, 0, location.length);
+    this.#at = writeInt(bytes, writeInt(bytes, at, 4, offset), 5, timestampMs);
+    this.#count += 1;
   }
 
-  #writePosition(id: IdBytes, record: RecordSource): void {
-    const writer = this.#writer;
-    this.#count += 1;
-    if (id.length > 0) writer.compactRange(1, id.bytes, 0, id.length);
-    writer.encoded(this.#location, 0, this.#location.length);
-    writer.presentInt(4, record.offset);
-    writer.presentInt(5, record.timestampMs);
+  #writeContent(field: number, source: Uint8Array, from: number, length: number): void {
+    const bytes = this.#bytes;
+    this.#at = writeRange(bytes, writeLength(bytes, this.#at, field, length), source, from, length);
+    this.#contentBytes += length;
+  }
+
+  #writeTrailer(field: number, value: Uint8Array): void {
+    const bytes = this.#reserve(fieldBytes(value.length));
+    this.#at = writeRange(bytes, writeLength(bytes, this.#at, field, value.length), value, 0, value.length);
+  }
+
+  #reserve(moreBytes: number): Uint8Array {
+    const neededBytes = this.#at + moreBytes;
+    if (neededBytes > this.#bytes.length) this.#moveTo(neededBytes + Math.max(SLACK_BYTES, this.#at >>> 2));
+    return this.#bytes;
+  }
+
+  #moveTo(capacityBytes: number): void {
+    const bytes = this.#buffers.acquire(capacityBytes);
+    writeRange(bytes, 0, this.#bytes, 0, this.#at);
+    releaseBytes(this.#bytes);
+    this.#bytes = bytes;
   }
 }
+
+// These functions take field numbers below 16, whose tags have one byte. They return the next position.
+
+function writeInt(target: Uint8Array, at: number, field: number, value: number): number {
+  target[at] = field * 8 + WIRE_VARINT;
+  return writeVarint(target, at + 1, value);
+}
+
+function writeLength(target: Uint8Array, at: number, field: number, length: number): number {
+  target[at] = field * 8 + WIRE_BYTES;
+  return writeVarint(target, at + 1, length);
+}
+
+const headerBytes = ({ key, value }: Headers[number]): number =>
+  fieldBytes(Buffer.byteLength(key)) + fieldBytes(value?.length ?? -1);
 
 /** The size of a `bytes` field with a number below 16. A negative length stands for an absent field. */
 const fieldBytes = (length: number): number => (length < 0 ? 0 : 1 + varintBytes(length) + length);
