@@ -29,12 +29,15 @@ const COMPACTED = {
 const PARTITIONS = [0, 1];
 /** The orders of each phase. */
 const ORDERS = 12;
+/** kafkajs gives up after these errors, which no broker can avoid (findings/kafkajs-interrupted-login.sh). */
+const INTERRUPTED_LOGIN = /authentication failed: (Closed connection|Connection error|Not connected)/;
 
 /** Without `isTiered`, the applications create their queues, and backups have their defaults. */
 function drill(isTiered: boolean): void {
   const released = new AbortController();
   const shops: Shop[] = [];
   let survivor: Consumer | undefined;
+  const survivorLog: string[] = [];
   let bucket: string;
   let cluster: Cluster;
   let addresses: readonly string[];
@@ -97,15 +100,24 @@ function drill(isTiered: boolean): void {
     survivor = new Kafka({
       brokers: addresses[1]!.split(','),
       sasl: { mechanism: 'scram-sha-256', username: 'shop', password: 'the password of the shop' },
-      logLevel: logLevel.NOTHING,
+      logLevel: logLevel.INFO,
+      logCreator:
+        () =>
+        ({ log }) =>
+          void survivorLog.push(`${log.timestamp} ${log.message}`),
       retry: { maxRetryTime: 1_000 },
     }).consumer({ groupId: 'shop-survivor', maxWaitTimeInMs: 200 });
     await survivor.connect();
     await survivor.subscribe({ topic: 'shop-orders', fromBeginning: true });
-    await survivor.run({
-      eachMessage: ({ message }) =>
-        Promise.resolve(void read.push(JSON.parse(String(message.value)) as string)),
+    const consume = (): Promise<void> =>
+      survivor!.run({
+        eachMessage: ({ message }) =>
+          Promise.resolve(void read.push(JSON.parse(String(message.value)) as string)),
+      });
+    survivor.on(survivor.events.CRASH, ({ payload: { error, restart } }) => {
+      if (!restart && INTERRUPTED_LOGIN.test(error.message)) void consume();
     });
+    await consume();
     return read;
   }
 
@@ -283,7 +295,11 @@ function drill(isTiered: boolean): void {
     await after.stopOrders();
     const orders = await valuesOf('shop-orders');
     expect(orders).to.include.members([...inBucket, ...after.ids('placed')]);
-    await after.until(() => without(orders, survivorOrders).length === 0);
+    await until(() => without(orders, survivorOrders).length === 0).catch(() =>
+      expect.fail(
+        `the survivor lacks ${without(orders, survivorOrders).join()}: ${survivorLog.slice(-8).join('; ')}`,
+      ),
+    );
     await after.hasDone('audited', without(orders, keptInvoices));
     expect(await valuesOf('shop-invoices')).to.have.members(orders);
     expect(after.ids('audited'), 'a Kafka client skips what was rolled back').to.have.length(
