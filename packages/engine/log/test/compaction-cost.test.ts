@@ -1,14 +1,15 @@
 // What a cleaning reads, writes and allocates, and how it copes with more keys and records than fit in
 // memory.
 import { expect } from 'chai';
-import { OffsetSet } from '@tidemark/core';
+import { OffsetSet, type DiskFile } from '@tidemark/core';
 import type { LogConfig } from '@tidemark/log';
 import { batchHasDeleteHorizon } from '@tidemark/record';
 import { SimPrng } from '@tidemark/simulation';
 import { cleanAll, keyedBatch, openCompacted, put, recordsOf, type Keyed } from './compaction-scenario.ts';
-import { append, readAll } from './scenario.ts';
+import { append, NAME, readAll } from './scenario.ts';
 
 const VALUE = 'x'.repeat(20);
+const SPILL = `data/${NAME}/key-hashes.tmp`;
 const range = (count: number, from = 0): number[] => Array.from({ length: count }, (_, at) => from + at);
 /** Each key is replaced by the next record, so every segment changes. */
 const twice = (count: number): number[] => range(count).flatMap((key) => [key, key]);
@@ -23,7 +24,7 @@ async function openTable(
   const { log, disk, clock, logManager } = world;
   const io = { read: 0, written: 0 };
   disk.observe(({ operation, path, bytes }, phase) => {
-    if (phase !== 'before' || !/\.log(\.cleaned)?$/.test(path)) return;
+    if (phase !== 'before' || !(path === SPILL || /\.log(\.cleaned)?$/.test(path))) return;
     if (operation === 'read') io.read += bytes;
     if (operation === 'write') io.written += bytes;
   });
@@ -49,31 +50,42 @@ async function openTable(
 }
 
 describe('the cost of a cleaning', () => {
-  // The table holds about 650 keys. Only the number of scans grows faster than the log.
-  for (const [count, maxScans] of [
-    [500, 1],
-    [5_000, 11],
+  // The table holds about 2,300 keys. The log is read to count, to hash and to rewrite its records, and in
+  // part by the scan that finds the table too small.
+  for (const [count, tag] of [
+    [2_500, ''],
+    [25_000, ' @extended'],
   ] as const) {
-    it(`is one write of what remains of ${count} keys, after at most ${maxScans} scans`, async () => {
-      const table = await openTable(16_384);
-      await table.write(twice(count));
-      const { read, written, bytesBefore, bytesAfter, scans, memoryBytes } = await table.clean();
+    it(`is fewer than five reads of a log with ${count} keys, and one write of what remains${tag}`, async () => {
+      const table = await openTable(65_536);
+      await table.write(twice(count), VALUE.repeat(2));
+      const { read, written, bytesBefore, bytesAfter, scans, spilledBytes, memoryBytes } =
+        await table.clean();
       expect(await table.keys()).to.deep.equal(range(count));
-      expect(written).to.equal(bytesAfter);
-      expect(scans).to.be.at.most(maxScans);
-      expect(read / bytesBefore).to.be.at.most(scans + 2.01);
-      expect(memoryBytes).to.be.at.most(16_384);
+      expect(read / bytesBefore).to.be.below(4.5);
+      expect(scans).to.equal(2);
+      expect(spilledBytes).to.be.within(1, 20 * 2 * count);
+      expect(written).to.equal(bytesAfter + spilledBytes);
+      expect(memoryBytes).to.be.at.most(65_536);
     });
   }
+
+  it('is one scan and no spill for many records of few keys', async () => {
+    const table = await openTable(16_384);
+    await table.write(range(3_000).map((at) => at % 500));
+    expect(await table.clean()).to.include({ scans: 1, spilledBytes: 0 });
+  });
 
   it('is one scan for few dirty keys, and a write of only the segment that changes', async () => {
     const table = await openTable(16_384);
     await table.write(range(3_000));
-    expect(await table.clean()).to.include({ written: 0 });
+    const first = await table.clean();
+    expect(first.written).to.equal(first.spilledBytes);
     await table.write([1_400]);
-    const { scans, written, memoryBytes } = await table.clean();
+    const { scans, spilledBytes, written, memoryBytes } = await table.clean();
     expect(await table.keys()).to.deep.equal([...range(1_400), ...range(1_599, 1_401), 1_400]);
     expect(scans).to.equal(1);
+    expect(spilledBytes).to.equal(0);
     expect(written, 'that segment, and the merged end of the log').to.be.within(15_000, 32_000);
     expect(memoryBytes).to.be.below(500);
   });
@@ -102,16 +114,124 @@ describe('the cost of a cleaning', () => {
   });
 });
 
+describe('a cleaning that spills hashes', () => {
+  const KEYS = 1_000;
+
+  /** `onRead` is called once, when the spill is complete and its first block is read. */
+  async function spilling(onRead = (): void => undefined, ioBytesPerSecond = Infinity) {
+    const table = await openTable(8_192, { segmentBytes: 4_000 }, ioBytesPerSecond);
+    await table.write(twice(KEYS));
+    const stop = table.disk.observe(({ operation, path }) => {
+      if (operation !== 'read' || path !== SPILL) return;
+      stop();
+      queueMicrotask(onRead);
+    });
+    return table;
+  }
+
+  it('removes replaced records of the clean part, too', async () => {
+    const table = await spilling();
+    await table.clean();
+    await table.write(range(KEYS, 500));
+    expect((await table.clean()).spilledBytes).to.be.above(20 * KEYS);
+    expect(await table.keys()).to.deep.equal(range(KEYS + 500));
+    expect(await table.disk.stat(SPILL)).to.equal(undefined);
+    expect(table.warnings).to.deep.equal([]);
+  });
+
+  it('keeps the file at about half the size of a log of tiny records', async () => {
+    const table = await openTable(8_192);
+    await table.write(twice(KEYS), '');
+    let mostBytes = 0;
+    table.disk.observe(({ path }) => {
+      if (path === SPILL)
+        mostBytes = Math.max(mostBytes, table.disk.fileSizes(`data/${NAME}`, '.tmp').writtenBytes);
+    });
+    const { bytesBefore } = await table.clean();
+    expect(mostBytes / bytesBefore).to.be.within(0.1, 0.55);
+    expect(await table.keys()).to.deep.equal(range(KEYS));
+  });
+
+  for (const [operation, skip] of [
+    ['open', 0],
+    ['write', 0],
+    ['write', 50],
+  ] as const) {
+    it(`completes if the disk is full from ${operation} ${skip + 1} of the file on`, async () => {
+      const table = await spilling();
+      table.disk.inject({
+        operation,
+        skip,
+        path: (path) => path === SPILL,
+        error: 'ENOSPC',
+        times: Infinity,
+      });
+      await table.clean();
+      expect(await table.keys()).to.deep.equal(range(KEYS));
+      expect(table.warnings).to.have.length.within(1, 2);
+      expect(table.offline).to.deep.equal([]);
+      expect(await table.disk.stat(SPILL)).to.equal(undefined);
+    });
+  }
+
+  const damages: Record<string, (file: DiskFile, bytes: Uint8Array) => Promise<unknown>> = {
+    'is cut short': (file, bytes) => file.truncate(bytes.length / 2),
+    'has entries in the wrong place': (file, bytes) => file.write([bytes], 20),
+    'names the live records instead of the replaced ones': (file, bytes) =>
+      file.write([bytes.map((byte, at) => (at % 20 === 16 ? byte ^ 1 : byte))], 0),
+  };
+  for (const [name, damage] of Object.entries(damages)) {
+    it(`keeps exactly the last records if the file ${name}`, async () => {
+      const table = await spilling((): void => void damage(file, table.disk.contents().get(SPILL)!));
+      const file = await table.disk.open(SPILL, 'create');
+      await table.clean();
+      expect((await recordsOf(table.log)).map(({ offset }) => offset)).to.deep.equal(
+        range(KEYS).map((key) => 2 * key + 1),
+      );
+      expect(table.warnings.join()).to.include('is damaged');
+    });
+  }
+
+  it('leaves no file after a crash and a restart', async () => {
+    const table = await spilling((): void => table.disk.kill());
+    await Promise.allSettled([table.clean()]);
+    const crashed = table.disk.passOn();
+    expect(await crashed.stat(SPILL)).not.to.equal(undefined);
+    await openCompacted(crashed);
+    expect(await crashed.stat(SPILL)).to.equal(undefined);
+  });
+
+  for (const event of ['truncated', 'deleted']) {
+    it(`stops and leaves no file if the log is ${event}`, async () => {
+      let ending: Promise<unknown> | undefined;
+      const { log, logManager, disk, offline } = await spilling((): void => {
+        ending = event === 'deleted' ? logManager.deletePartition(NAME) : log.truncateTo(log.logStartOffset);
+      });
+      expect(await logManager.cleanNext(10_000)).to.include({ type: 'interrupted' });
+      await ending;
+      expect([...disk.contents().keys()].join()).not.to.include('key-hashes');
+      expect(offline).to.deep.equal([]);
+    });
+  }
+
+  it('counts the file towards log.cleaner.io.max.bytes.per.second', async () => {
+    const table = await spilling(undefined, 5_000);
+    const startedMs = table.clock.monotonicMs();
+    const { read, spilledBytes } = await table.clean();
+    expect(table.clock.monotonicMs() - startedMs).to.be.at.least((read + spilledBytes) / 5 - 1_000);
+  });
+});
+
 describe('a cleaning with little memory', () => {
   it('keeps exactly the last records if a segment has more records than there are bits @extended', async () => {
-    const table = await openTable(200, { segmentBytes: 40_000 });
+    const table = await openTable(320, { segmentBytes: 64_000 });
     const prng = new SimPrng(1);
-    const written = range(3_000).map(() => prng.below(2_000));
+    const written = range(4_000).map(() => prng.below(2_500));
     await table.write(written);
     while (table.log.firstDirtyOffset < written.length) {
       const report = await table.clean();
-      expect(report.memoryBytes).to.be.at.most(200);
-      expect(report.written).to.be.at.most(report.bytesAfter);
+      expect(report.memoryBytes).to.be.at.most(320);
+      expect(report.written).to.be.at.most(report.bytesAfter + report.spilledBytes);
     }
     expect(await table.keys()).to.deep.equal(written.filter((key, at) => written.lastIndexOf(key) === at));
   });

@@ -8,6 +8,7 @@ import {
   lyingDisk,
   type CompactionPointOptions,
 } from '@tidemark/simulation';
+import { HashSpill } from '../src/compaction/hash-spill.ts';
 import { KeyTable } from '../src/compaction/key-table.ts';
 import { ReplacedRecords } from '../src/compaction/replaced-records.ts';
 
@@ -30,12 +31,14 @@ describe('a compacted log with disk faults @extended', () => {
       expect(cleanedBytes).to.be.greaterThan(1_000);
       expect(report.stepCounts.size, 'kinds of steps').to.be.at.least(6);
       expect(report.mostScans).to.be.at.least(3);
+      expect(report.spilledBytes).to.be.greaterThan(200);
     });
 
     it(`does so if the log has more records than the cleaner has bits (seed ${seed})`, async () => {
       const report = await exploreCompactionPoints({ seed, steps: STEPS, config: SEVERAL_WINDOWS });
       expect(report.faults.join('\n')).to.equal('');
       expect(report.cleanedBytes).to.be.greaterThan(1_000);
+      expect(report.spilledBytes).to.be.greaterThan(200);
     });
   }
   for (const error of ['EIO', 'ENOSPC'] as const) {
@@ -91,6 +94,13 @@ describe('the compaction checker detects', () => {
       KeyTable.prototype,
       'hasOverflowed',
       { get: () => false },
+      /C5/,
+    ],
+    [
+      'spilled hashes that are not read back',
+      HashSpill.prototype,
+      'forEach',
+      { value: () => undefined },
       /C5/,
     ],
     [

@@ -5,13 +5,18 @@ import { cleanAll, openCompacted, recordsOf, rollOver } from './compaction-scena
 import { append, readAll } from './scenario.ts';
 
 /** Cleans batches that lose all, some and none of their records, before and after the delete horizon. */
-async function cleaned(compression: CompressionType, records: number, inlineBytes?: number) {
+async function cleaned(
+  compression: CompressionType,
+  records: number,
+  inlineBytes?: number,
+  dedupeBufferBytes = 1 << 20,
+) {
   const clock = new SimClock();
   const batchWorker = inlineBytes === undefined ? undefined : new SimBatchWorker(clock, inlineBytes);
   const world = await openCompacted(
     undefined,
     { segmentBytes: 80 * records },
-    { clock, codecs, batchWorker },
+    { clock, codecs, batchWorker, cleaner: { dedupeBufferBytes, ioBytesPerSecond: Infinity } },
   );
   const prng = new SimPrng(1);
   for (const kind of ['replaced', 'replaced', 'random', 'random', 'deleted', 'unique']) {
@@ -31,14 +36,16 @@ async function cleaned(compression: CompressionType, records: number, inlineByte
     return setTimer(delayMs, callback);
   };
   const states = [];
+  let spilledBytes = 0;
   for (const nowMs of [10_000, 20_000]) {
     await rollOver(world.log);
     const [report] = await clock.settle(cleanAll(world, nowMs));
     expect(report).include({ type: 'cleaned', isComplete: true });
+    if (report?.type === 'cleaned') spilledBytes += report.spilledBytes;
     states.push(await readAll(world.log), await recordsOf(world.log, codecs));
   }
   await world.logManager.close();
-  return { states, pauses, tasks: batchWorker?.taskCount };
+  return { states, spilledBytes, pauses, tasks: batchWorker?.taskCount };
 }
 
 describe('compaction with a batch worker @extended', () => {
@@ -50,6 +57,12 @@ describe('compaction with a batch worker @extended', () => {
       expect(pauses).above(tasks!);
     });
   }
+
+  it('writes the same batches if one of them has more keys than fit into memory', async () => {
+    const { states, spilledBytes } = await cleaned('none', 600, 4_096, 8_192);
+    expect(states).deep.equal((await cleaned('none', 600)).states);
+    expect(spilledBytes).above(0);
+  });
 
   it('handles small batches itself, and pauses between them', async () => {
     const { states, pauses, tasks } = await cleaned('lz4', 14, 4_096);

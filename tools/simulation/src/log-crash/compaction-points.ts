@@ -37,6 +37,7 @@ export interface CompactionPointReport {
   readonly distinct: number;
   readonly cleanedBytes: number;
   readonly mostScans: number;
+  readonly spilledBytes: number;
   readonly stepCounts: ReadonlyMap<string, number>;
   readonly faults: readonly string[];
 }
@@ -108,6 +109,7 @@ export async function exploreCompactionPoints(
     distinct,
     cleanedBytes: scenario.cleaned,
     mostScans: scenario.mostScans,
+    spilledBytes: scenario.spilledBytes,
     stepCounts: scenario.stepCounts,
     faults,
   };

@@ -44,7 +44,7 @@ export const compactedScenarioConfig: CompactedScenarioConfig = {
   cleanupPolicy: 'compact',
   minCleanableDirtyRatio: 0,
   deleteRetentionMs: DELETE_RETENTION_MS,
-  // The table holds three of the keys, so a cleaning needs several scans.
+  // The table holds three of the keys, so a cleaning spills hashes and needs several scans.
   dedupeBufferBytes: 100,
 };
 
@@ -166,6 +166,7 @@ export class CompactionScenario {
   cleaned = 0;
   /** The highest number of scans in one cleaning. */
   mostScans = 0;
+  spilledBytes = 0;
 
   constructor(disk: Disk, clock: SimClock, prng: SimPrng, config: CompactedScenarioConfig) {
     this.#disk = disk;
@@ -346,6 +347,7 @@ export class CompactionScenario {
     if (report?.type === 'uncleanable') throw new Error(report.failure.message);
     if (report?.type !== 'cleaned') return;
     this.mostScans = Math.max(this.mostScans, report.scans);
+    this.spilledBytes += report.spilledBytes;
     this.cleaned += report.bytesBefore - report.bytesAfter;
   }
 

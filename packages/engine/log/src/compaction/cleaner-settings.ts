@@ -4,7 +4,7 @@
 export interface CleanerSettings {
   /**
    * The part of `log.cleaner.dedupe.buffer.size` with which one cleaning finds the replaced records, in
-   * bytes. With less of it, the log is read more often.
+   * bytes. Keys that do not fit go through a temporary file.
    */
   readonly dedupeBufferBytes: number;
   /** `log.cleaner.io.max.bytes.per.second`: limit for reads and writes together. */

@@ -1,5 +1,5 @@
-// One cleaning of one log. It counts the records (cleaning-plan.ts), finds those that later ones have
-// replaced (replaced-records.ts), and rewrites each segment that changes once.
+// One cleaning of one log. It counts the records (cleaning-plan.ts), finds the replaced ones
+// (replaced-records.ts), and rewrites each segment that changes once.
 //
 // Contract:
 // - Offsets and order do not change. The last value of each key is kept.
@@ -42,7 +42,9 @@ export interface CleaningResult {
   readonly isComplete: boolean;
   /** How often the keys were read in the search for replaced records. */
   readonly scans: number;
-  /** The memory that was allocated for that search. */
+  /** The bytes of hashes that the search wrote to temporary files. */
+  readonly spilledBytes: number;
+  /** The memory that was reserved for that search. */
   readonly memoryBytes: number;
   readonly segmentsBefore: number;
   readonly segmentsAfter: number;
@@ -105,7 +107,7 @@ class CleaningPass {
     this.#state = host.state;
     this.#part = part;
     this.#nowMs = nowMs;
-    this.#replaced = new ReplacedRecords(host.context, rewriter, part, plan);
+    this.#replaced = new ReplacedRecords(host, rewriter, part, plan);
     this.#batches = this.#rewriter.batches;
     this.#mappedEnd = plan.mappedEnd;
   }
@@ -129,6 +131,7 @@ class CleaningPass {
     return {
       isComplete,
       scans: this.#replaced.scans,
+      spilledBytes: this.#replaced.spilledBytes,
       memoryBytes: this.#replaced.memoryBytes,
       segmentsBefore: grouped.length,
       segmentsAfter,

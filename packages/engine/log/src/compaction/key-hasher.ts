@@ -2,7 +2,7 @@
 // function like SipHash, but needs only 32-bit arithmetic, which JavaScript does quickly.
 //
 // Contract: compaction treats keys with the same hash as equal, so a collision would lose a value. A producer
-// cannot construct one as long as neither the secret nor a hash leaves the process.
+// cannot construct one as long as it sees neither the secret nor a hash.
 
 export const SECRET_BYTES = 16;
 const BLOCK_BYTES = 16;

@@ -12,7 +12,7 @@ import { cleanRange, type CleaningResult } from './cleaning-pass.ts';
 import type { CleaningHost, LogPrefix } from './segment-rewriter.ts';
 import { swapInCleanedSegment } from './segment-swap.ts';
 
-/** With this share, the keys of a cleaning need only one or two scans. */
+/** With this share, the keys of a cleaning usually fit into memory. */
 const MIN_SHARE = 1 / 128;
 
 export type CleaningReport =

@@ -202,7 +202,7 @@ export class SegmentRewriter {
       }
       if (step === 'fill') {
         await scanner.fill();
-        await this.#throttle(scanner.filledBytes);
+        await this.throttle(scanner.filledBytes);
       } else {
         const writing = visit(scanner.bytes.subarray(scanner.at, scanner.at + scanner.sizeBytes));
         if (writing !== undefined) await writing;
@@ -214,11 +214,11 @@ export class SegmentRewriter {
   async #write(cleaned: CleanedSegment, batch: Uint8Array): Promise<void> {
     const before = cleaned.segment.sizeBytes;
     await cleaned.flush(batch);
-    await this.#throttle(Math.min(before, 1024 * 1024));
+    await this.throttle(Math.min(before, 1024 * 1024));
   }
 
   /** Waits until the bytes that were read or written are within `log.cleaner.io.max.bytes.per.second`. */
-  async #throttle(bytes: number): Promise<void> {
+  async throttle(bytes: number): Promise<void> {
     const { clock } = this.#context;
     this.#ioQuota.charge(bytes, clock.monotonicMs());
     for (;;) {

@@ -17,6 +17,8 @@ export const PARTITION_METADATA_FILE = 'partition.metadata';
 
 export const MANIFEST_FILE = 'manifest';
 export const START_PRODUCERS_FILE = 'start-producers';
+/** The cleaner's spill. It exists only with `TEMPORARY_SUFFIX`. */
+export const KEY_HASHES_FILE = 'key-hashes';
 /** Created by an operator to open a log that has lost records. Removed once the log is open. */
 export const ACCEPT_LOSS_FILE = 'accept-data-loss';
 
@@ -41,6 +43,7 @@ const OTHER_FILES = [
   PARTITION_METADATA_FILE,
   MANIFEST_FILE,
   START_PRODUCERS_FILE,
+  KEY_HASHES_FILE,
   ACCEPT_LOSS_FILE,
 ];
 const SUFFIXES = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX, TEMPORARY_SUFFIX];

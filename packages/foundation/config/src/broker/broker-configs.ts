@@ -161,7 +161,7 @@ const logSpecs = {
     min: 64 * 1024,
     max: 4095 * MIB,
     unit: 'bytes',
-    doc: 'Memory with which the cleaner finds replaced records. It needs one bit for each record, and 24 bytes for each key that was written since the last cleaning, whatever its length. If the keys do not fit, the cleaner reads the log several times. The cleaner of the internal topics gets an eighth of this memory, and that of the other topics the rest. The default is lower if the node has little memory.',
+    doc: 'Memory with which the cleaner finds replaced records. It needs one bit for each record, and 27 bytes for each key that was written since the last cleaning, whatever its length. If the keys do not fit, the cleaner writes 20 bytes for each record to a temporary file beside the log. The cleaner of the internal topics gets an eighth of this memory, and that of the other topics the rest. The default is lower if the node has little memory.',
   }),
   'log.cleaner.io.max.bytes.per.second': double(NO_LIMIT, {
     min: 1,
