@@ -29,6 +29,7 @@ export class ChaosClients {
   /** The consumer's position by partition. */
   readonly #positions = new Map<string, number>();
   #planted = 0;
+  #nextValue = 0;
   readonly #errors = new Map<string, number>();
 
   constructor(load: Workload, history: RecordedHistory, watch: AckWatch, producers = 3) {
@@ -53,6 +54,11 @@ export class ChaosClients {
     this.#running.push(this.#consume());
   }
 
+  /** Sends one more record to every partition, and waits until each is acknowledged or has failed. */
+  async writeToAll(): Promise<void> {
+    await Promise.all(this.#load.partitions.map((at) => this.#send(0, at)));
+  }
+
   /** Stops sending and waits until all sends are settled. */
   async settle(): Promise<void> {
     this.#stopProducing = true;
@@ -61,7 +67,7 @@ export class ChaosClients {
   }
 
   /** Waits until the consumer has read to the end, at most `drainMs`. */
-  async finish(drainMs: number): Promise<void> {
+  async caughtUp(drainMs: number): Promise<void> {
     const ends = await this.#consumer.endOffsets(this.#load.partitions);
     const isAtEnd = (): boolean =>
       ends.every(
@@ -69,7 +75,6 @@ export class ChaosClients {
       );
     const deadline = performance.now() + drainMs;
     while (!isAtEnd() && performance.now() < deadline) await pause(TICK_MS);
-    await this.close();
   }
 
   async close(): Promise<void> {
@@ -88,22 +93,14 @@ export class ChaosClients {
     const perTick = (recordsPerSecond * TICK_MS) / 1_000 / this.#producers.length;
     let due = 0;
     while (!this.#stopProducing) {
-      for (due += perTick; due >= 1; due--) {
-        const value = id * 2 ** 32 + count;
-        const at = partitions[count++ % partitions.length]!;
-        this.#send(producer, id, at, value);
-      }
+      for (due += perTick; due >= 1; due--) void this.#send(id, partitions[count++ % partitions.length]!);
       await Promise.race([producer.ready(), pause(1_000)]);
       await pause(TICK_MS);
     }
   }
 
-  #send(
-    producer: Producer<string, string>,
-    id: number,
-    at: { readonly topic: string; readonly partition: number },
-    value: number,
-  ): void {
+  async #send(id: number, at: { readonly topic: string; readonly partition: number }): Promise<void> {
+    const value = id * 2 ** 32 + this.#nextValue++;
     const tp = `${at.topic}-${at.partition}`;
     this.#history.record('invoke', id, tp, value);
     if (id === 0 && this.#planted < (this.#load.plantedLosses ?? 0)) {
@@ -111,8 +108,8 @@ export class ChaosClients {
       this.#history.record('ok', id, tp, value, 0);
       return;
     }
-    const settled = producer.send({ ...at, value: `${value}` });
-    void settled.then(
+    const settled = this.#producers[id]!.send({ ...at, value: `${value}` });
+    await settled.then(
       (receipt: Receipt) => {
         this.#watch.acked(tp);
         this.#history.record('ok', id, tp, value, receipt.offset);

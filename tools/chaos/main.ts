@@ -22,7 +22,7 @@ await runProgram({
     compaction: () => import('./scale/compaction.ts'),
     group: () => import('./scale/groups/work.ts'),
     'large-groups': () => import('./scale/groups/figures.ts'),
-    partitions: () => import('./scale/metadata-scale.ts'),
+    partitions: () => import('./scale/partitions.ts'),
     connections: () => import('./scale/kafka/connections.ts'),
     'idle-streams': () => import('./scale/idle-streams.ts'),
     quota: () => import('./scale/client-quota.ts'),

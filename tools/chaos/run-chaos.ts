@@ -174,7 +174,8 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     await delays.close();
     await clients.settle();
     await committedToTheEnd(admin, TOPICS, NODES.length, ISR_MS);
-    await clients.finish(UNSEEN_MS);
+    await clients.caughtUp(UNSEEN_MS);
+    await clients.close();
     const tookMs = log.elapsedMs;
     await storeFaults?.expectUploaded(admin);
     await readAll(load, history, 60_000);

@@ -73,6 +73,7 @@ export async function startContainers(
         .flatMap((line) => (line.startsWith('{') ? (JSON.parse(line) as LogLine) : []));
     },
     stop: (id) => project.compose(['stop', `node${id}`]),
+    kill: (id) => project.compose(['kill', `node${id}`]),
     start: async (id) => {
       await project.compose(['start', `node${id}`]);
       pids[id - 1] = await pidOf(`node${id}`);

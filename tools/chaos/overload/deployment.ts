@@ -26,6 +26,8 @@ export interface Deployment {
   takeLog(): Promise<readonly LogLine[]>;
   /** Shuts a node down cleanly. */
   stop(id: number): Promise<unknown>;
+  /** Ends a node with SIGKILL. */
+  kill(id: number): Promise<unknown>;
   start(id: number): Promise<void>;
   /** Ends the nodes and removes their data. */
   dispose(): Promise<void>;

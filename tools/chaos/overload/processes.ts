@@ -56,6 +56,7 @@ export async function startProcesses(options: ProcessOptions): Promise<Deploymen
       hasOwnAddress ? [...command, `-source=127.0.0.${++lastHost}`] : command,
     takeLog: () => Promise.resolve(cluster.nodes.flatMap((each) => each.takeLog())),
     stop: (id) => cluster.node(id).stop(),
+    kill: (id) => cluster.node(id).kill(),
     start: async (id) => {
       await cluster.node(id).restart();
       pids[id - 1] = cluster.node(id).pid;

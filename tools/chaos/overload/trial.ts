@@ -33,13 +33,19 @@ export class Trial {
     this.admin = new Admin({ brokers: deployment.own.grpc });
   }
 
+  /** Whether all brokers are registered, and none is fenced. */
+  async isComplete(): Promise<boolean> {
+    const { brokers } = await this.admin.cluster.describe();
+    return brokers.filter(({ fenced }) => !fenced).length === NODE_IDS.length;
+  }
+
+  async untilComplete(): Promise<void> {
+    await eventually('all brokers', () => this.isComplete(), PATIENCE_MS);
+  }
+
   /** Creates each topic, and the queue that the generators use with it. Every node leads some partitions. */
   async createTopics(names: readonly string[], partitions: number): Promise<void> {
-    const isComplete = async (): Promise<true | undefined> => {
-      const { brokers } = await this.admin.cluster.describe();
-      return brokers.filter(({ fenced }) => !fenced).length === NODE_IDS.length || undefined;
-    };
-    await eventually('all brokers', isComplete, PATIENCE_MS);
+    await this.untilComplete();
     for (const name of names) {
       await this.admin.topics.create({ name, partitions });
       await this.admin.queues.declare(`${name}-jobs`, {});
@@ -70,10 +76,10 @@ export class Trial {
     return client;
   }
 
-  leadership(): Promise<Leadership> {
+  leadership(names: readonly string[] = this.#topics): Promise<Leadership> {
     const read = async (): Promise<Leadership> => {
       const { term } = await this.admin.cluster.describeQuorum();
-      const topics = await this.admin.topics.describeMany(this.#topics);
+      const topics = await this.admin.topics.describeMany(names);
       const partitions = topics.flatMap(({ name, error, partitions: all }) => {
         if (error !== undefined) throw error;
         return all.map((each) => [`${name}-${each.partition}`, each] as const);
@@ -88,13 +94,18 @@ export class Trial {
     await this.#longestTurns();
     await this.deployment.takeLog();
     const peakRssBytes = NODE_IDS.map(() => 0);
+    // A node that restarts has several processes.
+    const cpuSecondsByPid = new Map<number, number>();
+    const cpuSeconds = (): number => [...cpuSecondsByPid.values()].reduce((sum, each) => sum + each, 0);
     const sample = () =>
       this.deployment.pids.map((pid, at) => {
         const usage = usageIfRunning(pid);
         peakRssBytes[at] = Math.max(peakRssBytes[at]!, usage?.rssBytes ?? 0);
+        if (usage !== undefined) cpuSecondsByPid.set(pid, usage.cpuSeconds);
         return usage;
       });
-    const before = sample();
+    sample();
+    const cpuSecondsBefore = cpuSeconds();
     const sampler = setInterval(sample, SAMPLE_INTERVAL_MS);
     const result = await work().finally(() => clearInterval(sampler));
     const after = sample();
@@ -105,8 +116,8 @@ export class Trial {
       printCounts('logged', logged);
       throw new Error(`node ${after.indexOf(undefined) + 1} has ended`);
     }
-    const cpuSeconds = after.reduce((sum, usage, at) => sum + usage!.cpuSeconds - before[at]!.cpuSeconds, 0);
-    return [result, { cpuSeconds, peakRssBytes, longestTurnMs: await this.#longestTurns(), logged }];
+    const longestTurnMs = await this.#longestTurns();
+    return [result, { cpuSeconds: cpuSeconds() - cpuSecondsBefore, peakRssBytes, longestTurnMs, logged }];
   }
 
   /** Ends the clients, but not the nodes. */

@@ -79,7 +79,8 @@ export function shortfall({ capacity, factor, tally }: OverloadOutcome): string 
   return `the generator offered only ${count(offered)} of ${count(factor * capacity)} calls per second`;
 }
 
-function lostLeaderships(before: Leadership, after: Leadership, exceptId?: number): readonly string[] {
+/** Names the nodes, other than `exceptId`, that have not led all their partitions without a break. */
+export function lostLeaderships(before: Leadership, after: Leadership, exceptId?: number): readonly string[] {
   const losers = Object.entries(before.partitions)
     .filter(([name, { leaderEpoch }]) => after.partitions[name]?.leaderEpoch !== leaderEpoch)
     .map(([, { leaderId }]) => leaderId);
@@ -89,5 +90,5 @@ function lostLeaderships(before: Leadership, after: Leadership, exceptId?: numbe
 }
 
 /** Outside of containers, nothing enforces the limit of the compose file. */
-const excessMemory = (peakRssBytes: readonly number[]): readonly string[] =>
+export const excessMemory = (peakRssBytes: readonly number[]): readonly string[] =>
   peakRssBytes.flatMap((bytes, at) => (bytes > MAX_MEMORY_BYTES ? [`node ${at + 1} used over 1 GiB`] : []));
