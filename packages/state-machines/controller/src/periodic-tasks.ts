@@ -8,7 +8,7 @@
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
 import type { SessionsView } from './brokers/broker-sessions.ts';
-import { balancingStep, imbalancedBrokers } from './commands/balance-leaders.ts';
+import { imbalancedBrokers } from './commands/balance-leaders.ts';
 import type { ControllerCommand } from './controller-command.ts';
 import type { MetadataImage } from './image/metadata-image.ts';
 import {
@@ -20,8 +20,14 @@ import {
 export interface PeriodicTaskState {
   /** When to check the leader balance next. Undefined before the first call. */
   readonly balanceAtMs: number | undefined;
-  /** The brokers whose balancing takes further steps, even if they are within the percentage by now. */
-  readonly unfinished?: readonly BrokerId[] | undefined;
+  readonly unfinished?: UnfinishedBalancing | undefined;
+}
+
+/** A balancing that takes further steps, even if its brokers are within the percentage by now. */
+interface UnfinishedBalancing {
+  readonly brokers: readonly BrokerId[];
+  /** The number of partitions that preferred these brokers but had another leader, before the last step. */
+  readonly misplaced: number;
 }
 
 export const INITIAL_TASK_STATE: PeriodicTaskState = { balanceAtMs: undefined };
@@ -85,7 +91,7 @@ function balancing(
   image: MetadataImage,
   nowMs: number,
   config: BrokerConfig,
-  { balanceAtMs, unfinished = [] }: PeriodicTaskState,
+  { balanceAtMs, unfinished }: PeriodicTaskState,
 ): Omit<DueTasks, 'state'> & Pick<PeriodicTaskState, 'unfinished'> {
   const now = brokerConfigWith(config, image.brokerConfigs(''), new Map());
   if (!now.get('auto.leader.rebalance.enable')) return { commands: [], nextAtMs: Infinity };
@@ -94,24 +100,16 @@ function balancing(
     return { commands: [], nextAtMs: nowMs + intervalMs };
   }
   if (nowMs < balanceAtMs) return { commands: [], nextAtMs: balanceAtMs, unfinished };
-  const soonMs = nowMs + Math.min(BALANCE_AGAIN_MS, intervalMs);
-  const partitions = balancingStep(image, now, unfinished).map(({ topicId, partition }) => ({
-    topic: image.topicById(topicId)!.name,
-    partition,
-  }));
-  if (partitions.length > 0)
-    return {
-      commands: [{ type: 'electLeaders', election: 'preferred', partitions }],
-      nextAtMs: soonMs,
-      unfinished,
-    };
-  const imbalanced = imbalancedBrokers(image, now);
-  if (imbalanced.length === 0) return { commands: [], nextAtMs: nowMs + intervalMs };
-  const count = imbalanced.reduce((sum, id) => sum + image.replicaCounts(id).preferredNotLeading, 0);
-  const isOnePass = count <= MAX_RECONCILED_PARTITIONS;
+  const brokers = unfinished?.brokers ?? imbalancedBrokers(image, now);
+  const misplaced = brokers.reduce((sum, id) => sum + image.replicaCounts(id).preferredNotLeading, 0);
+  // If the last step has moved nothing, the remaining replicas are not in sync and wait for the next check.
+  if (misplaced === 0 || misplaced === unfinished?.misplaced)
+    return { commands: [], nextAtMs: nowMs + intervalMs };
+  const commands = [{ type: 'balanceLeaders', brokers }] as const;
+  if (misplaced <= MAX_RECONCILED_PARTITIONS) return { commands, nextAtMs: nowMs + intervalMs };
   return {
-    commands: [{ type: 'balanceLeaders' }],
-    nextAtMs: isOnePass ? nowMs + intervalMs : soonMs,
-    unfinished: isOnePass ? [] : imbalanced,
+    commands,
+    nextAtMs: nowMs + Math.min(BALANCE_AGAIN_MS, intervalMs),
+    unfinished: { brokers, misplaced },
   };
 }

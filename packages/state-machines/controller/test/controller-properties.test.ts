@@ -148,7 +148,7 @@ class Life {
         cluster.runDueTasks();
         return;
       case 'rebalance':
-        cluster.must({ type: 'balanceLeaders' });
+        cluster.must({ type: 'balanceLeaders', brokers: cluster.image.brokers().map(({ id }) => id) });
         cluster.must({ type: 'electLeaders', election: 'preferred' });
         return;
       case 'unclean':

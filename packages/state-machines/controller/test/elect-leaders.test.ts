@@ -199,9 +199,24 @@ describe('automatic leader rebalancing', () => {
     catchUp(cluster, 'a');
     cluster.pass(60_000, 1, 2);
     expect(cluster.image.replicaCounts(1 as BrokerId).leads, '250 in the first pass').to.equal(250);
-    cluster.pass(2000, 1, 2);
+    cluster.nowMs += 1000;
+    expect(cluster.runDueTasks()).to.deep.equal(['balanceLeaders']);
     expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(300);
     cluster.nowMs += 1000;
     expect(cluster.runDueTasks()).to.deep.equal([]);
+  });
+
+  it('waits for the next check after a step that has moved nothing @extended', () => {
+    const cluster = liveCluster(2, file);
+    cluster.create({ name: 'a', partitionCount: 600, replicationFactor: 2 });
+    cluster.fence(1);
+    cluster.pass(1, 2);
+    cluster.heartbeat(1);
+    cluster.pass(60_000, 1, 2);
+    cluster.nowMs += 1000;
+    expect(cluster.runDueTasks()).to.deep.equal([]);
+    catchUp(cluster, 'a');
+    cluster.pass(62_000, 1, 2);
+    expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(300);
   });
 });

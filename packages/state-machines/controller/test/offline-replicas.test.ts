@@ -82,7 +82,7 @@ describe('an offline replica', () => {
   it('returns to the ISR when the leader proposes it', () => {
     const cluster = cluster3();
     report(cluster, 1);
-    cluster.must({ type: 'balanceLeaders' });
+    cluster.must({ type: 'balanceLeaders', brokers: [b(1)] });
     cluster.must({ type: 'electLeaders', election: 'preferred' });
     cluster.runDueTasks();
     expect(cluster.partition('a').leader, 'not preferred while out of sync').to.equal(2);

@@ -1,9 +1,9 @@
-// BalanceLeaders: the active controller returns leadership to preferred leaders, broker by broker, if the
-// imbalance is too large.
+// BalanceLeaders: the active controller returns leadership to the preferred leaders that it has found to be
+// imbalanced. One command is one step of limited size.
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
-import { int32 } from '../field-codecs.ts';
+import { brokerIds, int32 } from '../field-codecs.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
@@ -15,17 +15,17 @@ import { defineCommand, commandResult } from './command.ts';
 export const balanceLeaders = defineCommand({
   type: 'balanceLeaders',
   code: 9,
-  fields: {},
+  fields: { brokers: brokerIds },
   /** Number of changed partitions. */
   response: { changed: int32() },
-  handle: (_, { image, config }) => {
-    const records = balancingStep(image, config, imbalancedBrokers(image, config));
+  handle: ({ brokers }, { image, config }) => {
+    const records = balancingStep(image, config, brokers);
     return commandResult({ changed: records.length }, records);
   },
 });
 
 /** Returns up to `MAX_RECONCILED_PARTITIONS` changes that give `brokers` the partitions that prefer them. */
-export function balancingStep(
+function balancingStep(
   image: MetadataImage,
   config: BrokerConfig,
   brokers: readonly BrokerId[],
