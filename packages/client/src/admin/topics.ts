@@ -215,13 +215,17 @@ export class TopicCalls {
    * Looks up offsets. Results are in the order of the targets. Offset -1 means that there is no record at or
    * after the timestamp. With `read_committed`, 'end' is the last stable offset: the first offset of the
    * oldest open transaction, or the high watermark without one. Rejects with UNKNOWN_TOPIC_OR_PARTITION if a
-   * partition does not exist.
+   * partition does not exist, and with REQUEST_TIMED_OUT after `timeoutMs`, by default
+   * `default.api.timeout.ms`.
    */
   listOffsets(
     targets: readonly (TopicPartition & { readonly spec: LookupSpec })[],
-    { isolationLevel }: { readonly isolationLevel?: IsolationLevel } = {},
+    {
+      isolationLevel,
+      timeoutMs = this.#context.settings.apiTimeoutMs,
+    }: { readonly isolationLevel?: IsolationLevel; readonly timeoutMs?: number } = {},
   ): Promise<readonly FoundOffset[]> {
-    return lookUpOffsets(this.#context.leaders, targets, this.#context.settings.apiTimeoutMs, isolationLevel);
+    return lookUpOffsets(this.#context.leaders, targets, timeoutMs, isolationLevel);
   }
 
   /**

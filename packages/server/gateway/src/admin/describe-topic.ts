@@ -3,7 +3,7 @@
 
 import { defineAdminCall, requireName } from '@tidemark/api';
 import type { Admin, TopicDescription } from '@tidemark/client/admin';
-import { TidemarkError } from '@tidemark/core';
+import { TidemarkError, type Clock } from '@tidemark/core';
 import {
   errorDetailFromThrown,
   type DescribedPartition,
@@ -36,15 +36,25 @@ export const describeTopic = defineAdminCall(
     const admin = openAdmin(context, call, lookupTimeoutMs(timeoutMs));
     const description = await admin.topics.describe(topic);
     chargeTopic(call, description);
-    return { topicId: description.topicId, partitions: await describePartitions(admin, description) };
+    const partitions = await describePartitions(
+      admin,
+      description,
+      context.clock,
+      lookupTimeoutMs(timeoutMs),
+    );
+    return { topicId: description.topicId, partitions };
   },
 );
 
-/** Returns the partitions in the order of their numbers. */
+/** Returns the partitions in the order of their numbers. All lookups together take at most `timeoutMs`. */
 export async function describePartitions(
   admin: Admin,
   { name, partitions }: TopicDescription,
+  clock: Pick<Clock, 'monotonicMs'>,
+  timeoutMs: number,
 ): Promise<DescribedPartition[]> {
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  const leftMs = (): number => Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs()));
   const described = partitions.map(
     ({ partition, leaderId: leader, replicas, inSyncReplicas }): DescribedPartition => ({
       partition,
@@ -60,6 +70,7 @@ export async function describePartitions(
         admin,
         name,
         described.filter(({ leader }) => leader === id),
+        leftMs,
       ),
     ),
   );
@@ -74,6 +85,7 @@ async function addOffsets(
   admin: Admin,
   topic: string,
   partitions: readonly DescribedPartition[],
+  leftMs: () => number,
 ): Promise<void> {
   const lookUp = async (spec: 'start' | 'end'): Promise<number[]> => {
     const offsets: number[] = [];
@@ -81,7 +93,8 @@ async function addOffsets(
       const targets = partitions
         .slice(at, at + PARTITIONS_PER_LOOKUP)
         .map(({ partition }) => ({ topic, partition: partition!, spec }));
-      for (const { offset } of await admin.topics.listOffsets(targets)) offsets.push(offset);
+      for (const { offset } of await admin.topics.listOffsets(targets, { timeoutMs: leftMs() }))
+        offsets.push(offset);
     }
     return offsets;
   };

@@ -3,7 +3,7 @@
 
 import { defineAdminCall, pageByName, requireName, type ApiCall, type NodeContext } from '@tidemark/api';
 import type { Admin, GroupInfo, GroupSeekTarget } from '@tidemark/client/admin';
-import { OFFSETS_TOPIC, partitionName, TidemarkError } from '@tidemark/core';
+import { OFFSETS_TOPIC, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import type {
   ConsumerGroupState,
   DeleteConsumerGroupRequestOutput,
@@ -71,7 +71,7 @@ export const describeConsumerGroup = defineAdminCall(
     return {
       state: toWireState(group.state),
       members,
-      partitions: await describeProgress(admin, call, group),
+      partitions: await describeProgress(admin, call, group, context.clock, lookupTimeoutMs(timeoutMs)),
     };
   },
 );
@@ -134,6 +134,8 @@ async function describeProgress(
   admin: Admin,
   call: ApiCall,
   { groupId, members }: GroupInfo,
+  clock: Clock,
+  timeoutMs: number,
 ): Promise<PartitionProgress[]> {
   const known = new Map<string, PartitionProgress>();
   const add = (topic: string, partition: number, fields: PartitionProgress): void => {
@@ -151,7 +153,9 @@ async function describeProgress(
     [...new Set([...known.values()].map(({ topic }) => topic!))].sort(),
   );
   for (const topic of topics) chargeTopic(call, topic);
-  const described = await Promise.all(topics.map((topic) => describePartitions(admin, topic)));
+  const described = await Promise.all(
+    topics.map((topic) => describePartitions(admin, topic, clock, timeoutMs)),
+  );
   return topics.flatMap(({ name }, at) =>
     described[at]!.flatMap(({ partition, startOffset = 0, endOffset, error = null }): PartitionProgress[] => {
       const progress = known.get(partitionName(name, partition!));
