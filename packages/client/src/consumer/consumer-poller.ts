@@ -3,6 +3,7 @@
 // are processed. `run` excludes all other reads.
 import { abortReason, withTimeout } from '@tidemark/async';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { ConsumerGroup } from '../group/consumer-group.ts';
 import type { ConsumerBatch } from './consumer-batch.ts';
@@ -31,9 +32,12 @@ export interface ConsumerPollerOptions<K, V> {
   readonly onPartitionError: (error: TidemarkError) => void;
 }
 
+/** What a call waits for: records of any partition, or the position of one partition. */
+type Subject = 'records' | ConsumerPartition;
+
 export class ConsumerPoller<K, V> {
   readonly #options: ConsumerPollerOptions<K, V>;
-  readonly #waiting = new Set<() => void>();
+  readonly #waiting = new Map<Subject, Set<() => void>>();
   #run: ConsumerRun<K, V> | undefined;
   #isClosed = false;
 
@@ -49,15 +53,19 @@ export class ConsumerPoller<K, V> {
     if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the consumer is closed');
   }
 
-  /** Wakes all waiting reads, so that they check again. */
-  wakeReaders(): void {
-    for (const wake of [...this.#waiting]) wake();
+  /** Wakes the calls that wait for `subject`, so that they check again. */
+  wake(subject: Subject): void {
+    for (const wake of this.#waiting.get(subject) ?? []) wake();
+  }
+
+  wakeAll(): void {
+    for (const subject of this.#waiting.keys()) this.wake(subject);
   }
 
   /** Stops delivery. Resolves once `run` has finished its records in progress, or after `timeoutMs`. */
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
-    this.wakeReaders();
+    this.wakeAll();
     const run = this.#run;
     if (run === undefined) return;
     await withTimeout(
@@ -90,7 +98,7 @@ export class ConsumerPoller<K, V> {
         this.#throwPartitionError();
         const leftMs = deadlineMs - clock.monotonicMs();
         if (leftMs <= 0) return records;
-        await this.wait(leftMs, options.signal);
+        await this.wait('records', leftMs, options.signal);
       }
     } finally {
       this.#group?.leave();
@@ -116,8 +124,8 @@ export class ConsumerPoller<K, V> {
       group: this.#group,
       check: () => this.#check(),
       reportErrors: () => this.#reportPartitionErrors(),
-      wait: () => this.wait(undefined, options.signal),
-      onUpdate: () => this.wakeReaders(),
+      wait: () => this.wait('records', undefined, options.signal),
+      onUpdate: () => this.wake('records'),
     });
     this.#run = run;
     this.#group?.enter();
@@ -129,17 +137,19 @@ export class ConsumerPoller<K, V> {
     }
   }
 
-  /** Resolves on new data, timeout or abort. The caller checks which of them happened. */
-  wait(timeoutMs: number | undefined, signal: AbortSignal | undefined): Promise<void> {
+  /** Resolves on a change of `subject`, timeout or abort. The caller checks which of them happened. */
+  wait(subject: Subject, timeoutMs: number | undefined, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve) => {
+      const waiting = this.#waiting.get(subject) ?? new Set();
       let timer: Timer | undefined;
       const wake = (): void => {
         timer?.cancel();
         signal?.removeEventListener('abort', wake);
-        this.#waiting.delete(wake);
+        waiting.delete(wake);
+        if (waiting.size === 0) this.#waiting.delete(subject);
         resolve();
       };
-      this.#waiting.add(wake);
+      this.#waiting.set(subject, waiting.add(wake));
       signal?.addEventListener('abort', wake);
       if (timeoutMs !== undefined) timer = this.#options.clock.setTimer(Math.ceil(timeoutMs), wake);
     });
@@ -204,7 +214,7 @@ export class ConsumerPoller<K, V> {
           const value = next();
           if (value !== undefined) return { done: false, value };
           this.#throwPartitionError();
-          await this.wait(undefined, signal);
+          await this.wait('records', undefined, signal);
         }
         return { done: true, value: undefined };
       } finally {

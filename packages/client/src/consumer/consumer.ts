@@ -155,7 +155,8 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       filter,
       committed: group === undefined ? undefined : (at) => this.#group!.find(at),
       onGroupStart: (partition) => this.#group?.began(partition),
-      onUpdate: () => this.#reads.wakeReaders(),
+      onUpdate: () => this.#reads.wake('records'),
+      onPositionChange: (partition) => this.#reads.wake(partition),
       onTruncation: options.onTruncation ?? warnOfTruncation,
       onDeletion: options.onDeletion ?? warnOfDeletion,
       onStall: options.onError ?? warnOfPartitionError,
@@ -170,7 +171,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       takeUnreachable: () => connections.firstContact.takeFailure(),
       onPartitionError: options.onError ?? warnOfPartitionError,
     });
-    connections.firstContact.onUnreachable(() => this.#reads.wakeReaders());
+    connections.firstContact.onUnreachable(() => this.#reads.wakeAll());
     this.#unknown = new UnknownTopics({
       metadata,
       requestTimeoutMs,
@@ -184,7 +185,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       reader: this.#reader,
       onEvent: options.onGroupEvent ?? ((): void => undefined),
       onError: this.#onError,
-      onUpdate: () => this.#reads.wakeReaders(),
+      onUpdate: () => this.#reads.wake('records'),
     });
   }
 
@@ -363,7 +364,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       partition.paused = false;
       this.#fetcher.refresh(partition);
     }
-    this.#reads.wakeReaders();
+    this.#reads.wake('records');
   }
 
   /**
@@ -379,7 +380,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       if (partition.error !== undefined) throw partition.error;
       this.#reads.throwUnreachable();
       if (options.signal?.aborted === true) throw abortReason(options.signal);
-      await this.#reads.wait(undefined, options.signal);
+      await this.#reads.wait(partition, undefined, options.signal);
       this.#reads.checkOpen();
     }
   }
@@ -542,7 +543,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     this.#fetcher.close();
     this.#wiring.metadata.close();
     this.#wiring.connections.close();
-    this.#reads.wakeReaders();
+    this.#reads.wakeAll();
   }
 
   /**

@@ -47,8 +47,10 @@ export interface FetcherOptions extends StorageStallOptions {
   readonly committed?: CommittedOffsetLookup | undefined;
   /** Called when a group starts reading the partition at its position. */
   readonly onGroupStart?: ((partition: ConsumerPartition) => void) | undefined;
-  /** Called when a batch, an error or a position becomes available. */
+  /** Called when a batch or an error becomes available. */
   readonly onUpdate: () => void;
+  /** Called when the partition has found its position, has an error, or was moved or dropped. */
+  readonly onPositionChange: (partition: ConsumerPartition) => void;
   /**
    * Called when records that were already read were truncated. The partition resumes at the point of
    * divergence.
@@ -166,6 +168,7 @@ export class Fetcher {
     this.#errors.clear(partition);
     partition.moveTo(spec);
     this.schedule(partition);
+    this.#options.onPositionChange(partition);
   }
 
   /** Stops the partition with an error until the application seeks. Other partitions continue. */
@@ -177,6 +180,7 @@ export class Fetcher {
     partition.detach();
     this.#clear(partition);
     this.#options.onUpdate();
+    this.#options.onPositionChange(partition);
   }
 
   /** Makes the application's next call throw this error. */
@@ -630,12 +634,13 @@ export class Fetcher {
     const text = `${isTopicLevelError(error) ? partition.topic : partition.name}: ${error.detail}`;
     const reported = new TidemarkError(error.error, text, { cause: error });
     if (this.#errors.report(partition, reported)) this.#options.onUpdate();
+    this.#options.onPositionChange(partition);
   }
 
   #resetBackoff(partition: ConsumerPartition): void {
     partition.busy = false;
     this.schedule(partition);
-    this.#options.onUpdate();
+    this.#options.onPositionChange(partition);
   }
 
   #closeUnused(): void {
