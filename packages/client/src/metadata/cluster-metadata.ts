@@ -88,6 +88,7 @@ export class ClusterMetadata {
   #controllerId = -1;
   #refreshing = false;
   #wanted = false;
+  #hasNewHints = false;
   #failures = 0;
   /** Consecutive refreshes that found no new leader while one was in doubt. */
   #fruitlessRefreshes = 0;
@@ -342,11 +343,13 @@ export class ClusterMetadata {
 
   /**
    * Applies a leader hint from a response. Returns true if the hint is newer than the metadata and the
-   * leader's address is known.
+   * leader's address is known. The listeners hear of all hints of a response at once, because each of them
+   * visits all its partitions.
    */
   learnLeader(partition: ResponsePartition, hint: LeaderHint): boolean {
     if (!this.#topics.learnLeader(partition, hint)) return false;
-    this.#notify();
+    if (!this.#hasNewHints) queueMicrotask(() => this.#announceHints());
+    this.#hasNewHints = true;
     return this.#addresses.of(hint.leaderId) !== undefined;
   }
 
@@ -671,6 +674,11 @@ export class ClusterMetadata {
     const requested = this.#addresses.all.join(', ');
     const text = `no metadata for topic "${name}" within ${waitedMs} ms from ${requested}${cause === undefined ? '' : `: ${cause.message}`}`;
     return new TidemarkError('REQUEST_TIMED_OUT', text, { cause });
+  }
+
+  #announceHints(): void {
+    this.#hasNewHints = false;
+    if (!this.#closed) this.#notify();
   }
 
   #notify(): void {
