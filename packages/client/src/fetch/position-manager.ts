@@ -4,8 +4,14 @@ import { TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import type { OffsetForLeaderEpochResultOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import { lookUpOffsets, type LookupSpec, type OffsetSpec } from '../metadata/offset-lookup.ts';
+import type { LeaderCalls, LeaderRequest } from '../metadata/leader-calls.ts';
+import { mergeRequests } from '../metadata/merged-requests.ts';
+import {
+  offsetLookup,
+  type LookupSpec,
+  type OffsetLookup,
+  type OffsetSpec,
+} from '../metadata/offset-lookup.ts';
 import type { ConsumerSettings } from '../settings/consumer-settings.ts';
 import type { ConsumerPartition } from './consumer-partition.ts';
 import type { UnreadDeletion } from './deleted-records.ts';
@@ -41,11 +47,29 @@ export interface PositionManagerOptions {
   readonly clear: (partition: ConsumerPartition) => void;
 }
 
+/** Asks where `leaderEpoch` ends. */
+interface EpochQuery extends TopicPartition {
+  readonly leaderEpoch: number;
+  /** The epoch of the leader that was asked last. */
+  currentLeaderEpoch: number;
+}
+
 export class PositionManager {
   readonly #options: PositionManagerOptions;
+  readonly #lookUp: OffsetLookup;
+  readonly #lookUpGroupStart: OffsetLookup;
+  readonly #requestEpochEnds: LeaderRequest<EpochQuery, OffsetForLeaderEpochResultOutput>;
 
   constructor(options: PositionManagerOptions) {
+    const { calls, settings } = options;
     this.#options = options;
+    this.#lookUp = offsetLookup(calls, settings.isolationLevel);
+    this.#lookUpGroupStart = offsetLookup(calls, settings.isolationLevel, settings.group?.groupId);
+    this.#requestEpochEnds = mergeRequests((channel, queries, timeoutMs) => {
+      // Read the epoch for each attempt, because FENCED_LEADER_EPOCH means that there is a newer one.
+      for (const query of queries) query.currentLeaderEpoch = calls.leaderEpoch(query);
+      return channel.unary(logService.OffsetForLeaderEpoch, { partitions: [...queries] }, { timeoutMs });
+    });
   }
 
   /** Applies `auto.offset.reset` if the position is missing or invalid. */
@@ -81,12 +105,12 @@ export class PositionManager {
    * end would skip existing records. If it is beyond the end, applies `auto.offset.reset`.
    */
   async #skipDeleted(partition: ConsumerPartition, spec: OffsetSpec): Promise<void> {
-    const { calls, settings, moveTo, onDeletion, onProblem } = this.#options;
+    const { settings, moveTo, onDeletion, onProblem } = this.#options;
     const { generation, position: from, topic, partition: index } = partition;
     partition.busy = true;
     try {
       const target = { topic, partition: index, spec: 'start' as const };
-      const [start] = await lookUpOffsets(calls, [target], settings.requestTimeoutMs);
+      const [start] = await this.#lookUp([target], settings.requestTimeoutMs);
       if (partition.generation !== generation) return;
       const { offset: to, leaderEpoch } = start!;
       if (from >= to) {
@@ -156,7 +180,7 @@ export class PositionManager {
   }
 
   async find(partition: ConsumerPartition): Promise<void> {
-    const { calls, settings } = this.#options;
+    const { settings } = this.#options;
     if (partition.wanted === undefined && this.#options.committed !== undefined) {
       await this.#findCommitted(partition, this.#options.committed);
       return;
@@ -170,15 +194,8 @@ export class PositionManager {
     partition.busy = true;
     try {
       const target = { topic, partition: partition.partition };
-      const groupId = partition.isGroupStart ? settings.group?.groupId : undefined;
-      const lookUp = (spec: LookupSpec) =>
-        lookUpOffsets(
-          calls,
-          [{ ...target, spec }],
-          settings.requestTimeoutMs,
-          settings.isolationLevel,
-          groupId,
-        );
+      const lookUpAll = partition.isGroupStart ? this.#lookUpGroupStart : this.#lookUp;
+      const lookUp = (spec: LookupSpec) => lookUpAll([{ ...target, spec }], settings.requestTimeoutMs);
       let [found] = await lookUp(wanted);
       // There is no record after the timestamp yet. The next one will be at the end.
       if (found!.offset < 0) [found] = await lookUp('end');
@@ -236,22 +253,11 @@ export class PositionManager {
    */
   async validate(partition: ConsumerPartition): Promise<void> {
     const { calls, settings } = this.#options;
-    const { generation, epoch } = partition;
+    const { generation, topic, epoch } = partition;
     partition.busy = true;
-    let requestedUnder = -1;
+    const query = { topic, partition: partition.partition, leaderEpoch: epoch, currentLeaderEpoch: -1 };
     try {
-      const [response] = await calls.call<TopicPartition, OffsetForLeaderEpochResultOutput>(
-        [partition],
-        (channel, [target], timeoutMs) => {
-          const { topic, partition: index } = target!;
-          // Read the epoch for each attempt, because FENCED_LEADER_EPOCH means that there is a newer one.
-          const currentLeaderEpoch = calls.leaderEpoch(target!);
-          requestedUnder = currentLeaderEpoch;
-          const requested = { topic, partition: index, leaderEpoch: epoch, currentLeaderEpoch };
-          return channel.unary(logService.OffsetForLeaderEpoch, { partitions: [requested] }, { timeoutMs });
-        },
-        settings.requestTimeoutMs,
-      );
+      const [response] = await calls.call([query], this.#requestEpochEnds, settings.requestTimeoutMs);
       if (partition.generation !== generation) return;
       const { topicId } = partition;
       if (response!.topicId !== '' && topicId !== '' && response!.topicId !== topicId) {
@@ -259,7 +265,7 @@ export class PositionManager {
         // old one.
         throw new TidemarkError('UNKNOWN_TOPIC_ID', 'the topic was deleted and created again');
       }
-      partition.checkedEpoch = requestedUnder;
+      partition.checkedEpoch = query.currentLeaderEpoch;
       this.#compare(partition, response!);
       if (partition.generation === generation) this.#options.onFound(partition);
     } catch (error) {

@@ -5,6 +5,7 @@ import { logService } from '@tidemark/grpc';
 import type { IsolationLevel as IsolationLevelWire, ListOffsetsResultOutput } from '@tidemark/messages';
 import type { TopicPartition } from './cluster-info.ts';
 import type { LeaderCalls } from './leader-calls.ts';
+import { mergeRequests } from './merged-requests.ts';
 
 /**
  * A position in a partition. 'end' is the offset after the last record that can be read: the high watermark,
@@ -71,47 +72,60 @@ export const wireTimestamp = (spec: LookupSpec): number =>
 export const wireIsolationLevel = (level: IsolationLevel): IsolationLevelWire =>
   level === 'read_committed' ? 'ISOLATION_LEVEL_READ_COMMITTED' : 'ISOLATION_LEVEL_READ_UNCOMMITTED';
 
+type LookupTarget = TopicPartition & { readonly spec: LookupSpec };
+
+/** Looks up offsets, and returns them in the order of `targets`. */
+export type OffsetLookup = (
+  targets: readonly LookupTarget[],
+  timeoutMs: number,
+) => Promise<(FoundOffset & { readonly isBound?: true })[]>;
+
+/** Runs a single `offsetLookup`. */
+export const lookUpOffsets = (
+  calls: LeaderCalls,
+  targets: readonly LookupTarget[],
+  timeoutMs: number,
+  isolationLevel?: IsolationLevel,
+): Promise<FoundOffset[]> => offsetLookup(calls, isolationLevel)(targets, timeoutMs);
+
 /**
- * Looks up offsets, and returns them in the order of `targets`. With `read_committed`, partitions end at
+ * Returns a lookup whose simultaneous calls share their requests. With `read_committed`, partitions end at
  * their last stable offset. If the group `groupId` is bound to a topic, the result is instead the offset at
  * which its first binding took effect, and `isBound` is set.
  */
-export async function lookUpOffsets(
+export function offsetLookup(
   calls: LeaderCalls,
-  targets: readonly (TopicPartition & { readonly spec: LookupSpec })[],
-  timeoutMs: number,
   isolationLevel: IsolationLevel = 'read_uncommitted',
   groupId?: string,
-): Promise<(FoundOffset & { readonly isBound?: true })[]> {
-  type Target = (typeof targets)[number];
-  const responses = await calls.call<Target, ListOffsetsResultOutput>(
-    targets,
-    (channel, group, groupTimeoutMs) =>
-      channel.unary(
-        logService.ListOffsets,
-        {
-          partitions: group.map(({ topic, partition, spec }) => ({
-            topic,
-            partition,
-            timestampMs: wireTimestamp(spec),
-            currentLeaderEpoch: calls.leaderEpoch({ topic, partition }),
-          })),
-          isolationLevel: wireIsolationLevel(isolationLevel),
-          ...(groupId === undefined ? {} : { groupId }),
-        },
-        { timeoutMs: groupTimeoutMs },
-      ),
-    timeoutMs,
+): OffsetLookup {
+  const request = mergeRequests<LookupTarget, ListOffsetsResultOutput>((channel, group, groupTimeoutMs) =>
+    channel.unary(
+      logService.ListOffsets,
+      {
+        partitions: group.map(({ topic, partition, spec }) => ({
+          topic,
+          partition,
+          timestampMs: wireTimestamp(spec),
+          currentLeaderEpoch: calls.leaderEpoch({ topic, partition }),
+        })),
+        isolationLevel: wireIsolationLevel(isolationLevel),
+        ...(groupId === undefined ? {} : { groupId }),
+      },
+      { timeoutMs: groupTimeoutMs },
+    ),
   );
-  return responses.map(({ topic, partition, offset, timestampMs, leaderEpoch, bound }, index) => {
-    const spec = targets[index]!.spec;
-    return {
-      topic,
-      partition,
-      offset,
-      leaderEpoch,
-      timestampMs: spec === 'start' || spec === 'end' ? -1 : timestampMs,
-      ...(bound ? { isBound: true } : {}),
-    };
-  });
+  return async (targets, timeoutMs) => {
+    const responses = await calls.call(targets, request, timeoutMs);
+    return responses.map(({ topic, partition, offset, timestampMs, leaderEpoch, bound }, index) => {
+      const spec = targets[index]!.spec;
+      return {
+        topic,
+        partition,
+        offset,
+        leaderEpoch,
+        timestampMs: spec === 'start' || spec === 'end' ? -1 : timestampMs,
+        ...(bound ? { isBound: true } : {}),
+      };
+    });
+  };
 }

@@ -1,6 +1,6 @@
 // Counts the work of a Node consumer that has many partitions.
 import { expect } from 'chai';
-import { Consumer } from '@tidemark/client';
+import { Consumer, Producer } from '@tidemark/client';
 import { ClientFixture } from './client-fixture.ts';
 
 const topic = 'wide';
@@ -16,7 +16,40 @@ function withConsumer(test: (consumer: Consumer, fixture: ClientFixture) => Prom
   });
 }
 
+/** Collects the number of partitions in each request of `method`. */
+function requestSizes({ network }: ClientFixture, method: string): readonly number[] {
+  const sizes: number[] = [];
+  network.observers.push({
+    arrived: (_broker, path, request): undefined => {
+      if (path.endsWith(`/${method}`)) sizes.push((request as { partitions: unknown[] }).partitions.length);
+    },
+  });
+  return sizes;
+}
+
 describe('a consumer of many partitions @extended', () => {
+  it('looks up its positions with one request to each leader', () =>
+    withConsumer(async (consumer, fixture) => {
+      const sizes = requestSizes(fixture, 'ListOffsets');
+      await Promise.all(PARTITIONS.map((at) => consumer.position(at)));
+      expect(sizes).to.deep.equal([10, 10, 10]);
+    }));
+
+  it('validates its positions with one request to each new leader', () =>
+    withConsumer(async (consumer, fixture) => {
+      const producer = new Producer(fixture.main.options);
+      const writeAndRead = async (): Promise<void> => {
+        await Promise.all(PARTITIONS.map((at) => producer.send({ ...at, value: 'x' })));
+        for (let left = PARTITIONS.length; left > 0;)
+          left -= (await consumer.poll({ timeoutMs: 1_000 })).length;
+      };
+      await writeAndRead();
+      const sizes = requestSizes(fixture, 'OffsetForLeaderEpoch');
+      fixture.hosts[2]!.end('kill');
+      await writeAndRead();
+      expect(sizes.length, 'each may be repeated once').to.be.within(1, 4);
+    }));
+
   it('wakes a call of position() only for its own partition', () =>
     withConsumer(async (consumer) => {
       let waits = 0;
