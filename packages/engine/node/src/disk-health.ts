@@ -78,6 +78,7 @@ export class DiskHealth implements DiskStatus {
     { isFull, onChange }: Pick<DiskFailoverOptions, 'isFull' | 'onChange'>,
   ): void {
     const { clock, log, failure, observer, directory } = this.#ports;
+    this.#watchdog.onReturn(() => metadata.reachability.madeProgress());
     this.#probe = new DiskProbe({
       disk: this.disk,
       watchdog: this.#watchdog,

@@ -52,6 +52,7 @@ export class DiskWatchdog {
   readonly #listeners = new Set<() => void>();
   /** Ring buffer with the value of `#stalledTicks` at each tick of the last timeout period. */
   readonly #recent = new Array<number>(TICKS_PER_TIMEOUT).fill(0);
+  #returnListener: (() => void) | undefined;
   #timer: Timer | undefined;
   #tick = 0;
   #oldest: PendingOperation | undefined;
@@ -118,6 +119,11 @@ export class DiskWatchdog {
     };
   }
 
+  /** Sets the only listener that is called whenever a watched operation has returned. */
+  onReturn(listener: () => void): void {
+    this.#returnListener = listener;
+  }
+
   close(): void {
     this.#timer?.cancel();
   }
@@ -128,6 +134,7 @@ export class DiskWatchdog {
 
   #returned(operation: PendingOperation): void {
     this.#pending.delete(operation);
+    this.#returnListener?.();
     if (operation.name === 'sync') this.#lastSyncTick = this.#tick;
     if (operation === this.#oldest) {
       this.#oldest = undefined;

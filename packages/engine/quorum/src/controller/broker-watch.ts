@@ -66,6 +66,7 @@ export class BrokerWatch {
     });
     state.onImage(() => this.reachability.changed());
     router.onArriving((from) => this.reachability.messageArriving(from));
+    router.onRouted(() => this.reachability.madeProgress());
   }
 
   /** Called when this node has become the active controller. */

@@ -64,6 +64,7 @@ export class PeerRouter {
   readonly #network: Network;
   readonly #channels = new Map<number, Channel>();
   #arrivalListener: ((from: NodeId) => void) | undefined;
+  #routedListener: (() => void) | undefined;
   #dropped = 0;
 
   /** Registers itself as the network's receiver. The caller closes the network. */
@@ -101,11 +102,17 @@ export class PeerRouter {
     this.#arrivalListener = listener;
   }
 
+  /** Sets the only listener that is called after each message, whatever its channel. */
+  onRouted(listener: () => void): void {
+    this.#routedListener = listener;
+  }
+
   #route({ from, payload }: NetworkMessage): void {
     const receiver = payload.length === 0 ? undefined : this.#channels.get(payload[0]!)?.receiver;
     if (payload[0] !== peerChannels.replica) unpoolBytes(payload);
     if (receiver === undefined) this.#dropped += 1;
     else receiver({ from, payload: payload.subarray(1) });
+    this.#routedListener?.();
   }
 }
 

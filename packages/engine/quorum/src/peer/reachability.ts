@@ -2,7 +2,7 @@
 // controller fences brokers that most witnesses cannot reach, long before their session expires.
 // `UnreachableBrokers` implements the rule.
 
-import type { ListeningClock } from '@tidemark/async';
+import { LONG_TURN_MS, type ListeningClock } from '@tidemark/async';
 import {
   isWitness,
   UnreachableBrokers,
@@ -62,6 +62,8 @@ export class Reachability {
     | { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown }
     | undefined;
   #evaluation: Timer | undefined;
+  /** `listening.delayedMs` when `madeProgress` last responded. */
+  #answeredDelayMs = 0;
   #hasReported = false;
   #isClosed = false;
 
@@ -195,6 +197,18 @@ export class Reachability {
       if (nowMs - probedMs > MAX_AHEAD_TIMEOUTS * this.#timeoutMs) this.#probedMs.delete(node);
       else channel.sendBulk(node, [encodeReachabilityMessage({ type: 'response' })]);
     }
+  }
+
+  /**
+   * Called for work that does not pass the scheduler: a message of another node, or a finished disk
+   * operation. With thousands of partitions, such work alone can fill a long turn. Responds ahead once for
+   * every `LONG_TURN_MS` by which the event loop is late.
+   */
+  madeProgress(): void {
+    const { delayedMs } = this.#options.listening;
+    if (this.#isClosed || delayedMs - this.#answeredDelayMs < LONG_TURN_MS) return;
+    this.#answeredDelayMs = delayedMs;
+    this.respondAhead();
   }
 
   #respond(to: NodeId): void {
