@@ -7,15 +7,16 @@ import { keepAlive } from '../src/server/keepalive.ts';
 import { uploadPings } from '../src/server/upload-pings.ts';
 
 class Peer extends EventEmitter {
-  readonly clock = new SimClock();
+  readonly clock;
   readonly remoteSettings;
   destroyed = false;
   answersPings = false;
   bytesRead = 0;
   bytesWritten = 0;
 
-  constructor(initialWindowSize = 65_535) {
+  constructor(initialWindowSize = 65_535, clock = new SimClock()) {
     super();
+    this.clock = clock;
     this.remoteSettings = { initialWindowSize };
     keepAlive(this.clock, defaultGrpcLimits, this, this);
   }
@@ -54,6 +55,17 @@ describe('the keepalive of a server', () => {
       peer.bytesWritten += 1e6;
     }
     expect(await peer.survives(40_000)).to.equal(false);
+  });
+
+  it('pings connections of a similar age together', async () => {
+    const clock = new SimClock();
+    const timesMs = new Set<number>();
+    for (let count = 0; count < 50; count++) {
+      await clock.advance(10);
+      new Peer(undefined, clock).ping = () => void timesMs.add(clock.monotonicMs());
+    }
+    await clock.advance(35_000);
+    expect([...timesMs]).to.deep.equal([30_250, 30_500]);
   });
 
   it('pings during an upload, but leaves room for its own ping', async () => {

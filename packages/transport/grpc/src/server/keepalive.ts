@@ -2,7 +2,7 @@
 // accepts only the response to its ping, which waits behind all the data that a slow reader has not taken
 // yet.
 
-import type { Clock } from '@tidemark/core';
+import type { Clock, Timer } from '@tidemark/core';
 
 export interface KeepaliveLimits {
   /** The time between two pings, in ms. */
@@ -33,6 +33,8 @@ interface ByteCounts {
 const UNLIMITED_WINDOW_BYTES = 2 ** 31 - 1;
 /** More than the pings and heartbeats of an idle connection. */
 const MIN_BACKLOG_BYTES = 1024;
+/** A check is delayed to the next of this many times in each timeout, so that connections share wake-ups. */
+const STEPS_PER_TIMEOUT = 40;
 
 /**
  * Pings the peer periodically, and destroys the session if the peer stays silent.
@@ -77,6 +79,11 @@ export function keepAlive(
       socket.bytesWritten - confirmedBytes > MIN_BACKLOG_BYTES;
     return !mayBeBehind || silentMs >= maxIdleMs;
   };
+  const checkLater = (): Timer => {
+    const stepMs = Math.ceil(keepaliveTimeoutMs / STEPS_PER_TIMEOUT);
+    const nowMs = clock.monotonicMs();
+    return clock.setTimer(Math.ceil((nowMs + keepaliveTimeoutMs) / stepMs) * stepMs - nowMs, check);
+  };
   const check = (): void => {
     if (session.destroyed) return;
     silentMs = socket.bytesRead === bytesRead ? silentMs + keepaliveTimeoutMs : 0;
@@ -87,8 +94,8 @@ export function keepAlive(
       return;
     }
     if (!isPingPending && sincePingMs >= keepaliveMs) ping();
-    timer = clock.setTimer(keepaliveTimeoutMs, check);
+    timer = checkLater();
   };
-  let timer = clock.setTimer(keepaliveTimeoutMs, check);
+  let timer = checkLater();
   session.once('close', () => timer.cancel());
 }
