@@ -21,7 +21,7 @@ interface Message {
 type Stream = MessageStream<Message, Message>;
 
 class FakeTransport implements Stream {
-  readonly caller = ANONYMOUS_CALLER;
+  caller = ANONYMOUS_CALLER;
   readonly memory = new NodeMemory(new SimClock(), { heapBytes: Infinity, bufferBytes: Infinity }).open('');
   readonly traceParent = undefined;
   readonly messages: Message[] = [];
@@ -71,8 +71,7 @@ describe('a public stream', () => {
     publicCalls = new PublicCalls(clock, new ListeningClock(clock), scheduler, replicas);
   });
 
-  function open(drained = Promise.resolve()) {
-    const transport = new FakeTransport();
+  function open(drained = Promise.resolve(), transport = new FakeTransport()) {
     const received: Message[] = [];
     let stream!: Stream;
     const handler = definePublicStream({
@@ -115,11 +114,34 @@ describe('a public stream', () => {
     start(0, 0);
     await clock.advance(9_000);
     stream.send({ kind: 'data' });
-    await clock.advance(19_000);
+    await clock.advance(10_500);
     transport.isBehind = true;
     await clock.advance(600_000);
     expect(transport.messages).to.deep.equal([{ kind: 'data' }, { heartbeat: {} }]);
     expect(transport.status).to.equal(undefined);
+  });
+
+  it('sends the heartbeats of a connection at one time in each interval, and never late', async () => {
+    const timesMs = [new Set<number>(), new Set<number>()];
+    let longestGapMs = 0;
+    for (let count = 0; count < 20; count++) {
+      const [transport, sequence] = [new FakeTransport(), count % 2];
+      let sentMs = clock.monotonicMs();
+      transport.caller = { ...ANONYMOUS_CALLER, connection: { sequence } as never };
+      transport.send = (): undefined => {
+        longestGapMs = Math.max(longestGapMs, clock.monotonicMs() - sentMs);
+        sentMs = clock.monotonicMs();
+        timesMs[sequence]!.add(sentMs);
+      };
+      open(undefined, transport).start(0, 0);
+      await clock.advance(470);
+    }
+    await clock.advance(10_000);
+    for (const times of timesMs) times.clear();
+    await clock.advance(30_000);
+    expect(timesMs.map(({ size }) => size)).to.deep.equal([3, 3]);
+    expect(timesMs[0]).not.to.deep.equal(timesMs[1]);
+    expect(longestGapMs).to.equal(10_000);
   });
 
   it('sends its heartbeats together with those of other streams', async () => {

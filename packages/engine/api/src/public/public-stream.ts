@@ -85,7 +85,12 @@ class PublicStream<Received extends object, Sent extends PublicResponse>
     this.#context = context;
     this.#transport = transport;
     this.#findLiveness = findLiveness;
-    this.#liveness = new StreamLiveness(context.clock, context.publicCalls.listening, this);
+    this.#liveness = new StreamLiveness(
+      context.clock,
+      context.publicCalls.listening,
+      this,
+      this.caller.connection?.sequence,
+    );
     context.publicCalls.add(this);
     transport.onArriving?.(() => this.#heard());
     transport.onHalfClose(() => {

@@ -8,7 +8,7 @@ import { fieldInRange } from './field-range.ts';
 const DEFAULT_HEARTBEAT_INTERVAL_MS = 10_000;
 /**
  * Heartbeats are due at this many fixed times in each interval, so one can be early by a step. Idle streams
- * then share the wake-ups of the process, and the writes to their connection.
+ * then share the wake-ups of the process.
  */
 const STEPS_PER_INTERVAL = 40;
 /** A stream has no heartbeats before its first request, so that request must arrive in time. */
@@ -24,9 +24,12 @@ export class StreamLiveness {
   readonly #delays: DelayMeter;
   readonly #listener: LivenessListener;
   readonly #timer: DeadlineTimer;
+  readonly #connectionNumber: number;
   #heartbeatIntervalMs = Infinity;
   #clientTimeoutMs = FIRST_REQUEST_TIMEOUT_MS;
   #sentMs: number;
+  /** The last message was a heartbeat. */
+  #isIdle = false;
   /**
    * Monotonic time from which the client timeout is measured. Infinity while the timeout is suspended because
    * no message from the client can arrive.
@@ -34,7 +37,8 @@ export class StreamLiveness {
   #silentSinceMs: number;
   #isStopped = false;
 
-  constructor(clock: Clock, listening: ListeningClock, listener: LivenessListener) {
+  constructor(clock: Clock, listening: ListeningClock, listener: LivenessListener, connectionNumber = 0) {
+    this.#connectionNumber = connectionNumber;
     this.#clock = clock;
     this.#delays = new DelayMeter(listening);
     this.#listener = listener;
@@ -55,6 +59,7 @@ export class StreamLiveness {
   }
 
   sent(): void {
+    this.#isIdle = false;
     this.#sentMs = this.#clock.monotonicMs();
   }
 
@@ -78,9 +83,16 @@ export class StreamLiveness {
     this.#timer.cancel();
   }
 
+  /**
+   * The second heartbeat in a row comes early, at the step that belongs to the stream's connection. From then
+   * on, all idle streams of a connection share one write to its socket, which costs more than the messages.
+   */
   get #heartbeatDueMs(): number {
-    const intervalMs = this.#heartbeatIntervalMs;
-    return this.#sentMs - (this.#sentMs % Math.ceil(intervalMs / STEPS_PER_INTERVAL)) + intervalMs;
+    if (this.#heartbeatIntervalMs === Infinity) return Infinity;
+    const stepMs = Math.floor(this.#heartbeatIntervalMs / STEPS_PER_INTERVAL);
+    const lastStep = Math.floor(this.#sentMs / stepMs) + STEPS_PER_INTERVAL;
+    const earlySteps = this.#isIdle ? (lastStep + this.#connectionNumber) % STEPS_PER_INTERVAL : 0;
+    return (lastStep - earlySteps) * stepMs;
   }
 
   #schedule(): void {
@@ -92,6 +104,7 @@ export class StreamLiveness {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#heartbeatDueMs) {
       this.#sentMs = nowMs;
+      this.#isIdle = true;
       this.#listener.onHeartbeatDue();
     }
     this.#silentSinceMs += this.#delays.take();
