@@ -22,6 +22,11 @@ import type { CallStream } from '../connection/transport.ts';
  * interval.
  */
 export const MAX_HEARTBEAT_WAIT_MS = 5_000;
+/**
+ * The schedules of the clients in one process differ by multiples of this time. A broker runs hundreds of
+ * clients, which then share its wake-ups and its writes to the coordinator.
+ */
+const PHASE_STEP_MS = 1_000;
 
 export interface ShareHeartbeatsOptions {
   readonly connections: Pick<Connections, 'channel'>;
@@ -53,7 +58,7 @@ export class ShareHeartbeats {
 
   constructor(options: ShareHeartbeatsOptions) {
     this.#options = options;
-    this.#phaseMs = options.random() * MAX_HEARTBEAT_WAIT_MS;
+    this.#phaseMs = PHASE_STEP_MS * Math.floor((options.random() * MAX_HEARTBEAT_WAIT_MS) / PHASE_STEP_MS);
   }
 
   /**

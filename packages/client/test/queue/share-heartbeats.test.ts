@@ -66,6 +66,16 @@ describe('the heartbeats of share consumers', () => {
     expect(streams.map(({ isCancelled }) => isCancelled)).to.deep.equal([true, false]);
   });
 
+  it('return at five times in each interval, however many clients a process has', () => {
+    const clock = new TestClock(0);
+    const endsMs = Array.from({ length: 100 }, (_, at) => {
+      clock.advance(7);
+      const { waitMs } = new ShareHeartbeats({ clock, random: () => at / 100, connections: {} as never });
+      return clock.monotonicMs() + waitMs;
+    });
+    expect(new Set(endsMs).size).to.equal(5);
+  });
+
   it('all fail when the stream ends', async () => {
     const { streams, send } = fixture();
     const responses = Promise.all([send('a'), send('b')]);
