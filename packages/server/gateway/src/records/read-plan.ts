@@ -11,7 +11,7 @@ import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
 import type { LogPosition, ReadingClient } from './reading-client.ts';
 import { checkStartPartitions, findStart, parseStart } from './start-position.ts';
 
-interface RemainingRange extends LogPosition {
+export interface RemainingRange extends LogPosition {
   readonly partition: number;
   /**
    * The number of offsets left to read. The value is 0 for a reader with `follow`, which has no fixed end.
@@ -19,7 +19,7 @@ interface RemainingRange extends LogPosition {
   readonly length: number;
 }
 
-export interface ReadProgress {
+interface ReadProgress {
   readonly topicId: TopicId;
   /**
    * A checksum of the request fields that must not change when the reader resumes: topic, partitions, limit
@@ -31,12 +31,11 @@ export interface ReadProgress {
   readonly ranges: readonly RemainingRange[];
 }
 
-export interface ReadPlan extends MessageLimit {
+export interface ReadPlan extends MessageLimit, ReadProgress {
   readonly topic: string;
   readonly follows: boolean;
   readonly readsNewPartitions: boolean;
   readonly limit: number;
-  readonly progress: ReadProgress;
   /** The ranges end at offsets that the leaders have just reported as the ends of their logs. */
   readonly knowsEnds: boolean;
 }
@@ -97,7 +96,7 @@ export async function planRead(client: ReadingClient, request: ReadRecordsReques
     if (progress.topicId !== topicId) throw deletedTopicError(topic);
     const distinct = new Set(progress.ranges.map(({ partition }) => requirePartition(partition)));
     if (distinct.size < progress.ranges.length) throw invalidTokenError('reader', 'resume_token');
-    return { ...plan, progress, knowsEnds: false };
+    return { ...plan, ...progress, knowsEnds: false };
   }
 
   const partitions = wanted.length === 0 ? all : wanted.map(requirePartition);
@@ -115,5 +114,5 @@ export async function planRead(client: ReadingClient, request: ReadRecordsReques
     length: Math.max(0, (ends?.[at]?.offset ?? 0) - first.offset),
   }));
   const knowsEnds = !follows || start.kind === 'latest';
-  return { ...plan, knowsEnds, progress: { topicId, requestHash, recordCount: 0, ranges } };
+  return { ...plan, knowsEnds, topicId, requestHash, recordCount: 0, ranges };
 }

@@ -12,7 +12,14 @@ import type { TidemarkError } from '@tidemark/core';
 import type { IdBytes, Trailer } from '@tidemark/grpc';
 import type { ReadRecordsRequestOutput, RecordGap } from '@tidemark/messages';
 import type { PartitionFeed } from './partition-feed.ts';
-import { deletedTopicError, maxTokenBytes, planRead, readerToken, type ReadPlan } from './read-plan.ts';
+import {
+  deletedTopicError,
+  maxTokenBytes,
+  planRead,
+  readerToken,
+  type ReadPlan,
+  type RemainingRange,
+} from './read-plan.ts';
 import { ReadingClient, type ReadingContext } from './reading-client.ts';
 import { RecordFeed, type RecordSink, type Room } from './record-feed.ts';
 import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
@@ -38,10 +45,10 @@ export const readRecords = definePublicStream({
       if (thrown === undefined) stream.end();
       else stream.fail(thrown);
     };
-    const start = (plan: ReadPlan): Promise<void> => {
+    const start = ({ ranges, ...plan }: ReadPlan): Promise<void> => {
       client.signal.throwIfAborted();
       reader = new TopicReader(client, outbox, plan, end);
-      return reader.start();
+      return reader.start(ranges);
     };
     stream.onMessage((request) => void client.supervise(planRead(client, request).then(start)));
     return { close: stop };
@@ -52,7 +59,8 @@ class TopicReader implements RecordSink {
   readonly trailerBytes = 0;
   readonly #client: ReadingClient;
   readonly #outbox: RecordOutbox;
-  readonly #plan: ReadPlan;
+  /** The feed has the current positions, so the first ones are not kept. */
+  readonly #plan: Omit<ReadPlan, 'ranges'>;
   readonly #feed: RecordFeed;
   readonly #end: (error?: TidemarkError) => void;
   #recordCount: number;
@@ -61,14 +69,14 @@ class TopicReader implements RecordSink {
   constructor(
     client: ReadingClient,
     outbox: RecordOutbox,
-    plan: ReadPlan,
+    plan: Omit<ReadPlan, 'ranges'>,
     end: (error?: TidemarkError) => void,
   ) {
     this.#client = client;
     this.#outbox = outbox;
     this.#plan = plan;
     this.#end = end;
-    this.#recordCount = plan.progress.recordCount;
+    this.#recordCount = plan.recordCount;
     this.#feed = new RecordFeed(client, outbox, this, { ...plan, stopsAtEnd: !plan.follows });
   }
 
@@ -77,17 +85,16 @@ class TopicReader implements RecordSink {
   }
 
   /** No partition is read before `started` is sent, and every token has all of them. */
-  async start(): Promise<void> {
+  async start(ranges: readonly RemainingRange[]): Promise<void> {
     const [client, feed] = [this.#client, this.#feed];
-    const { topic, follows, progress, knowsEnds } = this.#plan;
-    const { topicId } = progress;
+    const { topic, topicId, follows, knowsEnds } = this.#plan;
     const work = longWork(client.context, client.caller);
-    await work.forEach(progress.ranges, ({ partition, offset, leaderEpoch, length }) => {
+    await work.forEach(ranges, ({ partition, offset, leaderEpoch, length }) => {
       const endOffset = knowsEnds || !follows ? offset + length : undefined;
       if (follows || length > 0) feed.add({ topic, topicId, partition, offset, leaderEpoch }, endOffset);
     });
     client.signal.throwIfAborted();
-    const positions = progress.ranges.map(({ partition, offset }) => ({ topic, partition, offset }));
+    const positions = ranges.map(({ partition, offset }) => ({ topic, partition, offset }));
     for (const { partition, offset } of this.#addNewPartitions())
       positions.push({ topic, partition, offset });
     client.watchTopics([topic], () => {
@@ -97,7 +104,7 @@ class TopicReader implements RecordSink {
     this.#send({ started: { positions } });
     await work.forEach([...feed.partitions], (partition) => feed.begin(partition));
     client.signal.throwIfAborted();
-    if (!knowsEnds || positions.length > progress.ranges.length) feed.findEnds();
+    if (!knowsEnds || positions.length > ranges.length) feed.findEnds();
     feed.wake();
   }
 
@@ -115,12 +122,13 @@ class TopicReader implements RecordSink {
   }
 
   #token(): Uint8Array {
-    const { follows, progress } = this.#plan;
+    const { follows, topicId, requestHash } = this.#plan;
     const ranges = [...this.#feed.partitions].map(({ partition, offset, leaderEpoch, endOffset }) => {
       return { partition, offset, leaderEpoch, length: follows ? 0 : Math.max(0, endOffset! - offset) };
     });
     return readerToken.encode(this.#client.context.clusterId, {
-      ...progress,
+      topicId,
+      requestHash,
       recordCount: this.#recordCount,
       ranges,
     });
@@ -154,8 +162,8 @@ class TopicReader implements RecordSink {
 
   /** Gives the feed the partitions that were added to the topic. Throws if the topic was deleted. */
   #addNewPartitions(): readonly PartitionFeed[] {
-    const { topic, readsNewPartitions, progress } = this.#plan;
-    if (this.#client.topicId(topic) !== progress.topicId) throw deletedTopicError(topic);
+    const { topic, topicId, readsNewPartitions } = this.#plan;
+    if (this.#client.topicId(topic) !== topicId) throw deletedTopicError(topic);
     if (!readsNewPartitions || this.#client.partitionCount(topic) === this.#feed.partitions.size) return [];
     const known = new Set([...this.#feed.partitions].map(({ partition }) => partition));
     // Read an added partition from offset 0, because all its records were written after this reader started.
