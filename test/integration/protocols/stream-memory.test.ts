@@ -9,6 +9,7 @@ import {
   recordService,
   type CallDefinition,
 } from '@tidemark/grpc';
+import type { ConsumeRecordsResponseOutput } from '@tidemark/messages';
 import { batchOf, TestBroker } from '../../../packages/server/broker/test/harness.ts';
 import { until } from '../../eventually.ts';
 import { streamed } from '../../streamed-calls.ts';
@@ -41,9 +42,13 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
   });
 
   /** Resolves at the first response or at the error. */
-  async function open<Request>(method: CallDefinition<Request, unknown>, first: NoInfer<Request>) {
+  async function open<Request>(
+    method: CallDefinition<Request, unknown> & { readonly requestStream: boolean },
+    first: NoInfer<Request>,
+  ) {
     const stream = channel.stream(method);
     stream.write(first);
+    if (!method.requestStream) stream.end();
     const error = await new Promise<string | undefined>((resolve) => {
       stream.on('data', () => resolve(undefined)).on('error', ({ message }) => resolve(message));
     });
@@ -80,6 +85,26 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
     expect((await admin.cluster.health()).reasons.map(({ what }) => what)).to.include('refused-callers');
     for (const { stream } of workers) stream.end();
     await until(async () => (await openWorker()).error === undefined);
+  });
+
+  it('gives a running consumer more partitions while it refuses new readers @extended', async () => {
+    await admin.topics.create({ name: 'wide', partitions: 32 });
+    const consumer = await open(recordService.ConsumeRecords, {
+      join: { group: 'shop', topics: ['orders'] },
+    });
+    const outcome = new Promise((resolve) => {
+      consumer.stream.on('error', resolve).on('data', ({ assigned }: ConsumeRecordsResponseOutput) => {
+        if (assigned?.positions.some(({ partition }) => partition === 99) === true) resolve('assigned');
+      });
+    });
+    const openReader = () => open(recordService.ReadRecords, { topic: 'wide', follow: true });
+    await until(async () => {
+      const readers = await Promise.all(Array.from({ length: 10 }, openReader));
+      return readers.every(({ error }) => error?.includes('reading streams'));
+    });
+
+    await admin.topics.createPartitions({ name: 'orders', totalCount: 100 });
+    expect(await outcome).to.equal('assigned');
   });
 
   it('serves calls whose deadlines exceed the range of a timer @extended', async () => {

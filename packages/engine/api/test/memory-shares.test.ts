@@ -82,6 +82,15 @@ describe('the shares of the memory of clients', () => {
     open('cy', 'write', 1)();
   });
 
+  it('let accepted streams grow after new ones are refused, but not into the reserve', () => {
+    const accepted = new StreamHeap(shares, callOf('ann'), 'read', MIB);
+    accepted.accept();
+    const starting = new StreamHeap(shares, callOf('ann'), 'read', 13 * MIB);
+    expect(() => starting.resize('partitions', 1)).to.throw('reading streams');
+    accepted.resize('partitions', MIB / 2);
+    expect(() => accepted.resize('partitions', MIB)).to.throw('reading streams');
+  });
+
   it('keep the charge of a client that outlives its stream', () => {
     const call = callOf('ann');
     const heap = new StreamHeap(shares, call, 'read', MIB);

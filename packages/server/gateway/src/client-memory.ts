@@ -13,10 +13,8 @@ export const CALLER_CLIENT_BYTES = 32 * KIB;
 export const QUEUE_BYTES = 8 * KIB;
 /** The metadata of a partition of a topic that the client uses. */
 export const KNOWN_PARTITION_BYTES = 512;
-/** The position, the cursor and the deliveries of a partition that a stream reads. */
-const READ_PARTITION_BYTES = { reader: 384, consumer: 768 };
-/** What a consumer keeps for a partition of its assignment, even if it does not read it yet. */
-export const ASSIGNED_PARTITION_BYTES = 384;
+/** The position, the cursor, the assignment and the deliveries of a partition that a stream reads. */
+const READ_PARTITION_BYTES = { reader: 384, consumer: 1152 };
 /** The requests and responses with which a stream finds its first offset in a partition. */
 const STARTING_PARTITION_BYTES = { reader: 768, consumer: 2048 };
 /** The calls with which it asks one leader for the starts and the ends of its partitions. */

@@ -2,6 +2,7 @@
 // the others. The shares only limit: all memory is still charged to the account of a call.
 
 import { MemoryShare, type MemoryAccount, type NodeMemory } from '@tidemark/async';
+import type { TidemarkError } from '@tidemark/core';
 import { ownerOf, type Caller } from '../access/caller.ts';
 
 /**
@@ -32,7 +33,12 @@ const DATA_HEAP_PART = 1 / 2;
  * Reading streams are admitted only while they leave this part of the heap. The transports keep a sixteenth
  * for light clients, and the rest is for the calls of the client that has the streams.
  */
-const RESERVED_PART = 1 / 8;
+const ADMISSION_RESERVED_PART = 1 / 8;
+/**
+ * Accepted streams may grow until only this part is left. With one limit for both, new streams would take the
+ * memory that a consumer needs for its next partitions, and so end it.
+ */
+const RESERVED_PART = 5 / 64;
 /**
  * Waiting for data memory is ordinary backpressure. Calls are ended only if the queue has not moved for this
  * long, which exceeds a leader election and the turn of a reader.
@@ -67,19 +73,16 @@ export class MemoryShares {
       write: share('write'),
       append: share('append'),
     };
-    const readers: MemoryShare = new MemoryShare(
-      'reading streams, beside other clients and a reserve of one eighth',
-      {
-        get heapBytes() {
-          const { maxBytes, usedBytes } = total.heap;
-          return Math.max(
-            readers.heap.usedBytes,
-            maxBytes * (1 - RESERVED_PART) - usedBytes + readers.heap.usedBytes,
-          );
-        },
-        bufferBytes: Infinity,
+    const readers: MemoryShare = new MemoryShare('reading streams, beside other clients and a reserve', {
+      get heapBytes() {
+        const { maxBytes, usedBytes } = total.heap;
+        return Math.max(
+          readers.heap.usedBytes,
+          maxBytes * (1 - RESERVED_PART) - usedBytes + readers.heap.usedBytes,
+        );
       },
-    );
+      bufferBytes: Infinity,
+    });
     this.readers = readers;
     this.#total = total;
     this.#findNamespace = findNamespace;
@@ -100,6 +103,14 @@ export class MemoryShares {
     const namespace = this.#findNamespace(caller);
     const shares = use === 'read' ? [this.readers] : [];
     return namespace === undefined ? shares : [this.#part(this.#total, `namespace ${namespace}`), ...shares];
+  }
+
+  /** Returns THROTTLING_QUOTA_EXCEEDED if a reading stream that is not accepted yet may not take `bytes`. */
+  admissionError({ node }: MemoryAccount, bytes: number): TidemarkError | undefined {
+    const { maxBytes, usedBytes } = this.#total.heap;
+    if (usedBytes + bytes <= maxBytes * (1 - ADMISSION_RESERVED_PART)) return undefined;
+    const marginBytes = Math.ceil(maxBytes * (ADMISSION_RESERVED_PART - RESERVED_PART));
+    return node.refuse(this.readers.heap, bytes + marginBytes);
   }
 
   /**

@@ -11,6 +11,8 @@ export class StreamHeap {
   readonly #account: MemoryAccount;
   /** The amounts of the parts that grow and shrink. */
   readonly #parts: Partial<Record<string, number>> = Object.create(null) as Record<string, number>;
+  /** It is set for a reading stream until that is accepted. */
+  #admission: Pick<MemoryShares, 'admissionError'> | undefined;
   #isClosed = false;
 
   /**
@@ -20,12 +22,18 @@ export class StreamHeap {
   constructor(shares: MemoryShares, { caller, memory }: ChargedCall, use: StreamUse, bytes: number) {
     this.#parent = memory;
     this.#account = memory.open({ shares: shares.forStream(caller, use) });
-    if (!this.#account.tryCharge(bytes)) {
-      const error = this.#account.shortageError(bytes);
+    this.#admission = use === 'read' ? shares : undefined;
+    const error = this.#charge(bytes);
+    if (error !== undefined) {
       this.#account.close();
       throw error;
     }
     memory.hold();
+  }
+
+  /** Call this when the client learns that its stream has started. It then gets memory before new streams. */
+  accept(): void {
+    this.#admission = undefined;
   }
 
   /** Sets the size of one part of the state. Throws THROTTLING_QUOTA_EXCEEDED, and then changes nothing. */
@@ -39,9 +47,9 @@ export class StreamHeap {
     const growth = bytes - (this.#parts[part] ?? 0);
     if (growth === 0 || this.#isClosed) return undefined;
     if (growth < 0) this.#account.release(-growth);
-    else if (!this.#account.tryCharge(growth)) return this.#account.shortageError(growth);
-    this.#parts[part] = bytes;
-    return undefined;
+    const error = growth > 0 ? this.#charge(growth) : undefined;
+    if (error === undefined) this.#parts[part] = bytes;
+    return error;
   }
 
   /** Idempotent. */
@@ -50,5 +58,11 @@ export class StreamHeap {
     this.#isClosed = true;
     this.#account.close();
     this.#parent.unhold();
+  }
+
+  #charge(bytes: number): TidemarkError | undefined {
+    const account = this.#account;
+    const error = this.#admission?.admissionError(account, bytes);
+    return error ?? (account.tryCharge(bytes) ? undefined : account.shortageError(bytes));
   }
 }

@@ -168,6 +168,7 @@ export class ConnectedWorker {
     if (this.#isEnding) return;
     this.#stopWatching = context.imageFollowers.add(check);
     caller.connection?.addGroup(queue.name);
+    this.#memory.accept();
     void this.#outbox.send(() => ({ started: { resumeToken: identity.token(queueId!) } }));
     const { memberId, resumption } = identity;
     const jobs = (resumption?.deliveries ?? []).flatMap(({ id, job }) => {

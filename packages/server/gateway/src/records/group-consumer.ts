@@ -347,6 +347,7 @@ export class GroupConsumer implements RecordSink {
       memberId,
       brokerId,
     });
+    client.memory.accept();
     outbox.send({ joined: { resumeToken } });
     this.#partitions.start(topics);
   }

@@ -11,7 +11,6 @@ import type { TopicPartition } from '@tidemark/client';
 import type { AssignmentHandler } from '@tidemark/client/internal';
 import type { TopicId } from '@tidemark/core';
 import type { RecordPosition } from '@tidemark/messages';
-import { ASSIGNED_PARTITION_BYTES } from '../client-memory.ts';
 import { stillInLog, type EarlierDelivery } from './earlier-deliveries.ts';
 import type { GroupOffsets } from './group-offsets.ts';
 import type { OpenDeliveries } from './open-deliveries.ts';
@@ -57,6 +56,8 @@ export class OwnedPartitions implements AssignmentHandler {
   readonly #topicIds = new Map<string, TopicId | undefined>();
   #unannounced: RecordPosition[] = [];
   #revocation: Revocation | undefined;
+  /** The size of the latest assignment. Revoked partitions are owned a little longer. */
+  #assignedCount = 0;
   #owesCaughtUp = false;
   /** The ends of new partitions are looked up together, when the last of them has started. */
   #needsEnds = false;
@@ -87,13 +88,8 @@ export class OwnedPartitions implements AssignmentHandler {
    * name, so it would not notice that a topic was deleted and created again.
    */
   onAssignment(partitions: readonly (TopicPartition & { readonly topicId: string })[]): void {
-    const { client } = this.#options;
-    const count = Math.max(partitions.length, this.#owned.length);
-    const error = client.memory.tryResize('assignment', count * ASSIGNED_PARTITION_BYTES);
-    if (error !== undefined) {
-      client.fail(error);
-      return;
-    }
+    this.#assignedCount = partitions.length;
+    if (!this.#charge()) return;
     const current = new Set(partitions.map((each) => this.#note(each)));
     for (const ofTopic of this.#assigned.values())
       for (const each of ofTopic.values())
@@ -211,6 +207,19 @@ export class OwnedPartitions implements AssignmentHandler {
     for (const each of partitions) each.isOwned = false;
     this.#owned = this.#owned.filter(({ isOwned }) => isOwned);
     this.#end(partitions, lost);
+    this.#charge();
+  }
+
+  /** Ends the stream and returns false if there is no memory for its partitions. */
+  #charge(): boolean {
+    const { client } = this.#options;
+    try {
+      client.chargeAssignment(Math.max(this.#assignedCount, this.#owned.length));
+      return true;
+    } catch (thrown) {
+      client.fail(thrown);
+      return false;
+    }
   }
 
   #isFinished(at: Assigned): boolean {

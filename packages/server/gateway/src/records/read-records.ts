@@ -101,6 +101,7 @@ class TopicReader implements RecordSink {
       for (const added of this.#addNewPartitions()) feed.begin(added);
       if (!this.#hasCaughtUp) feed.findEnds();
     });
+    client.memory.accept();
     this.#send({ started: { positions } });
     await work.forEach([...feed.partitions], (partition) => feed.begin(partition));
     client.signal.throwIfAborted();

@@ -69,6 +69,8 @@ export class ReadingClient {
   readonly #closing = new AbortController();
   readonly #onFailed: (thrown: unknown) => void;
   readonly #stopWatching: () => void;
+  #readCount = 0;
+  #assignedCount = 0;
   #startingBytes = 0;
   #image: ReadingContext['metadata']['image'];
   #watch: { readonly topics: readonly string[]; readonly onChange: () => void } | undefined;
@@ -109,7 +111,21 @@ export class ReadingClient {
 
   /** Sets the number of partitions that the stream reads. Throws THROTTLING_QUOTA_EXCEEDED. */
   chargePartitions(count: number): void {
-    this.memory.resize('partitions', readPartitionsBytes(this.#role, count));
+    this.#chargePartitions(count, this.#assignedCount);
+  }
+
+  /**
+   * Pays for reading the partitions of an assignment as soon as it is known, so that a consumer for which
+   * there is no room is refused before `joined`. Throws THROTTLING_QUOTA_EXCEEDED.
+   */
+  chargeAssignment(count: number): void {
+    this.#chargePartitions(this.#readCount, count);
+  }
+
+  #chargePartitions(readCount: number, assignedCount: number): void {
+    this.memory.resize('partitions', readPartitionsBytes(this.#role, Math.max(readCount, assignedCount)));
+    this.#readCount = readCount;
+    this.#assignedCount = assignedCount;
   }
 
   /**
