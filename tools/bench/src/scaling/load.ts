@@ -5,11 +5,14 @@ import { Consumer, Producer } from '@tidemark/client';
 export const TOPIC = 'scaling';
 const VALUE_BYTES = 1_024;
 const TICK_MS = 10;
+/** The first write to a partition creates its segment. With 1,000 partitions, those take over a second. */
+const WARM_UP_MS = 3_000;
 
 export interface Load {
   readonly partitions: number;
   /** Records per second. */
   readonly rate: number;
+  /** The duration, including the warm-up. */
   readonly seconds: number;
   /** Each one reads the whole topic. */
   readonly consumers: number;
@@ -20,16 +23,16 @@ export interface LoadResult {
   /** From the send call to the receipt by a consumer. Empty without consumers. */
   readonly delivered: LatencySummary;
   readonly records: number;
+  /** The longest time of a write during the warm-up, which the other figures leave out. */
+  readonly slowestFirstMs: number;
 }
 
-/**
- * Writes to an existing topic. `onWarm` is called after a tenth of the time, when the figures begin to count.
- */
+/** Writes to an existing topic. `onWarm` is called after `WARM_UP_MS`, when the figures begin to count. */
 export async function steadyLoad(address: string, load: Load, onWarm: () => void): Promise<LoadResult> {
   const { partitions, rate, seconds, consumers } = load;
   const acknowledged = new LatencyHistogram();
   const delivered = new LatencyHistogram();
-  const state = { isWarm: false, records: 0 };
+  const state = { isWarm: false, records: 0, slowestFirstMs: 0 };
   const places = Array.from({ length: partitions }, (_, partition) => ({ topic: TOPIC, partition }));
   const readers = await Promise.all(
     Array.from({ length: consumers }, async () => {
@@ -57,14 +60,16 @@ export async function steadyLoad(address: string, load: Load, onWarm: () => void
     const sentMs = performance.now();
     value.writeDoubleBE(sentMs);
     await producer.send({ topic: TOPIC, partition: sent++ % partitions, value });
-    if (!state.isWarm) return;
-    state.records += 1;
-    acknowledged.record(performance.now() - sentMs);
+    const latencyMs = performance.now() - sentMs;
+    if (state.isWarm) {
+      state.records += 1;
+      acknowledged.record(latencyMs);
+    } else state.slowestFirstMs = Math.max(state.slowestFirstMs, latencyMs);
   };
   for (;;) {
     const elapsedMs = performance.now() - startMs;
     if (elapsedMs >= seconds * 1_000) break;
-    if (!state.isWarm && elapsedMs >= seconds * 100) {
+    if (!state.isWarm && elapsedMs >= WARM_UP_MS) {
       state.isWarm = true;
       onWarm();
     }
@@ -78,5 +83,6 @@ export async function steadyLoad(address: string, load: Load, onWarm: () => void
   await producer.close();
   await Promise.all(readers.map((consumer) => consumer.close()));
   await Promise.all(runs);
-  return { acknowledged: acknowledged.total(), delivered: delivered.total(), records: state.records };
+  const { records, slowestFirstMs } = state;
+  return { acknowledged: acknowledged.total(), delivered: delivered.total(), records, slowestFirstMs };
 }

@@ -92,13 +92,22 @@ export async function partitionSeries(isSmall: boolean, progress: Progress): Pro
         acknowledged.p99Ms,
         delivered.p50Ms,
         usage.rssMebibytes,
+        result.slowestFirstMs,
       ];
     },
   );
   return {
     name: `Partitions: ${RATE} records/s of 1 KB, one consumer`,
     size: 'PARTITIONS',
-    columns: ['IDLE-CPU-%', 'CPU-US/RECORD', 'ACK-P50-MS', 'ACK-P99-MS', 'DELIVERY-P50-MS', 'RSS-MB'],
+    columns: [
+      'IDLE-CPU-%',
+      'CPU-US/RECORD',
+      'ACK-P50-MS',
+      'ACK-P99-MS',
+      'DELIVERY-P50-MS',
+      'RSS-MB',
+      'FIRST-WRITES-MAX-MS',
+    ],
     plotted: [0, 1, 2, 5],
     lines,
   };
