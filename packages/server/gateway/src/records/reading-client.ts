@@ -4,6 +4,7 @@
 // A stream keeps no metadata and no connections of its own. It learns of new leaders, topics and permissions
 // from this broker's metadata image.
 
+import { setMaxListeners } from 'node:events';
 import {
   ownerOf,
   topicPermission,
@@ -86,6 +87,8 @@ export class ReadingClient {
     onFailed: (thrown: unknown) => void,
   ) {
     this.memory = chargeClient(context, stream, role);
+    // Each partition that starts on its own waits for this signal.
+    setMaxListeners(0, this.signal);
     this.#role = role;
     this.stream = stream;
     const { caller } = stream;
