@@ -36,6 +36,20 @@ describe('ConsumeRecords', () => {
 
   describe('@extended', () => {
     it(
+      'pauses between the commits of a consumer whose window is always full',
+      withTopic(1, async (s) => {
+        await s.send(numbers(600));
+        const consumer = await s.holding(200, { minUnacknowledged: 200, maxUnacknowledged: 200 });
+        for (let ms = 0; ms < 300; ms++) {
+          consumer.acknowledge(consumer.held.slice(0, 1));
+          await s.fixture.pause(1);
+        }
+        await s.until(() => consumer.processed.length === 0);
+        expect(consumer.told('acknowledged').length).to.be.within(1, 10);
+      }),
+    );
+
+    it(
       'does not let a delayed resume replace a later one',
       withTopic(1, async (s) => {
         await s.send(['a']);

@@ -40,6 +40,13 @@ import { checkStartPartitions } from './start-position.ts';
 
 /** Deliveries are charged in blocks of this size. The price of a consumer includes the first block. */
 const BLOCK_BYTES = 8 * 1024;
+/** Sending stops at this many uncommitted records, as a multiple of `max_unacknowledged`. */
+const MAX_UNCOMMITTED = 2;
+/**
+ * From this multiple on, a commit does not wait for its pause. A fast client always holds nearly a full
+ * window, so a value of 1 would make it commit back to back.
+ */
+const URGENT_UNCOMMITTED = 1.6;
 
 export interface GroupConsumerOptions {
   readonly client: ReadingClient;
@@ -189,7 +196,7 @@ export class GroupConsumer implements RecordSink {
     if (nowMs >= this.#partitions.revokingSinceMs + join.processingTimeoutMs) return NO_ROOM;
     const { records, bytes } = window.room;
     const { count, heapBytes } = this.#deliveries.totals;
-    const wanted = Math.min(records, 2 * join.maxRecords - count, MESSAGE_RECORDS);
+    const wanted = Math.min(records, MAX_UNCOMMITTED * join.maxRecords - count, MESSAGE_RECORDS);
     this.#lacksMemory = wanted > 0 && this.#payFor(heapBytes + wanted * MAX_DELIVERY_BYTES) !== undefined;
     return {
       records: Math.min(wanted, Math.floor((this.#paidBytes - heapBytes) / MAX_DELIVERY_BYTES)),
@@ -297,7 +304,9 @@ export class GroupConsumer implements RecordSink {
    * delivery of further records is waiting for the commit.
    */
   #commitSoon(): void {
-    const isFull = this.#lacksMemory || this.#deliveries.totals.count >= this.#options.join.maxRecords;
+    const isFull =
+      this.#lacksMemory ||
+      this.#deliveries.totals.count >= URGENT_UNCOMMITTED * this.#options.join.maxRecords;
     if (isFull || this.#partitions.revokingSinceMs < Infinity) void this.#committer.commit();
     else this.#committer.commitUnlessBusy();
   }
