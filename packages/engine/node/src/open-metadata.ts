@@ -112,6 +112,13 @@ export async function openMetadata(
       log.info({ broker }, 'a broker sends no heartbeats and refuses connections: fencing it'),
     onUnreachable: (broker) =>
       log.warn({ broker }, 'a broker does not respond to most of the nodes that monitor it: fencing it'),
+    onTaskDone: (command) => {
+      if (command.type !== 'alterImpairments') return;
+      const broker = command.brokerId;
+      const cause = command.impairments.map((each) => each.cause).join('; ');
+      if (cause === '') log.info({ broker }, 'a broker is no longer impaired: it may lead again');
+      else log.warn({ broker, cause }, 'a broker is impaired: other replicas lead where they can do better');
+    },
     onTaskFailed: (command, cause) =>
       log.warn({ command: command.type, cause: cause.message }, 'a controller task failed'),
     onFatal: (cause) => failure.raise(cause, whatFailed(cause)),

@@ -76,6 +76,8 @@ export interface MetadataNodeOptions {
    * (its witnesses) get no response.
    */
   readonly onUnreachable?: ((broker: BrokerId) => void) | undefined;
+  /** Called when a periodic task of the active controller is committed. */
+  readonly onTaskDone?: ((command: ControllerCommand) => void) | undefined;
   /** Called when a periodic task of the active controller failed. It is retried. */
   readonly onTaskFailed?: ((command: ControllerCommand, cause: Failure) => void) | undefined;
   /** Called on a bug, a failed disk, or metadata of another cluster. The process must end. */

@@ -56,6 +56,10 @@ export type OfflineReplica = CodecValue<typeof offlineReplica>;
 export const damagedReplica = struct({ ...partitionId, cause: text, source: nullable(int32<BrokerId>()) });
 export type DamagedReplica = CodecValue<typeof damagedReplica>;
 
+/** The size of the file system that has a broker's logs, and how much of it the broker can still fill. */
+export const diskSpace = struct({ freeBytes: int64<number>(), totalBytes: int64<number>() });
+export type DiskSpace = CodecValue<typeof diskSpace>;
+
 /** Address of one of a node's listeners. */
 export const endpoint = struct({ name: text, host: text, port: integer(65535) });
 export type Endpoint = CodecValue<typeof endpoint>;

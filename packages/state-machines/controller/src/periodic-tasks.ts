@@ -1,5 +1,5 @@
 // Background work of the active controller: fences brokers with expired sessions, continues changes that were
-// too large for one command, and periodically rebalances leaders. A pure function of the image, sessions and
+// too large for one command, moves leaders away from impaired brokers, and periodically rebalances leaders. A pure function of the image, sessions and
 // time. Reassignments and controlled shutdowns need no work here, since they are completed by the commands
 // that make their completion possible.
 //
@@ -8,6 +8,8 @@
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
 import type { SessionsView } from './brokers/broker-sessions.ts';
+import { IMPAIRMENT_CHECK_MS, impairmentChanges } from './brokers/impairments.ts';
+import { handovers } from './commands/alter-impairments.ts';
 import { imbalancedBrokers } from './commands/balance-leaders.ts';
 import type { ControllerCommand } from './controller-command.ts';
 import type { MetadataImage } from './image/metadata-image.ts';
@@ -59,11 +61,16 @@ export function dueTasks(
   const settling: readonly ControllerCommand[] = hasUnreconciledPartitions(image, config)
     ? [{ type: 'settlePartitions' }]
     : [];
+  const verdicts = impairmentChanges({ image, sessions, nowMs, config });
+  const handing: readonly ControllerCommand[] =
+    handovers(image, config, 1).length > 0 ? [{ type: 'handOverLeaders' }] : [];
   const balance = balancing(image, nowMs, config, state);
   const next =
-    settling.length > 0 ? nowMs : Math.min(nextFencingMs(image, sessions, nowMs), balance.nextAtMs);
+    settling.length > 0
+      ? nowMs
+      : Math.min(nextFencingMs(image, sessions, nowMs), balance.nextAtMs, nowMs + IMPAIRMENT_CHECK_MS);
   return {
-    commands: [...fencing, ...settling, ...balance.commands],
+    commands: [...fencing, ...settling, ...verdicts, ...handing, ...balance.commands],
     nextAtMs: next,
     state: { balanceAtMs: balance.nextAtMs, unfinished: balance.unfinished },
   };

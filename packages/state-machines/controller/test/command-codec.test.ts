@@ -111,7 +111,7 @@ describe('the encoding of controller commands', () => {
     const sent = encodeCommand(heartbeat);
     expect(errorOf(sent.with(0, 2))).to.include({ error: 'UNSUPPORTED_VERSION' });
     expect(errorOf(sent.with(1, 99)).message).to.contain('type 99');
-    expect(errorOf(sent.with(2, 2)).message).to.contain('new fields of type heartbeat');
+    expect(errorOf(sent.with(2, 64)).message).to.contain('new fields of type heartbeat');
     const response = encodeResponse('settlePartitions', { changed: 1 });
     expect(decodeResponse('settlePartitions', response.with(0, 2))).to.include({
       error: 'UNSUPPORTED_VERSION',

@@ -34,7 +34,7 @@ function change(
   const from = { ...start, ...before } as unknown as PartitionImage;
   const record = changePartition(topicId, from, wanted, {
     isActive: (id) => active.includes(id),
-    isDrained: (id) => drained.includes(id),
+    leaderRank: (id) => (drained.includes(id) ? 1 : 0),
     minInSync: (count) => Math.min(minInSync, count),
     mayElectUnclean: unclean,
   });

@@ -17,11 +17,10 @@ describe('periodic tasks of the active controller', () => {
     const cluster = liveCluster(3);
     cluster.nowMs += 1000;
     cluster.heartbeat(1);
+    cluster.nowMs += SESSION_MS - 1300;
     expect(send(cluster).commands).to.deep.equal([]);
-    expect(send(cluster).nextAtMs, 'when the first session expires').to.equal(
-      cluster.nowMs - 1000 + SESSION_MS,
-    );
-    cluster.nowMs += SESSION_MS - 1000;
+    expect(send(cluster).nextAtMs, 'when the first session expires').to.equal(cluster.nowMs + 300);
+    cluster.nowMs += 300;
     const { epoch } = cluster.image.broker(2)!;
     expect(send(cluster).commands[0]).to.deep.equal({ type: 'fenceBroker', brokerId: 2, brokerEpoch: epoch });
     expect(cluster.runDueTasks()).to.deep.equal(['fenceBroker', 'fenceBroker']);

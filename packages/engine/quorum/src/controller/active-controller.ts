@@ -238,6 +238,7 @@ export class ActiveController {
     if (command.type === 'heartbeat') {
       const { brokerId, brokerEpoch, appliedOffset } = command;
       this.sessions.touch(brokerId, brokerEpoch, nowMs, appliedOffset);
+      this.sessions.reportDiskSpace(brokerId, command.diskSpace);
       this.sessions.reportPartitionState(brokerId, command.partitionStateBytes ?? 0);
     } else if (command.type === 'registerBroker' && 'brokerEpoch' in response) {
       this.sessions.touch(command.brokerId, response.brokerEpoch as BrokerEpoch, nowMs);
@@ -269,6 +270,8 @@ export const NODE_COMMANDS: ReadonlySet<ControllerCommand['type']> = new Set([
   'registerBroker',
   'heartbeat',
   'fenceBroker',
+  'alterImpairments',
+  'handOverLeaders',
   'settlePartitions',
   'alterPartition',
   'reportOfflineReplicas',

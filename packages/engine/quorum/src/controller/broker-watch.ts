@@ -30,7 +30,7 @@ export class BrokerWatch {
   readonly #probe: BrokerProbe;
 
   constructor(options: MetadataNodeOptions, { active, quorum, state, router, listening }: NodeParts) {
-    const { config, clock, prng, sessionTimeoutMs, broker, onTaskFailed } = options;
+    const { config, clock, prng, sessionTimeoutMs, broker, onTaskDone, onTaskFailed } = options;
     this.#options = options;
     this.#active = active;
     this.#listening = listening;
@@ -43,6 +43,7 @@ export class BrokerWatch {
       submit: (command) => active.submit(command),
       clock: listening,
       prng,
+      onDone: onTaskDone,
       onFailure: (command, cause) => onTaskFailed?.(command, cause),
       onFatal: (cause) => quorum.fail(cause),
     });

@@ -49,6 +49,7 @@ export interface PeriodicTasksOptions {
   /** The clock of the `sessions`. */
   readonly clock: Clock;
   readonly prng: Prng;
+  readonly onDone?: ((command: ControllerCommand) => void) | undefined;
   readonly onFailure: (command: ControllerCommand, cause: Failure) => void;
   /** Called with an unexpected error, which is a bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
@@ -178,7 +179,10 @@ export class PeriodicTasks {
     for (const command of commands.slice(0, MAX_COMMANDS)) {
       const response = await this.#options.submit(command);
       if (active !== this.#active) return false;
-      if (!isFailure(response)) continue;
+      if (!isFailure(response)) {
+        this.#options.onDone?.(command);
+        continue;
+      }
       areAllDone = false;
       this.#options.onFailure(command, response);
       if (errorTable[response.error].retriable) break;

@@ -6,7 +6,7 @@
 // leader change, because broker epochs and leader epochs fence the broker.
 
 import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
-import type { OfflineReplica } from '../field-codecs.ts';
+import type { DiskSpace, OfflineReplica } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 
 /** Read access to the sessions for handlers and periodic tasks. */
@@ -19,6 +19,8 @@ export interface SessionsView {
   isAlive(id: BrokerId, nowMs: number): boolean;
   /** How long this controller has not heard from the broker in ms, at most since it became active. */
   silentMs(id: BrokerId, nowMs: number): number;
+  /** Undefined until the broker has reported it to the current controller. */
+  diskSpace(id: BrokerId): DiskSpace | undefined;
   /** When the broker's session expires. Undefined if it has none. */
   deadlineMs(id: BrokerId): number | undefined;
   /**
@@ -68,6 +70,7 @@ export class BrokerSessions implements SessionsView {
   readonly #refusedTimeoutMs: number;
   readonly #isReachable: SessionsView['isReachable'];
   readonly #sessions = new Map<BrokerId, Session>();
+  readonly #diskSpaces = new Map<BrokerId, DiskSpace | undefined>();
   #activeSinceMs = -Infinity;
   #offlineReports = 0;
   readonly #reports = new Map<BrokerId, ReplicaReport>();
@@ -103,6 +106,14 @@ export class BrokerSessions implements SessionsView {
       appliedOffset: appliedOffset ?? known,
       isProof: true,
     });
+  }
+
+  reportDiskSpace(id: BrokerId, space: DiskSpace | undefined): void {
+    this.#diskSpaces.set(id, space);
+  }
+
+  diskSpace(id: BrokerId): DiskSpace | undefined {
+    return this.#diskSpaces.get(id);
   }
 
   reportPartitionState(id: BrokerId, sizeBytes: number): void {
@@ -235,6 +246,7 @@ export class BrokerSessions implements SessionsView {
     const { self, refusals, before } = known;
     this.#activeSinceMs = nowMs;
     this.#sessions.clear();
+    this.#diskSpaces.clear();
     this.#reports.clear();
     this.#partitionStateBytes.clear();
     this.#offlineReports += 1;
@@ -292,6 +304,7 @@ export interface InitialBrokerLiveness {
 export const NO_SESSIONS: SessionsView = {
   isAlive: () => false,
   silentMs: () => Infinity,
+  diskSpace: () => undefined,
   deadlineMs: () => undefined,
   appliedOffset: () => undefined,
   partitionStateBytes: () => 0,

@@ -45,7 +45,7 @@ function balancingStep(
 }
 
 const shouldLead = (image: MetadataImage, id: BrokerId): boolean =>
-  image.isActive(id) && !image.isDrained(id);
+  image.isActive(id) && image.leaderRank(id) === 0;
 
 /**
  * Active brokers that lack the leadership of more than leader.imbalance.per.broker.percentage of the

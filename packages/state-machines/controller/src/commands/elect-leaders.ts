@@ -70,7 +70,7 @@ export type ElectLeadersCommand = CommandOf<typeof electLeaders>;
 type Election = 'preferred' | 'unclean';
 
 const wantedLeader = (image: MetadataImage, election: Election, { replicas, leader }: PartitionImage) =>
-  election === 'preferred' ? preferredLeader(replicas, (id) => image.isDrained(id)) : leader;
+  election === 'preferred' ? preferredLeader(replicas, (id) => image.leaderRank(id)) : leader;
 
 /** The partitions that need an election of this kind. */
 export function* partitionsToElect(image: MetadataImage, election: Election): Iterable<TopicPartitionName> {

@@ -4,7 +4,7 @@
 
 import { flag, type FieldsOf } from '@tidemark/codec';
 import type { BrokerId, Offset } from '@tidemark/core';
-import { brokerIncarnation, int64 } from '../field-codecs.ts';
+import { brokerIncarnation, diskSpace, int64 } from '../field-codecs.ts';
 import type { OptionalFields } from '../frame.ts';
 import type { BrokerImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -24,6 +24,7 @@ const fields = {
 const optional = {
   /** See `SessionsView.partitionStateBytes`. */
   partitionStateBytes: int64(),
+  diskSpace,
 };
 const response = {
   fenced: flag,

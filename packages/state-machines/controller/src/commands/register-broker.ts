@@ -76,6 +76,7 @@ export const registerBroker = defineCommand({
       directoryId,
       ...(hostId === undefined ? {} : { hostId }),
       ...(stateCapacityBytes === undefined ? {} : { stateCapacityBytes }),
+      ...(before?.impairments && { impairments: before.impairments }),
     };
     const isUnclean = before !== undefined && previousBrokerEpoch !== before.epoch;
     const changes = reconcilePartitions(image, config, {

@@ -7,6 +7,7 @@ export { registerBroker, type RegisterBrokerCommand } from './register-broker.ts
 export { fenceBroker, unfenceBroker } from './fence-broker.ts';
 export { unregisterBroker } from './unregister-broker.ts';
 export { heartbeat, type HeartbeatCommand, type HeartbeatResponse } from './heartbeat.ts';
+export { alterImpairments, handOverLeaders } from './alter-impairments.ts';
 export { settlePartitions } from './settle-partitions.ts';
 export { alterPartition, type AlterPartition } from './alter-partition.ts';
 export { type AlterPartitionCommand, type AlterPartitionResponse } from './alter-partition.ts';

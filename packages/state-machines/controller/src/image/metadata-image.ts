@@ -42,6 +42,7 @@ import {
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
 import type { ImageTables } from './image-table.ts';
+import { severityOf, type Impairment } from './impairment.ts';
 import { missedDeletionKey, missedDeletionTable } from './missed-deletions.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { PersistentMap } from './persistent-map.ts';
@@ -74,6 +75,8 @@ export interface BrokerImage {
   readonly hostId?: string | undefined;
   /** The broker's `state.max.bytes` without `producer.ids.max.bytes`. Undefined means no limit. */
   readonly stateCapacityBytes?: number | undefined;
+  /** See `MetadataImage.impairments`. */
+  readonly impairments?: readonly Impairment[] | undefined;
   /** A fenced broker can neither lead partitions nor join the ISR. */
   readonly fenced: boolean;
   /** Id of the broker's log directory. */
@@ -406,6 +409,16 @@ export class MetadataImage {
    */
   isDrained(id: BrokerId): boolean {
     return this.brokerConfigs(id).get('broker.drained') === 'true';
+  }
+
+  /** Why the controller prefers other brokers as leaders. Empty for a healthy or unknown broker. */
+  impairments(id: BrokerId): readonly Impairment[] {
+    return this.parts.brokers.get(id)?.impairments ?? [];
+  }
+
+  /** Elections prefer lower ranks: 0 for most brokers, 1 for drained ones, and more for impaired ones. */
+  leaderRank(id: BrokerId): number {
+    return 2 * severityOf(this.impairments(id)) + (this.isDrained(id) ? 1 : 0);
   }
 
   /** The first producer id that was not assigned to a broker yet. */

@@ -30,16 +30,17 @@ export interface RequestedPartitionChange {
   readonly recovered?: boolean;
   /**
    * `online` (default) keeps the current leader if it may lead. `preferred` chooses the first replica if it
-   * may lead. `unclean` is like `online`, but chooses an out-of-sync replica if there is no other.
+   * may lead. `best` chooses by rank, without regard to the current leader. `unclean` is like `online`, but
+   * chooses an out-of-sync replica if there is no other.
    */
-  readonly election?: 'online' | 'preferred' | 'unclean';
+  readonly election?: 'online' | 'preferred' | 'best' | 'unclean';
 }
 
 export interface PartitionRules {
   /** Neither fenced nor shutting down. */
   readonly isActive: (id: BrokerId) => boolean;
-  /** `broker.drained`: other replicas are preferred as leaders. */
-  readonly isDrained: (id: BrokerId) => boolean;
+  /** See `MetadataImage.leaderRank`. */
+  readonly leaderRank: (id: BrokerId) => number;
   /** Effective `min.insync.replicas` for a partition with this number of replicas. */
   readonly minInSync: (replicaCount: number) => number;
   /** The topic's `flush.policy`. If undefined, each broker's own policy applies. */
@@ -148,12 +149,12 @@ function eligibleReplicas(
   return replicas.filter((id) => hasCommitted(id) && !isr.includes(id) && id !== unclean);
 }
 
-/** The first replica on a broker that is not drained, or the first one if all are drained. */
+/** The first of the replicas with the lowest rank. `replicas` must not be empty. */
 export function preferredLeader(
   replicas: readonly BrokerId[],
-  isDrained: PartitionRules['isDrained'],
+  leaderRank: PartitionRules['leaderRank'],
 ): BrokerId {
-  return replicas.find((id) => !isDrained(id)) ?? replicas[0]!;
+  return replicas.reduce((best, id) => (leaderRank(id) < leaderRank(best) ? id : best));
 }
 
 /**
@@ -165,16 +166,16 @@ function electLeader(
   before: PartitionImage,
   { replicas, isr, elr }: Target,
   { election = 'online' }: RequestedPartitionChange,
-  { isActive, isDrained, mayElectUnclean }: PartitionRules,
+  { isActive, leaderRank, mayElectUnclean }: PartitionRules,
 ): Elected {
   const mayLead = (id: LeaderId): id is BrokerId =>
     id !== NO_LEADER && (isr.length > 0 ? isr : elr).includes(id) && isActive(id);
   const clean = (leader: BrokerId) => ({ leader, isUnclean: false });
-  const preferred = preferredLeader(replicas, isDrained);
+  const preferred = preferredLeader(replicas, leaderRank);
   if (election === 'preferred' && mayLead(preferred)) return clean(preferred);
-  if (mayLead(before.leader)) return clean(before.leader);
-  const next = replicas.find((id) => mayLead(id) && !isDrained(id)) ?? replicas.find(mayLead);
-  if (next !== undefined) return clean(next);
+  if (election !== 'best' && mayLead(before.leader)) return clean(before.leader);
+  const candidates = replicas.filter(mayLead);
+  if (candidates.length > 0) return clean(preferredLeader(candidates, leaderRank));
   const unclean = (leader: BrokerId) => ({ leader, isUnclean: true });
   if (isr.length === 0 && elr.length === 0) {
     const last = before.lastKnownElr[0];

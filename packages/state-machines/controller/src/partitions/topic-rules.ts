@@ -18,7 +18,7 @@ const RELEVANT = ['min.insync.replicas', 'unclean.leader.election.enable', 'flus
 export class TopicRules {
   readonly #cluster: BrokerConfig;
   readonly #isActive: (id: BrokerId) => boolean;
-  readonly #isDrained: (id: BrokerId) => boolean;
+  readonly #leaderRank: (id: BrokerId) => number;
   /** Topics with the same overrides share their rules. */
   readonly #byOverrides = new Map<string, PartitionRules>();
   readonly #withoutOverrides: PartitionRules;
@@ -26,7 +26,7 @@ export class TopicRules {
   constructor(config: BrokerConfig, image: MetadataImage, isActive: (id: BrokerId) => boolean) {
     this.#cluster = brokerConfigWith(config, image.brokerConfigs(''), new Map());
     this.#isActive = isActive;
-    this.#isDrained = (id) => image.isDrained(id);
+    this.#leaderRank = (id) => image.leaderRank(id);
     this.#withoutOverrides = this.#rules(topicConfigOf(this.#cluster, new Map()), undefined);
   }
 
@@ -49,7 +49,7 @@ export class TopicRules {
     return {
       flushPolicy: flushPolicyIn(flushPolicy),
       isActive: this.#isActive,
-      isDrained: this.#isDrained,
+      leaderRank: this.#leaderRank,
       minInSync: (replicaCount) => minInsyncReplicas(config, replicaCount),
       mayElectUnclean: config.get('unclean.leader.election.enable'),
     };

@@ -4,6 +4,7 @@ import { constant, flag, listOf, nullable, text, uuid } from '@tidemark/codec';
 import type { BrokerEpoch, BrokerId } from '@tidemark/core';
 import { endpoint, int64, sortedInt32 } from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
+import { impairmentList } from '../image/impairment.ts';
 import { changedValues, defineRecord } from './record.ts';
 
 const key = { brokerId: sortedInt32<BrokerId>() };
@@ -30,6 +31,7 @@ export const registerBroker = defineRecord({
     controlledShutdownOffset: int64(),
     hostId: text,
     stateCapacityBytes: int64(),
+    impairments: impairmentList,
   },
   apply: (draft: ImageDraft, { type: _, brokerId, brokerEpoch, controlledShutdownOffset, ...rest }) => {
     const inControlledShutdown = controlledShutdownOffset !== undefined;
@@ -51,12 +53,21 @@ export const brokerChange = defineRecord({
   code: 16,
   key,
   fields: { brokerEpoch: int64<BrokerEpoch>() },
-  optional: { fenced: flag, inControlledShutdown: constant(true) },
-  apply: (draft: ImageDraft, { brokerId, brokerEpoch, fenced, inControlledShutdown }, offset) => {
+  optional: { fenced: flag, inControlledShutdown: constant(true), impairments: impairmentList },
+  apply: (
+    draft: ImageDraft,
+    { brokerId, brokerEpoch, fenced, inControlledShutdown, impairments },
+    offset,
+  ) => {
     const broker = draft.parts.brokers.get(brokerId);
     draft.check(broker?.epoch === brokerEpoch, 'a change to an unknown broker', { brokerId, brokerEpoch });
     const shutdown = inControlledShutdown && { inControlledShutdown, controlledShutdownOffset: offset };
-    draft.putBroker({ ...broker, fenced: fenced ?? broker.fenced, ...shutdown });
+    draft.putBroker({
+      ...broker,
+      fenced: fenced ?? broker.fenced,
+      ...shutdown,
+      ...(impairments && { impairments }),
+    });
   },
 });
 
