@@ -60,6 +60,27 @@ describe('a controller that lost its disk @extended', () => {
     }
     await admin.topics.create({ name: 'after', partitions: 1, replicationFactor: 3 });
   });
+
+  it('leads no partition of which it had the last copy, until an operator accepts the loss', async () => {
+    const admin = cluster.admin();
+    const node = cluster.nodes[2]!;
+    await admin.topics.create({ name: 'single', assignments: [[node.id]] });
+    await node.server.kill();
+    await node.wipe();
+    await node.start();
+    const cli = (...args: string[]) => cluster.cli(args);
+    const health = await cli('cluster', 'health', '-o', 'json');
+    expect(health.stdout).to.contain('lost-partitions').and.to.contain('former disk of broker 3: single-0');
+    expect(cluster.stderr).to.match(/last complete copy.*single-0|single-0.*last complete copy/);
+    const preview = await cli('partition', 'accept-loss', '--dry-run');
+    expect(preview.stdout).to.contain('broker 3 has another disk and would lose ALL records');
+    const leader = async () => (await admin.topics.describe('single')).partitions[0]!.leaderId;
+    expect(await leader()).to.equal(-1);
+    expect(await cli('partition', 'accept-loss', '--yes')).to.include({ code: 0 });
+    await eventually('a leader', async () => (await leader()) === node.id || undefined);
+    await eventually('a warning', () => cluster.stderr.includes('an unclean election') || undefined);
+    await admin.topics.delete('single');
+  });
 });
 
 describe('a node that missed many metadata changes @extended', () => {

@@ -48,6 +48,16 @@ A partition is listed if it matches any of the filters. LAG is the lag of the sl
   );
   setLazyAction(
     host,
+    withClusterOptions(group.command('accept-loss'))
+      .description(
+        'Bring back the partitions whose last complete copy was on a lost disk; this LOSES RECORDS',
+      )
+      .addArgument(new Argument('[topic...]', 'names of topics (default: all, including internal ones)'))
+      .option('--dry-run', 'show the partitions and their losses without changing anything'),
+    async () => (await import('../commands/partition/accept-loss.ts')).acceptLoss,
+  );
+  setLazyAction(
+    host,
     withMoveOptions(withClusterOptions(group.command('move')))
       .description('Move the replicas of a partition to other brokers')
       .addArgument(partition())

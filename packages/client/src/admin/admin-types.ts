@@ -36,6 +36,8 @@ export interface PartitionDescription extends PartitionInfo {
   readonly eligibleLeaderReplicas: readonly number[];
   /** The last leader, set if there are neither in-sync nor eligible replicas. */
   readonly lastKnownLeaderReplicas: readonly number[];
+  /** Replicas whose brokers have returned with another disk since the partition had a leader. */
+  readonly lostReplicas: readonly number[];
   readonly addingReplicas: readonly number[];
   readonly removingReplicas: readonly number[];
   /** The leader was elected uncleanly and has not finished its recovery. */

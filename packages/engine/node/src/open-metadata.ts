@@ -23,6 +23,7 @@ import {
 } from '@tidemark/quorum';
 import type { RaftObserver } from '@tidemark/raft';
 import type { MetaProperties } from './meta-properties.ts';
+import { warnOfLosses } from './loss-warnings.ts';
 import type { NodeLogger, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { LOST_METADATA_REMEDY, StartupError } from './startup-error.ts';
@@ -80,7 +81,7 @@ export async function openMetadata(
     { nodeId, directoryId, membership: role.membership, voters: config.get('controller.quorum.voters') },
     'joining the quorum',
   );
-  return MetadataNode.open({
+  const metadata = await MetadataNode.open({
     ...settings,
     endpoint,
     clusterId,
@@ -125,6 +126,11 @@ export async function openMetadata(
     hasSpace: () => logManager.hasSpace(),
     onDiskFull: diskFullLogger(clock, log, onDiskFull),
   });
+  // Other nodes would repeat the warnings, also long afterwards when they catch up.
+  metadata.onImage((image, previous) => {
+    if (metadata.isActive) warnOfLosses(image, previous, log);
+  });
+  return metadata;
 }
 
 /**

@@ -81,6 +81,7 @@ const status = (parts: Partial<PartitionStatus>): PartitionStatus => ({
   offlineReplicas: [],
   eligibleLeaderReplicas: [],
   lastKnownLeaderReplicas: [],
+  lostReplicas: [],
   addingReplicas: [],
   removingReplicas: [],
   recovering: false,

@@ -56,6 +56,16 @@ export type OfflineReplica = CodecValue<typeof offlineReplica>;
 export const damagedReplica = struct({ ...partitionId, cause: text, source: nullable(int32<BrokerId>()) });
 export type DamagedReplica = CodecValue<typeof damagedReplica>;
 
+/** A replica whose broker has returned with another log directory. */
+export const lostReplica = struct({
+  brokerId: int32<BrokerId>(),
+  /** The directory that had the replica. */
+  directoryId: text,
+  /** Whether the replica could have been elected without an unclean election. */
+  wasCandidate: flag,
+});
+export type LostReplica = CodecValue<typeof lostReplica>;
+
 /** The size of the file system that has a broker's logs, and how much of it the broker can still fill. */
 export const diskSpace = struct({ freeBytes: int64<number>(), totalBytes: int64<number>() });
 export type DiskSpace = CodecValue<typeof diskSpace>;

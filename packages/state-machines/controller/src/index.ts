@@ -31,7 +31,7 @@ export {
 } from './metadata-record.ts';
 export { NO_LEADER, type Endpoint, type LeaderId, type LeaderRecoveryState } from './field-codecs.ts';
 export type { DamagedReplica, OfflineReplica } from './field-codecs.ts';
-export type { PartitionImage } from './image/partition-image.ts';
+export { hasLostLastCopy, lostCandidates, type PartitionImage } from './image/partition-image.ts';
 export { recoveredImage } from './image/recovered-image.ts';
 export * from './image/image-builder.ts';
 export { applyPartitionChange } from './records/partition.ts';

@@ -179,51 +179,6 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
     });
   });
 
-  it('elects another replica if the last in-sync replica returns with an empty disk', () => {
-    const cluster = liveCluster(3);
-    cluster.flushPolicy = 'ack';
-    cluster.create({ name: 'a', assignments: [{ partition: 0, replicas: [1, 2] }] });
-    cluster.create({ name: 'b', assignments: [{ partition: 0, replicas: [1] }] });
-    cluster.fence(2);
-    cluster.heartbeat(2);
-    expect(cluster.partition('a'), 'one in-sync replica of two is enough').to.deep.include({
-      leader: 1,
-      isr: [1],
-      elr: [],
-    });
-    cluster.disks.set(1, 99);
-    cluster.nowMs += SESSION_MS;
-    for (const id of [2, 3]) cluster.heartbeat(id);
-    cluster.register(1, '', 77);
-    cluster.heartbeat(1);
-    cluster.runDueTasks();
-    expect(cluster.partition('a'), '2 would truncate its log to that of 1').to.deep.include({
-      leader: 2,
-      isr: [2],
-      leaderRecoveryState: 'recovering',
-    });
-    expect(cluster.partition('b'), 'there is no other replica').to.deep.include({ leader: 1, isr: [1] });
-  });
-
-  it('stops waiting for the last known leader if it returns with an empty disk', () => {
-    const cluster = liveCluster(3);
-    cluster.create({ name: 'a', assignments });
-    for (const id of [3, 2, 1]) cluster.fence(id);
-    cluster.register(2, '', 77);
-    cluster.register(1, '', 78);
-    cluster.heartbeat(3);
-    expect(cluster.partition('a')).to.deep.include({ leader: -1, isr: [], elr: [], lastKnownElr: [1] });
-    cluster.disks.set(1, 99);
-    cluster.register(1, '', 79);
-    cluster.heartbeat(1);
-    cluster.runDueTasks();
-    expect(cluster.partition('a')).to.deep.include({
-      leader: 3,
-      isr: [3],
-      leaderRecoveryState: 'recovering',
-    });
-  });
-
   it('removes it from every ISR and ELR, even if only some partitions were settled before @extended', () => {
     const cluster = liveCluster(1);
     for (let batch = 0; batch < 3; batch++) cluster.create({ name: `t${batch}`, partitionCount: 1000 });

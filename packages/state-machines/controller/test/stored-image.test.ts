@@ -283,7 +283,7 @@ describe('loading a metadata image', () => {
   it('rejects entries of a newer version by name', () => {
     const newer = [
       errorOf([...entries, { key: Uint8Array.of(0x69, 99), value: Uint8Array.of(0) }]),
-      errorOf(valued(at(8), (value) => value.with(0, 64))),
+      errorOf(valued(at(8), (value) => Uint8Array.of(0x80, 0x40, ...value.subarray(1)))),
     ];
     for (const { error } of newer) expect(error).to.equal('UNSUPPORTED_VERSION');
     expect(newer[0]!.message).to.contain('type 99');

@@ -15,6 +15,7 @@ import { runBacklogTrial } from './faults/backlog-trial.ts';
 import type { FaultSchedule } from './faults/faults.ts';
 import { runFullStateTrial } from './faults/full-state-trial.ts';
 import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
+import { acceptLosses } from './faults/disk-replacements.ts';
 import { HostReplacementTrial } from './faults/host-replacement-trial.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import {
@@ -314,6 +315,7 @@ class SeedRun {
       this.#tiering?.observe();
       if (this.#hasFailed) return;
       probe.send();
+      acceptLosses(this.#world);
       const others = nemesis.areDisksReplaced
         ? probe.isAcknowledged
           ? (this.#unequal() ??

@@ -15,6 +15,7 @@ export type HealthProblem =
   | 'stored-state'
   | 'unloaded-partitions'
   | 'no-controller'
+  | 'lost-partitions'
   | 'offline-partitions'
   | 'unopened-replicas'
   | 'damaged-replicas'

@@ -8,6 +8,8 @@ import {
   type TopicConfig,
 } from '@tidemark/config';
 import {
+  hasLostLastCopy,
+  lostCandidates,
   NO_LEADER,
   type MetadataImage,
   type PartitionImage,
@@ -27,6 +29,9 @@ export interface UnhealthyPartitionCount {
 export interface PartitionHealth {
   /** Partitions that have no leader, or whose leader cannot open its replica. */
   readonly offline: UnhealthyPartitionCount;
+  /** The offline partitions whose last complete copy was on a former disk of `lostBrokerIds`. */
+  readonly lost: UnhealthyPartitionCount;
+  readonly lostBrokerIds: readonly number[];
   /**
    * Partitions that have a leader but fewer in-sync replicas than min.insync.replicas, so they reject writes
    * with acks=all.
@@ -74,6 +79,8 @@ export function partitionHealth(
   const common = brokerConfigWith(config, image.brokerConfigs(''), new Map());
   const withoutOverrides = topicConfigOf(common, new Map());
   const offline = new Counter();
+  const lost = new Counter();
+  const lostBrokerIds = new Set<number>();
   const underMinIsr = new Counter();
   const underReplicated = new Counter();
   const atMinIsr = new Counter();
@@ -89,6 +96,10 @@ export function partitionHealth(
       const isClosed = closed.size > 0 && closed.has(`${id}-${partition.partition}@${leader}`);
       const required = minInsyncReplicas(topic, replicas.length);
       const missing = outOfSyncReplicas(partition);
+      if (hasLostLastCopy(partition)) {
+        lost.add(name, partition);
+        for (const { brokerId } of lostCandidates(partition)) lostBrokerIds.add(brokerId);
+      }
       if (leader === NO_LEADER || isClosed) offline.add(name, partition);
       else if (isr.length < required) underMinIsr.add(name, partition);
       else if (missing.length > 0) {
@@ -102,6 +113,8 @@ export function partitionHealth(
   }
   return {
     offline,
+    lost,
+    lostBrokerIds: [...lostBrokerIds],
     underMinIsr,
     underReplicated,
     atMinIsr,

@@ -11,7 +11,7 @@ import type { PartitionHealth, UnhealthyPartitionCount } from './partition-healt
  */
 export function partitionReasons(
   { image, unopened = [], damaged = [] }: HealthInputs,
-  { offline, underMinIsr, lagging, laggingBrokerIds }: PartitionHealth,
+  { offline, lost, lostBrokerIds, underMinIsr, lagging, laggingBrokerIds }: PartitionHealth,
 ): HealthReason[] {
   const reasons = [
     ...reportedReasons(image, unopened, 'cannot be opened', {
@@ -34,15 +34,26 @@ export function partitionReasons(
     const detail = `${counted(found.count, 'partition')} ${verb}: ${named(found.first, found.count)}`;
     reasons.push({ ...reason, detail, command });
   };
-  add(
-    offline,
-    {
+  if (lost.count > 0) {
+    reasons.push({
       severity: 'critical',
-      what: 'offline-partitions',
-      remedy: 'start the brokers that have their replicas, and fix the cause if a replica cannot be opened',
-    },
-    'without an available leader, which cannot be written or read',
-  );
+      what: 'lost-partitions',
+      detail: `${counted(lost.count, 'partition')} offline, because the last complete copy was on a former disk of ${listed('broker', lostBrokerIds)}: ${named(lost.first, lost.count)}`,
+      remedy:
+        'if that disk still exists, stop the broker and start it with that disk; otherwise, accept the loss',
+      command: 'tidemark partition accept-loss --dry-run',
+    });
+  }
+  if (offline.count > lost.count)
+    add(
+      offline,
+      {
+        severity: 'critical',
+        what: 'offline-partitions',
+        remedy: 'start the brokers that have their replicas, and fix the cause if a replica cannot be opened',
+      },
+      'without an available leader, which cannot be written or read',
+    );
   add(
     underMinIsr,
     {

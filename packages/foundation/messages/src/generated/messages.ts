@@ -4151,6 +4151,7 @@ export interface PartitionMetadata {
   'addingReplicas'?: (number)[];
   'removingReplicas'?: (number)[];
   'recovering'?: (boolean);
+  'lostReplicas'?: (number)[];
 }
 
 export interface PartitionMetadataOutput {
@@ -4166,6 +4167,7 @@ export interface PartitionMetadataOutput {
   'addingReplicas': (number)[];
   'removingReplicas': (number)[];
   'recovering': (boolean);
+  'lostReplicas': (number)[];
 }
 
 export interface PartitionName {

@@ -36,7 +36,8 @@ export interface LeaderCandidate {
 
 /**
  * Returns the current leader first if it may lead, followed by the other replicas in assignment order. An
- * unclean election chooses the first available replica, not the one with the most records.
+ * unclean election chooses the first available replica that has kept its disk, not the one with the most
+ * records.
  */
 export function leaderCandidatesOf(
   status: PartitionStatus,
@@ -47,7 +48,15 @@ export function leaderCandidatesOf(
   const clean = isr.length > 0 ? isr : elr;
   const lastKnown = isr.length === 0 && elr.length === 0 ? lastKnownLeaderReplicas[0] : undefined;
   const rank = (id: number): number =>
-    clean.includes(id) ? (id === leaderId ? 0 : 1) : id === lastKnown ? 2 : 3;
+    clean.includes(id)
+      ? id === leaderId
+        ? 0
+        : 1
+      : id === lastKnown
+        ? 2
+        : status.lostReplicas.includes(id)
+          ? 4
+          : 3;
   return replicas
     .toSorted((a, b) => rank(a.brokerId) - rank(b.brokerId))
     .map((replica): LeaderCandidate => {
@@ -85,7 +94,7 @@ function cleanLoss({ role }: ExplainedReplica): CandidateLoss {
 }
 
 function lossOf(
-  { leaderId }: PartitionStatus,
+  { leaderId, lostReplicas }: PartitionStatus,
   candidate: ExplainedReplica,
   replicas: readonly ExplainedReplica[],
   highWatermark: KnownHighWatermark | undefined,
@@ -96,6 +105,8 @@ function lossOf(
   if (brokerId === leaderId && leader !== undefined) {
     return { committed: null, uncommitted: null, mayBeMore: false, text: 'is the current leader' };
   }
+  if (lostReplicas.includes(brokerId))
+    return { ...nothingKnown, text: 'has another disk and would lose ALL records' };
   if (role === 'absent') {
     const all =
       highWatermark === undefined ? '' : `, at least up to the high watermark ${highWatermark.offset}`;

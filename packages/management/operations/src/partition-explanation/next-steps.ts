@@ -97,7 +97,7 @@ function stepFor({ brokerId, role, fenced, note }: ExplainedReplica, addStep: Ad
 }
 
 function offlineSteps(
-  { inSyncReplicas, eligibleLeaderReplicas, lastKnownLeaderReplicas }: PartitionStatus,
+  { inSyncReplicas, eligibleLeaderReplicas, lastKnownLeaderReplicas, lostReplicas }: PartitionStatus,
   candidates: readonly LeaderCandidate[],
   name: string,
   addStep: AddStep,
@@ -120,8 +120,13 @@ function offlineSteps(
     addStep(
       `Start broker ${lastKnownLeaderReplicas.join(', ')}. It was the last leader, and no other replica is known to have more records.`,
     );
+  } else {
+    addStep(
+      `The last complete copy is gone, because broker ${lostReplicas.join(', ')} has returned with another disk. If the former disk still exists, stop the broker and start it with that disk. The partition then continues by itself.`,
+    );
   }
-  const lost = ids.length > 0 ? ids : lastKnownLeaderReplicas;
+  const awaited = ids.length > 0 ? ids : lastKnownLeaderReplicas;
+  const lost = ['that disk is', 'that broker is'][awaited.length] ?? 'those brokers are';
   // The replica that the controller would elect, regardless of how many records the others have.
   const chosen = candidates.find(({ by, available }) => by === 'unclean' && available);
   if (chosen === undefined) {
@@ -129,7 +134,7 @@ function offlineSteps(
     return;
   }
   addStep(
-    `Run an unclean election only if ${lost.length === 1 ? 'that broker is' : 'those brokers are'} permanently lost. It elects broker ${chosen.brokerId}, which ${chosen.loss.text}.`,
+    `Run an unclean election only if ${lost} permanently lost. It elects broker ${chosen.brokerId}, which ${chosen.loss.text}.`,
     `tidemark partition elect-leader ${name} --unclean`,
   );
 }

@@ -5,7 +5,7 @@ import { flag, listOf, optional, struct, type CodecValue } from '@tidemark/codec
 import { failure, type BrokerId, type Failure } from '@tidemark/core';
 import { signedVarint } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
-import type { PartitionImage } from '../image/partition-image.ts';
+import { lostCandidates, type PartitionImage } from '../image/partition-image.ts';
 import { isReassigning } from '../image/replica-index.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition, type RequestedPartitionChange } from '../partitions/partition-change.ts';
@@ -92,7 +92,9 @@ function withReplicas(
   const isr = before.isr.filter((id) => replicas.includes(id));
   // The replicas from which a clean election would choose now. Any other replica may lack some of their
   // records.
-  const holders = [before.isr, before.elr, before.lastKnownElr].find((ids) => ids.length > 0) ?? [];
+  const holders =
+    [before.isr, before.elr, before.lastKnownElr].find((ids) => ids.length > 0) ??
+    lostCandidates(before).map(({ brokerId }) => brokerId);
   // Kafka rejects this too, unless unclean elections are enabled. The operator can add one of these replicas
   // to the target.
   if (holders.length > 0 && !holders.some((id) => replicas.includes(id))) {

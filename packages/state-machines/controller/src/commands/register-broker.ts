@@ -111,7 +111,7 @@ function lostBy(
   { brokerId, directoryId, flushPolicy }: Registration,
   image: MetadataImage,
 ): BrokerDataLoss {
-  if (before.directoryId !== directoryId) return 'disk';
+  if (before.directoryId !== directoryId) return { brokerId, from: before.directoryId, to: directoryId };
   return { flushPolicy: brokerFlushPolicy(image, brokerId) ?? flushPolicy };
 }
 

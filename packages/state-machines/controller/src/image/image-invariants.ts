@@ -8,7 +8,7 @@ import { queueTable } from '../queues/queue-table.ts';
 import { groupConfigTable } from './group-tables.ts';
 import { changedTopics, type TopicChange } from './image-changes.ts';
 import type { BrokerImage, MetadataImage } from './metadata-image.ts';
-import type { PartitionImage } from './partition-image.ts';
+import { lostCandidates, type PartitionImage } from './partition-image.ts';
 import { isReassigning } from './replica-index.ts';
 
 /** Returns a sentence for each violation. `image` must result from `previous` by replay. */
@@ -124,7 +124,7 @@ const isSet = (ids: readonly BrokerId[]) => new Set(ids).size === ids.length;
 /** Rules for a single partition. */
 function partitionRules(partition: PartitionImage, image: MetadataImage): readonly Rule[] {
   const { replicas, isr, elr, lastKnownElr, leader, addingReplicas, removingReplicas } = partition;
-  const candidates = isr.length + elr.length + lastKnownElr.length;
+  const candidates = isr.length + elr.length + lastKnownElr.length + lostCandidates(partition).length;
   return [
     [replicas.length === 0 || !isSet(replicas), `invalid replicas [${replicas.join()}]`],
     [replicas.some((id) => image.broker(id) === undefined), 'a replica is on an unregistered broker'],
@@ -143,6 +143,7 @@ function partitionRules(partition: PartitionImage, image: MetadataImage): readon
       lastKnownElr.length > 1 || !isSubset(lastKnownElr, replicas),
       `invalid last known leader [${lastKnownElr.join()}]`,
     ],
+    [leader !== NO_LEADER && partition.lostReplicas !== undefined, 'it has both a leader and lost replicas'],
     [candidates === 0, 'no replica can become leader'],
     [
       !isSet(addingReplicas) || !isSubset(addingReplicas, replicas),

@@ -1,7 +1,7 @@
 // The state of a partition in the metadata image.
 
 import type { BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex } from '@tidemark/core';
-import type { LeaderId, LeaderRecoveryState } from '../field-codecs.ts';
+import type { LeaderId, LeaderRecoveryState, LostReplica } from '../field-codecs.ts';
 
 export interface PartitionImage {
   readonly partition: PartitionIndex;
@@ -15,12 +15,27 @@ export interface PartitionImage {
   /** Eligible leader replicas (KIP-966): out of sync, but with all committed records. Disjoint from `isr`. */
   readonly elr: readonly BrokerId[];
   /**
-   * The last leader, or another replica if its disk was lost. Set from the time when `isr` becomes empty
-   * until there is a leader again; otherwise empty.
+   * The last leader, unless it has lost its disk, or a candidate whose lost disk has returned. Set from the
+   * time when `isr` becomes empty until there is a leader again; otherwise empty.
    */
   readonly lastKnownElr: readonly BrokerId[];
+  /** The replicas that have lost their disks since there was a leader. Absent if there are none. */
+  readonly lostReplicas?: readonly LostReplica[];
   readonly leaderRecoveryState: LeaderRecoveryState;
   /** Replicas that an ongoing reassignment adds and removes (KIP-455). `replicas` includes both. */
   readonly addingReplicas: readonly BrokerId[];
   readonly removingReplicas: readonly BrokerId[];
+}
+
+/**
+ * Whether every replica that was known to have the committed records has lost its disk. The partition stays
+ * offline until such a disk returns, or an unclean election accepts the loss.
+ */
+export function hasLostLastCopy({ isr, elr, lastKnownElr, lostReplicas }: PartitionImage): boolean {
+  return lostReplicas !== undefined && isr.length + elr.length + lastKnownElr.length === 0;
+}
+
+/** The lost replicas with which the partition could continue without an unclean election. */
+export function lostCandidates({ lostReplicas = [] }: PartitionImage): readonly LostReplica[] {
+  return lostReplicas.filter(({ wasCandidate }) => wasCandidate);
 }

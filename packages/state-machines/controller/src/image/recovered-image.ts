@@ -13,7 +13,7 @@ import {
   unusedProducerId,
 } from '../unused-numbers.ts';
 import { MetadataImage } from './metadata-image.ts';
-import type { PartitionImage } from './partition-image.ts';
+import { hasLostLastCopy, type PartitionImage } from './partition-image.ts';
 
 const OFFSET_GAP = 1e9;
 const MS_PER_OFFSET = 0.1;
@@ -49,13 +49,22 @@ function recoveredPartition(
   survivors: ReadonlySet<BrokerId>,
   wallMs: number,
 ): PartitionImage {
-  const { replicas, isr, elr, lastKnownElr, leader, leaderEpoch, partitionEpoch } = partition;
+  const {
+    replicas,
+    isr,
+    elr,
+    lastKnownElr,
+    lostReplicas = [],
+    leader,
+    leaderEpoch,
+    partitionEpoch,
+  } = partition;
   const byCompleteness = [
     ...(leader === NO_LEADER ? [] : [leader]),
     ...isr,
     ...elr,
     ...lastKnownElr,
-    ...replicas,
+    ...replicas.filter((id) => !lostReplicas.some(({ brokerId }) => brokerId === id)),
   ];
   const jump = unusedLeaderEpoch(leaderEpoch, wallMs) + LOST_EPOCHS - leaderEpoch;
   return {
@@ -63,7 +72,9 @@ function recoveredPartition(
     leader: NO_LEADER,
     isr: [],
     elr: replicas.filter((id) => isr.includes(id) || elr.includes(id)),
-    lastKnownElr: [byCompleteness.find((id) => survivors.has(id)) ?? byCompleteness[0]!],
+    lastKnownElr: hasLostLastCopy(partition)
+      ? []
+      : [byCompleteness.find((id) => survivors.has(id)) ?? byCompleteness[0]!],
     leaderEpoch: (leaderEpoch + jump) as LeaderEpoch,
     partitionEpoch: (partitionEpoch + jump) as PartitionEpoch,
   };

@@ -3,13 +3,20 @@
 // PartitionChangeBuilder with eligible leader replicas (KIP-966) and reassignment (KIP-455).
 //
 // The ISR may become empty. Its last members are then eligible replicas. If those are lost too, the last
-// leader is remembered, or another replica if its disk was lost. A partition is thus never abandoned while a
-// replica exists that may have its records.
+// leader is remembered. If it has lost its disk, the partition stays offline, because any other leader would
+// lose acknowledged records without anybody's consent.
 
 import type { BrokerId, TopicId } from '@tidemark/core';
 import { NO_LEADER, type LeaderId } from '../field-codecs.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
+
+/** A broker that has registered with another log directory. `from` and `to` are directory IDs. */
+export interface DiskChange {
+  readonly brokerId: BrokerId;
+  readonly from: string;
+  readonly to: string;
+}
 
 /** The requested changes. Undefined fields stay unchanged. */
 export interface RequestedPartitionChange {
@@ -19,11 +26,8 @@ export interface RequestedPartitionChange {
   readonly removing?: readonly BrokerId[];
   /** A replica that may have lost records after an unclean restart. It leaves the ISR and ELR. */
   readonly unclean?: BrokerId;
-  /**
-   * A replica that has lost all records because its disk was replaced. Any other replica has at least as
-   * many.
-   */
-  readonly emptied?: BrokerId | undefined;
+  /** Its broker must be one of the replicas. */
+  readonly diskChange?: DiskChange | undefined;
   /** Begins a new leader epoch even if the leader stays, so that it forgets the progress of its followers. */
   readonly newEpoch?: boolean;
   /** The leader has updated the ISR after its election; see LeaderRecoveryState. */
@@ -57,6 +61,10 @@ interface Target {
   removing: readonly BrokerId[];
 }
 
+/** What a partition remembers only while it has no leader. */
+type Leaderless = Required<Pick<PartitionImage, 'lastKnownElr' | 'lostReplicas'>>;
+const WITH_LEADER: Leaderless = { lastKnownElr: [], lostReplicas: [] };
+
 interface Elected {
   readonly leader: LeaderId;
   readonly isUnclean: boolean;
@@ -83,7 +91,8 @@ export function changePartition(
     const isEnough = rules.minInSync(target.replicas.length) <= 1;
     target.elr = isUnclean || isEnough ? [] : target.elr.filter((id) => id !== leader);
   }
-  const lastKnownElr = lastKnownLeader(before, target, leader, wanted, rules);
+  const { lastKnownElr, lostReplicas } =
+    leader === NO_LEADER ? withoutLeader(before, target, wanted) : WITH_LEADER;
   const recovery = isUnclean ? 'recovering' : wanted.recovered ? 'recovered' : before.leaderRecoveryState;
   return unlessEmpty({
     type: 'partitionChange',
@@ -96,6 +105,7 @@ export function changePartition(
     leader: leader !== before.leader || isRemoving || wanted.newEpoch === true ? leader : undefined,
     elr: unlessSame(target.elr, before.elr),
     lastKnownElr: unlessSame(lastKnownElr, before.lastKnownElr),
+    lostReplicas: unlessSame(lostReplicas, before.lostReplicas ?? []),
     leaderRecoveryState: recovery === before.leaderRecoveryState ? undefined : recovery,
     addingReplicas: unlessSame(target.adding, before.addingReplicas),
     removingReplicas: unlessSame(target.removing, before.removingReplicas),
@@ -182,34 +192,45 @@ function electLeader(
     if (last !== undefined && replicas.includes(last) && isActive(last)) return unclean(last);
   }
   if (election === 'unclean' || mayElectUnclean) {
-    const any = replicas.find(isActive);
+    // All other replicas would truncate their logs to that of an empty leader, so it comes last.
+    const withDisk = replicas.filter(
+      (id) => before.lostReplicas?.some(({ brokerId }) => brokerId === id) !== true,
+    );
+    const any = withDisk.find(isActive) ?? replicas.find(isActive);
     if (any !== undefined) return unclean(any);
   }
   return { leader: NO_LEADER, isUnclean: false };
 }
 
 /**
- * Remembers the last leader from the time when the ISR becomes empty until there is a leader again. If it has
- * lost its disk, another replica takes its place, because the others would otherwise truncate their logs to
- * nothing.
+ * Updates the last leader and the lost replicas. Nothing is committed without a leader, so a lost disk that
+ * returns before the next election is as good as it was.
  */
-function lastKnownLeader(
+function withoutLeader(
   before: PartitionImage,
   { replicas, isr }: Target,
-  leader: LeaderId,
-  { emptied }: RequestedPartitionChange,
-  { isActive }: PartitionRules,
-): readonly BrokerId[] {
-  if (leader !== NO_LEADER) return [];
-  const kept = before.lastKnownElr.filter((id) => replicas.includes(id));
-  const isKept = isr.length > 0 || before.leader === NO_LEADER || !replicas.includes(before.leader);
-  const [last] = isKept ? kept : [before.leader];
-  if (last === undefined) return [];
-  if (last !== emptied) return [last];
-  // Continue after the lost replica, so that several lost disks in a row do not lead back to the first.
-  const at = replicas.indexOf(last);
-  const others = [...replicas.slice(at + 1), ...replicas.slice(0, at)];
-  return [others.find(isActive) ?? others[0] ?? last];
+  { diskChange }: RequestedPartitionChange,
+): Leaderless {
+  const hasJustLed = isr.length === 0 && before.leader !== NO_LEADER;
+  const lastKnownElr = (hasJustLed ? [before.leader] : before.lastKnownElr).filter((id) =>
+    replicas.includes(id),
+  );
+  const lostReplicas = (before.lostReplicas ?? []).filter(({ brokerId }) => replicas.includes(brokerId));
+  if (diskChange === undefined) return { lastKnownElr, lostReplicas };
+  const { brokerId, from, to } = diskChange;
+  const lost = lostReplicas.find((each) => each.brokerId === brokerId);
+  if (lost === undefined) {
+    const wasCandidate = [...before.isr, ...before.elr, ...lastKnownElr].includes(brokerId);
+    return {
+      lastKnownElr: lastKnownElr.filter((id) => id !== brokerId),
+      lostReplicas: [...lostReplicas, { brokerId, directoryId: from, wasCandidate }],
+    };
+  }
+  if (lost.directoryId !== to) return { lastKnownElr, lostReplicas };
+  return {
+    lastKnownElr: lost.wasCandidate ? [brokerId] : lastKnownElr,
+    lostReplicas: lostReplicas.filter((each) => each !== lost),
+  };
 }
 
 function unlessSame<T>(list: readonly T[], before: readonly T[]): readonly T[] | undefined {
@@ -223,6 +244,7 @@ const FIELDS = [
   'leader',
   'elr',
   'lastKnownElr',
+  'lostReplicas',
   'leaderRecoveryState',
   'addingReplicas',
   'removingReplicas',

@@ -12,7 +12,12 @@ import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import { leaderCandidates, type TopicCounts } from '../image/replica-index.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
-import { changePartition, type PartitionRules, type RequestedPartitionChange } from './partition-change.ts';
+import {
+  changePartition,
+  type DiskChange,
+  type PartitionRules,
+  type RequestedPartitionChange,
+} from './partition-change.ts';
 import { TopicRules } from './topic-rules.ts';
 
 /**
@@ -21,7 +26,7 @@ import { TopicRules } from './topic-rules.ts';
  */
 export const MAX_RECONCILED_PARTITIONS = 250;
 
-export type BrokerDataLoss = 'disk' | { readonly flushPolicy: 'ack' | 'os' };
+export type BrokerDataLoss = DiskChange | { readonly flushPolicy: 'ack' | 'os' };
 
 /** A broker that becomes active or inactive with the current command. */
 export interface BrokerChange {
@@ -44,7 +49,7 @@ export function reconcilePartitions(
   const replicaCounts = image.replicaCounts(brokerId);
   const settling = new Settling(image, config, (id) => (id === brokerId ? isActive : image.isActive(id)));
   if (lost !== undefined) {
-    if (replicaCounts.inSync + replicaCounts.eligible + replicaCounts.couldLead > 0)
+    if ('to' in lost || replicaCounts.inSync + replicaCounts.eligible + replicaCounts.couldLead > 0)
       settling.topics(replicaCounts.topics, Infinity, { brokerId, lost });
   } else if (isActive) {
     settling.topics(image.index.leaderless, MAX_RECONCILED_PARTITIONS);
@@ -106,7 +111,7 @@ interface Loser {
 
 /** Whether replicas of the topic may lack records that counted as stored. */
 function mayLack(lost: BrokerDataLoss, { flushPolicy }: PartitionRules): boolean {
-  return lost === 'disk' || (flushPolicy ?? lost.flushPolicy) !== 'ack';
+  return 'to' in lost || (flushPolicy ?? lost.flushPolicy) !== 'ack';
 }
 
 class Settling {
@@ -136,10 +141,10 @@ class Settling {
   #topic(topic: TopicImage, limit: number, loser: Loser | undefined): void {
     const rules = this.#rules.of(topic);
     const unclean = loser !== undefined && mayLack(loser.lost, rules) ? loser.brokerId : undefined;
-    const emptied = loser?.lost === 'disk' ? loser.brokerId : undefined;
+    const diskChange = loser !== undefined && 'to' in loser.lost ? loser.lost : undefined;
     for (const partition of topic.partitions) {
       if (this.records.length >= limit) return;
-      const wanted = this.#wanted(partition, rules, { unclean, emptied });
+      const wanted = this.#wanted(partition, rules, unclean, diskChange);
       const record = wanted && changePartition(topic.id, partition, wanted, rules);
       if (record !== undefined) this.records.push(record);
     }
@@ -149,16 +154,21 @@ class Settling {
   #wanted(
     partition: PartitionImage,
     { mayElectUnclean }: PartitionRules,
-    { unclean, emptied }: { readonly [K in 'unclean' | 'emptied']: BrokerId | undefined },
+    unclean: BrokerId | undefined,
+    diskChange: DiskChange | undefined,
   ): RequestedPartitionChange | undefined {
-    const { isr, elr, lastKnownElr, leader, replicas } = partition;
+    const { isr, elr, leader, replicas } = partition;
     const isUnclean = unclean !== undefined && (isr.includes(unclean) || elr.includes(unclean));
-    const isAwaitedInVain = emptied !== undefined && lastKnownElr.includes(emptied);
-    if (!isUnclean && !isAwaitedInVain && isr.every(this.#isActive)) {
+    const hasOtherDisk = diskChange !== undefined && replicas.includes(diskChange.brokerId);
+    if (!isUnclean && !hasOtherDisk && isr.every(this.#isActive)) {
       if (leader !== NO_LEADER) return undefined;
       const candidates = mayElectUnclean ? replicas : leaderCandidates(partition);
       if (!candidates.some(this.#isActive)) return undefined;
     }
-    return { isr: isr.filter(this.#isActive), emptied, ...(isUnclean ? { unclean } : {}) };
+    return {
+      isr: isr.filter(this.#isActive),
+      ...(hasOtherDisk ? { diskChange } : {}),
+      ...(isUnclean ? { unclean } : {}),
+    };
   }
 }

@@ -1,8 +1,17 @@
 // Records about partitions.
 
-import { uuid } from '@tidemark/codec';
+import { listOf, uuid } from '@tidemark/codec';
 import type { BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex, TopicId } from '@tidemark/core';
-import { brokerIds, int32, int64, leaderId, leaderRecoveryState, sortedInt32 } from '../field-codecs.ts';
+import {
+  brokerIds,
+  int32,
+  int64,
+  leaderId,
+  leaderRecoveryState,
+  lostReplica,
+  sortedInt32,
+  type LostReplica,
+} from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
 import { missedDeletionTable } from '../image/missed-deletions.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
@@ -29,6 +38,9 @@ const state = {
 const NO_IDS: readonly BrokerId[] = [];
 const unlessEmpty = (ids: readonly BrokerId[]) => (ids.length === 0 ? undefined : ids);
 
+const lostReplicas = listOf(lostReplica);
+const withLost = (lost: readonly LostReplica[] = []) => lost.length > 0 && { lostReplicas: lost };
+
 /** Adds a partition. The partitions of a topic are added in order, without gaps. */
 export const partition = defineRecord({
   type: 'partition',
@@ -42,7 +54,7 @@ export const partition = defineRecord({
     partitionEpoch: int32<PartitionEpoch>(),
   },
   /** If `isr` is absent, all replicas are in sync. The other optional fields occur only in stored images. */
-  optional: { isr: brokerIds, ...state },
+  optional: { isr: brokerIds, ...state, lostReplicas },
   apply: (draft: ImageDraft, added) => {
     const { topicId, partition: index, replicas, leader, leaderEpoch, partitionEpoch } = added;
     const partitions = draft.partitions(topicId);
@@ -63,6 +75,7 @@ export const partition = defineRecord({
       leaderRecoveryState: added.leaderRecoveryState ?? 'recovered',
       addingReplicas: added.addingReplicas ?? NO_IDS,
       removingReplicas: added.removingReplicas ?? NO_IDS,
+      ...withLost(added.lostReplicas),
     });
     draft.parts.partitionCount++;
   },
@@ -89,6 +102,7 @@ export const partition = defineRecord({
           image.leaderRecoveryState === 'recovered' ? undefined : image.leaderRecoveryState,
         addingReplicas: unlessEmpty(image.addingReplicas),
         removingReplicas: unlessEmpty(image.removingReplicas),
+        lostReplicas: image.lostReplicas,
       };
       yield [{ topicId, partition: index }, fields];
     }
@@ -111,6 +125,7 @@ export const partitionChange = defineRecord({
     leader: leaderId,
     ...state,
     minLeaderEpoch: int32<LeaderEpoch>(),
+    lostReplicas,
   },
   apply: (draft: ImageDraft, change, offset) => {
     const { topicId, partition: index } = change;
@@ -159,5 +174,6 @@ export function applyPartitionChange(
     leaderRecoveryState: change.leaderRecoveryState ?? before.leaderRecoveryState,
     addingReplicas: change.addingReplicas ?? before.addingReplicas,
     removingReplicas: change.removingReplicas ?? before.removingReplicas,
+    ...withLost(change.lostReplicas ?? before.lostReplicas),
   };
 }

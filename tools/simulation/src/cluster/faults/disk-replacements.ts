@@ -1,7 +1,7 @@
 // Replaces disks as a supervisor does: the next one as soon as the previous node is ready. Checks that a node
 // with a new disk is not ready before it has its vote and the records that were committed when it lost them.
 
-import { NO_LEADER } from '@tidemark/controller';
+import { hasLostLastCopy, NO_LEADER } from '@tidemark/controller';
 import type { OpenNode } from '@tidemark/node';
 import { isSameReplica } from '@tidemark/raft';
 import type { SimPrng } from '../../ports/sim-prng.ts';
@@ -13,6 +13,7 @@ import type { VoterChanges } from './voter-changes.ts';
 
 /** Interval of the supervisor's readiness probe, in milliseconds. */
 const PROBE_MS = 10;
+const ELECTION_TIMEOUT_MS = 1_000;
 
 export class DiskReplacements {
   readonly #world: SimWorld;
@@ -88,6 +89,23 @@ export class DiskReplacements {
     const voter = this.#world.checks.committedVoters?.find(({ nodeId }) => nodeId === id);
     return voter === undefined || isSameReplica(voter, key) ? undefined : 'its vote';
   }
+}
+
+/**
+ * Does what `tidemark partition accept-loss` does, once all replicas run. The checkers of the workloads still
+ * report any loss of their records. Returns true if no partition waits for an operator.
+ */
+export function acceptLosses(world: SimWorld): boolean {
+  const metadata = world.leader()?.node?.serving?.node.metadata;
+  if (metadata === undefined) return false;
+  const { image } = metadata;
+  const lost = [...image.topics()].flatMap(({ name, partitions }) =>
+    partitions.filter(hasLostLastCopy).map((each) => ({ topic: name, ...each })),
+  );
+  const partitions = lost.filter(({ replicas }) => replicas.every((id) => image.isActive(id)));
+  if (partitions.length > 0)
+    void metadata.submit({ type: 'electLeaders', election: 'unclean', partitions }, ELECTION_TIMEOUT_MS);
+  return lost.length === 0;
 }
 
 function missingRecords(

@@ -54,6 +54,7 @@ export function topicMetadata(image: MetadataImage, topic: TopicImage): TopicMet
       offlineReplicas: partition.replicas.some(offline) ? partition.replicas.filter(offline) : NO_BROKERS,
       eligibleLeaderReplicas: partition.elr as BrokerId[],
       lastKnownLeaderReplicas: partition.lastKnownElr as BrokerId[],
+      lostReplicas: partition.lostReplicas?.map(({ brokerId }) => brokerId) ?? NO_BROKERS,
       addingReplicas: partition.addingReplicas as BrokerId[],
       removingReplicas: partition.removingReplicas as BrokerId[],
       recovering: partition.leaderRecoveryState === 'recovering',

@@ -1,0 +1,48 @@
+// Implements `tidemark partition accept-loss`. Partitions that only wait for a stopped broker are left alone.
+import { explainPartition, formatPartition } from '@tidemark/operations';
+import { withAdmin } from '../../cluster-access.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
+import { renderList } from '../../output/report.ts';
+import { statusTimeoutMs } from '../cluster/cluster.ts';
+import { confirm } from '../confirmation.ts';
+
+/** Shows the loss of each partition, prompts for confirmation, and runs unclean elections. */
+export async function acceptLoss(
+  context: CommandContext,
+  topics: readonly string[],
+  { dryRun = false }: { readonly dryRun?: boolean },
+): Promise<undefined> {
+  const timeoutMs = statusTimeoutMs(context.cluster);
+  await withAdmin(context.cluster, async (admin) => {
+    const rows = (await admin.topics.describePartitions(topics, { timeoutMs }))
+      .map(explainPartition)
+      .filter(({ candidates }) => candidates.every(({ by }) => by === 'unclean'))
+      .map(({ topic, partition, candidates }) => {
+        const chosen = candidates.find(({ available }) => available);
+        const stopped = candidates.filter(({ available }) => !available).map(({ brokerId }) => brokerId);
+        return { topic, partition, leaderId: chosen?.brokerId ?? -1, loss: chosen?.loss.text ?? '', stopped };
+      });
+    await writeWithBackpressure(
+      context.io.stdout,
+      renderList(context.output ?? 'table', rows, [
+        { header: 'partition', cell: formatPartition },
+        {
+          header: 'new leader',
+          cell: ({ leaderId, loss }) => (leaderId < 0 ? '-' : `broker ${leaderId} ${loss}`),
+        },
+      ]),
+    );
+    if (rows.length === 0) context.io.stderr.write('No partition has lost its last copy.\n');
+    for (const id of new Set(rows.flatMap(({ stopped }) => stopped)))
+      context.io.stderr.write(
+        `Broker ${id} is stopped and may have more records. Start it first if you can.\n`,
+      );
+    if (dryRun || rows.length === 0) return;
+    await confirm(context, 'Give up these records for good?');
+    const partitions = rows.map(({ topic, partition }) => ({ topic, partition }));
+    for (const { error } of await admin.cluster.electLeaders('unclean', partitions))
+      if (error !== undefined && error.error !== 'ELECTION_NOT_NEEDED') throw error;
+    context.io.stderr.write('The partitions have leaders again.\n');
+  });
+  return undefined;
+}
