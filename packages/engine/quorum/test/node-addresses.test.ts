@@ -45,7 +45,13 @@ describe('the address of a voter', () => {
 
 describe('a claim to a node ID', () => {
   /** The receiver has applied 100 records. A sender without any has no role. */
-  function judge(sender: Voter, applied: number, owner: Voter, state: ClaimContext['state']): string {
+  function judge(
+    sender: Voter,
+    applied: number,
+    owner: Voter,
+    state: ClaimContext['state'],
+    known: Partial<ClaimContext> = {},
+  ): string {
     const verdict = judgeClaim(
       { ...sender, appliedOffset: applied as Offset, isVoter: applied > 0, isBroker: applied > 0 },
       {
@@ -53,6 +59,9 @@ describe('a claim to a node ID', () => {
         committed: { voter: owner, broker: owner },
         address: owner.endpoint,
         state,
+        isDuplicate: false,
+        hasLastCopy: false,
+        ...known,
       },
     );
     return typeof verdict === 'string' ? verdict : verdict.type;
@@ -66,6 +75,17 @@ describe('a claim to a node ID', () => {
 
   it('of a replaced host is rejected even while its successor is down', () => {
     expect(judge(old, 50, successor, 'gone')).to.equal('replaced');
+  });
+
+  it('of a duplicate is rejected even while the owner is down', () => {
+    expect(judge(successor, 0, old, 'gone', { isDuplicate: true })).to.equal('duplicate');
+  });
+
+  it('of a replaced host with a last copy is accepted when its successor is gone', () => {
+    const known = { hasLastCopy: true, isDuplicate: true };
+    expect(judge(old, 50, successor, 'responding', known)).to.equal('duplicate');
+    expect(judge(old, 50, successor, 'unknown', known)).to.equal('wait');
+    expect(judge(old, 50, successor, 'gone', known)).to.equal('accept');
   });
 
   it('of a successor is accepted by a node that has missed the replacement', () => {

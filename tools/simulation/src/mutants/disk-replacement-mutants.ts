@@ -61,4 +61,25 @@ export const diskReplacementMutants: readonly Mutant[] = [
     replace: "return 'accept';",
     expected: ['node-id-taken', 'liveness'],
   },
+  {
+    name: 'hosts: a duplicate takes the ID while its owner restarts',
+    file: 'quorum/dist/peer/claim-rules.js',
+    find: '|| isMistake',
+    replace: '',
+    expected: ['node-id-taken', 'liveness'],
+  },
+  {
+    name: 'hosts: an empty disk leads in place of the last copy',
+    file: 'controller/dist/partitions/partition-change.js',
+    find: 'lastKnownElr.filter((id) => id !== brokerId)',
+    replace: 'lastKnownElr',
+    expected: ['silent-loss'],
+  },
+  {
+    name: 'hosts: a last copy that returns is not recognized',
+    file: 'controller/dist/partitions/partition-change.js',
+    find: 'lost.directoryId !== to',
+    replace: 'true',
+    expected: ['liveness'],
+  },
 ];

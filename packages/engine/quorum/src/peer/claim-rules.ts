@@ -1,7 +1,8 @@
 // Decides which process gets the messages for a node ID, if processes at several addresses have that ID.
 //
 // Safety does not depend on these rules: votes belong to a directory ID, and replicas to a broker epoch. They
-// keep a second process from cutting off a working node, and a replaced host from taking its ID back.
+// keep a second process from cutting off a working node or from taking its place while it restarts. A
+// replaced host gets its ID back only if it has records that exist nowhere else.
 
 import type { Offset, PeerEndpoint } from '@tidemark/core';
 import { isSameEndpoint } from '@tidemark/raft';
@@ -34,6 +35,10 @@ export interface ClaimContext {
    * been silent for a session timeout or is not being probed.
    */
   readonly state: 'responding' | 'unknown' | 'gone';
+  /** The claimant has run next to the owner of the ID. So it is a mistake, and no replacement. */
+  readonly isDuplicate: boolean;
+  /** The claimant's disk was replaced, but has the last copy of a partition. */
+  readonly hasLastCopy: boolean;
 }
 
 /** Tells a claimant that another host has its node ID. `endpoint` is the address of that host. */
@@ -45,7 +50,7 @@ export interface ClaimRejection {
 export function judgeClaim(claim: NodeClaim, context: ClaimContext): 'accept' | 'wait' | ClaimRejection {
   const { address, state, committed } = context;
   if (address === undefined) return 'accept';
-  const successor = findSuccessor(claim, context);
+  const successor = context.hasLastCopy ? undefined : findSuccessor(claim, context);
   if (successor !== undefined) return { type: 'replaced', endpoint: successor.endpoint };
   const hosts = [committed.voter, committed.broker].filter((host) => host !== undefined);
   const addresses = [address, ...hosts.map(({ endpoint }) => endpoint)];
@@ -53,8 +58,9 @@ export function judgeClaim(claim: NodeClaim, context: ClaimContext): 'accept' | 
   const isKnownDisk = hosts.some(({ directoryId }) => directoryId === claim.directoryId);
   // The claimant's metadata gives a role to a disk that the receiver does not know. So the claimant has
   // replaced the old host, and the receiver has missed that change.
-  if (!isKnownDisk && (claim.isVoter || claim.isBroker)) return 'accept';
-  if (state === 'responding') return { type: 'duplicate', endpoint: address };
+  if (!isKnownDisk && !context.hasLastCopy && (claim.isVoter || claim.isBroker)) return 'accept';
+  const isMistake = context.isDuplicate && !isKnownDisk && !context.hasLastCopy;
+  if (state === 'responding' || isMistake) return { type: 'duplicate', endpoint: address };
   return isKnownDisk || state === 'gone' ? 'accept' : 'wait';
 }
 

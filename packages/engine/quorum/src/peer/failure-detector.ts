@@ -114,6 +114,11 @@ export class FailureDetector {
     return this.#peers.get(node)?.silentMs;
   }
 
+  /** The monotonic time of the node's latest response, or -Infinity. */
+  respondedMs(node: NodeId): number {
+    return this.#peers.get(node)?.respondedMs ?? -Infinity;
+  }
+
   isLost(node: NodeId): boolean {
     return this.#peers.get(node)?.isLost === true;
   }

@@ -9,13 +9,13 @@ import type { ReplicaKey } from '@tidemark/raft';
 import type { MetadataNodeOptions } from '../metadata-node-options.ts';
 import { decodeClaimMessage, encodeClaimMessage } from './claim-codec.ts';
 import { judgeClaim, type ClaimContext, type ClaimRejection, type NodeClaim } from './claim-rules.ts';
-import { findHosts, type KnownPeers } from './node-hosts.ts';
+import { findHosts, hasLastCopy, type KnownPeers } from './node-hosts.ts';
 import type { PeerChannel } from './peer-router.ts';
 import type { Reachability } from './reachability.ts';
 
 /** The parts of a node that exist once it has read its metadata. */
 export interface ClaimingNode {
-  readonly reachability: Pick<Reachability, 'silentMs' | 'silentNodes'>;
+  readonly reachability: Pick<Reachability, 'respondedMs' | 'silentMs' | 'silentNodes'>;
   committed(): KnownPeers & { readonly appliedOffset: Offset };
   hasLeader(): boolean;
   fail(cause: unknown): void;
@@ -23,9 +23,17 @@ export interface ClaimingNode {
 
 /**
  * A process exits after its claims have been rejected as duplicates for this many session timeouts. It waits
- * that long because the other process with its node ID may be shutting down.
+ * that long because the other process with its node ID may have ended just before.
  */
 const SESSIONS_TO_WAIT = 2;
+/** The number of rejected disks that a node remembers. It forgets the oldest first. */
+const MAX_RIVALS = 64;
+
+/** A disk whose claim was rejected because the owner of the node ID seemed to be running. */
+interface Rival {
+  readonly sinceMs: number;
+  isDuplicate: boolean;
+}
 
 export class NodeClaims {
   readonly #options: MetadataNodeOptions;
@@ -36,6 +44,8 @@ export class NodeClaims {
    * timeout without a rejection ends the series.
    */
   #rejected = { firstMs: -Infinity, lastMs: -Infinity };
+  /** By directory ID. */
+  readonly #rivals = new Map<string, Rival>();
   #isClosed = false;
 
   constructor(options: MetadataNodeOptions, channel: PeerChannel) {
@@ -110,10 +120,24 @@ export class NodeClaims {
       committed: findHosts(committed, nodeId),
       address: directory.hasRoute(nodeId) ? undefined : directory.addressOf(nodeId),
       state: this.#peerState(this.#node, nodeId),
+      isDuplicate: this.#rivals.get(directoryId)?.isDuplicate === true,
+      hasLastCopy: hasLastCopy(committed.image, directoryId),
     });
     if (verdict === 'accept') directory.follow({ nodeId, endpoint });
-    else if (verdict !== 'wait')
+    else if (verdict !== 'wait') {
+      this.#remember(directoryId, this.#node.reachability.respondedMs(nodeId));
       network.sendAt?.(nodeId, endpoint, encodeClaimMessage(clusterId, { ...verdict, directoryId }));
+    }
+  }
+
+  /** `ownerMs` is the time of the latest response from the owner of the claimed node ID. */
+  #remember(directoryId: string, ownerMs: number): void {
+    const { clock, timing } = this.#options;
+    const rival = this.#rivals.get(directoryId) ?? { sinceMs: clock.monotonicMs(), isDuplicate: false };
+    // The last responses of a process that has ended may arrive after the first claim of its successor.
+    rival.isDuplicate ||= ownerMs > rival.sinceMs + timing.electionTimeoutMs;
+    this.#rivals.set(directoryId, rival);
+    if (this.#rivals.size > MAX_RIVALS) this.#rivals.delete(this.#rivals.keys().next().value!);
   }
 
   #peerState(node: ClaimingNode, peer: NodeId): ClaimContext['state'] {
@@ -149,6 +173,6 @@ function rejectionError(nodeId: NodeId, { type, endpoint }: ClaimRejection): Tid
     'DUPLICATE_BROKER_REGISTRATION',
     type === 'replaced'
       ? `The host at ${address} has replaced this one as node ${nodeId}. Remove this node. To use its host again, start it with an empty data directory and an unused node.id.`
-      : `Another process with node.id ${nodeId} is active at ${address}. Use a different node.id, or stop the other process first.`,
+      : `Another process with node.id ${nodeId} is active at ${address}, or was while this one ran. Use a different node.id. To replace that node, stop it first, and then start this one with its disk or with a new, empty data directory.`,
   );
 }

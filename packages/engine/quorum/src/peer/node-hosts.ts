@@ -1,6 +1,6 @@
 // Finds the disk and the address that the metadata has for a node ID.
 
-import type { MetadataImage } from '@tidemark/controller';
+import { hasLostLastCopy, lostCandidates, type MetadataImage } from '@tidemark/controller';
 import type { NodeId, PeerEndpoint } from '@tidemark/core';
 import type { VoterSet } from '@tidemark/raft';
 
@@ -31,4 +31,16 @@ export function findHosts({ voters, image }: KnownPeers, node: NodeId): NodeHost
     voter: voters.find(({ nodeId }) => nodeId === node),
     broker: broker && endpoint && { directoryId: broker.directoryId, endpoint },
   };
+}
+
+/** Whether a partition is offline until this log directory returns. */
+export function hasLastCopy(image: MetadataImage, directoryId: string): boolean {
+  return [...image.index.leaderless.entries()].some(([topicId]) =>
+    image
+      .topicById(topicId)!
+      .partitions.some(
+        (each) =>
+          hasLostLastCopy(each) && lostCandidates(each).some((lost) => lost.directoryId === directoryId),
+      ),
+  );
 }

@@ -157,6 +157,11 @@ export class Reachability {
     return this.#failureDetector.silent;
   }
 
+  /** See `FailureDetector.respondedMs`. */
+  respondedMs(node: NodeId): number {
+    return this.#failureDetector.respondedMs(node);
+  }
+
   /** How long a node has not responded to probes. Undefined if this node does not watch it. */
   silentMs(node: NodeId): number | undefined {
     return this.#failureDetector.silentMs(node);

@@ -16,6 +16,8 @@ export const checkerNames = [
   'ready-too-early',
   /** A second process or a replaced host has taken the ID of a node. */
   'node-id-taken',
+  /** A partition has continued without its records, although no operator has accepted that. */
+  'silent-loss',
   'image-equality',
   'controller-invariants',
   'linearizable-read',

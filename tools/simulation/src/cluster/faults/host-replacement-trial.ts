@@ -1,11 +1,14 @@
 // Replaces a host of a healthy cluster by one with the same node ID, an empty disk and another address. No
-// node's configuration changes. The old host returns, and its supervisor restarts it whenever it exits.
+// node's configuration changes. The old host returns, and its supervisor restarts it whenever it exits. It
+// has the only replica of a topic, so an operator either accepts that loss or goes back to the old host.
 
 import { findVoter } from '@tidemark/raft';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import type { SimHost } from '../nodes/sim-host.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
+import { acceptLosses } from './disk-replacements.ts';
 
+const SINGLE_TOPIC = 'single-replica';
 const STEP_TIMEOUT_MS = 15_000;
 const SLICE_MS = 20;
 /** Longer than a session, after which a new host would get the ID. */
@@ -27,7 +30,8 @@ export class HostReplacementTrial {
     const others = hosts.filter((host) => host !== old);
     const successor = old.successor();
     await this.#until('all nodes to be ready', () => hosts.every(isReady));
-    if (this.#prng.chance(2)) await this.#refuse(successor, old);
+    await this.#createSingleReplica(old);
+    if (this.#prng.chance(2)) await this.#startTooEarly(successor, old);
 
     clock.trace.note('replace host', old.id);
     network.partition(
@@ -42,6 +46,14 @@ export class HostReplacementTrial {
       this.#restartSome();
     }
     await this.#until(`the successor of node ${old.id} to be ready`, () => isReady(successor));
+    await clock.advance(OUTAGE_MS);
+    if (this.#singleLeader !== -1)
+      this.#world.violations.report(
+        'silent-loss',
+        `the empty successor of node ${old.id} leads its partition`,
+      );
+    if (this.#prng.chance(3)) return this.#goBack(old, successor);
+    await this.#until('the loss to be accepted', () => acceptLosses(this.#world));
     await clock.advance(OUTAGE_MS);
 
     if (this.#prng.chance(2)) {
@@ -61,6 +73,46 @@ export class HostReplacementTrial {
     this.#checkOwner(successor);
     if (findVoter(voters, old.key) && !findVoter(this.#world.voters(), successor.key))
       this.#world.violations.report('node-id-taken', `the successor of node ${old.id} has no vote`);
+  }
+
+  get #singleLeader(): number | undefined {
+    return this.#world.furthest()?.partitionsOf(SINGLE_TOPIC)[0]?.leader;
+  }
+
+  #createSingleReplica(host: SimHost): Promise<void> {
+    const assignments = [{ partition: 0, replicas: [host.id] }];
+    const topics = [
+      { name: SINGLE_TOPIC, partitionCount: 0, replicationFactor: 0, assignments, configs: new Map() },
+    ];
+    return this.#until('a topic with one replica', () => {
+      if (this.#singleLeader === host.id) return true;
+      void host.node?.serving?.node.metadata.submit(
+        { type: 'createTopics', topics, validateOnly: false },
+        OUTAGE_MS,
+      );
+      return false;
+    });
+  }
+
+  /** The duplicate is refused even while the owner is down. Its operator then empties its disk. */
+  async #startTooEarly(duplicate: SimHost, owner: SimHost): Promise<void> {
+    await this.#refuse(duplicate, owner);
+    owner.end('kill');
+    await this.#refuse(duplicate, owner);
+    duplicate.wipe();
+    owner.start();
+    await this.#until(`node ${owner.id} to be ready again`, () => isReady(owner));
+  }
+
+  async #goBack(old: SimHost, successor: SimHost): Promise<void> {
+    const { hosts, network } = this.#world;
+    successor.end('kill');
+    old.end('kill');
+    hosts[hosts.indexOf(successor)] = old;
+    network.heal();
+    old.start();
+    await this.#until('the last copy to lead again', () => isReady(old) && this.#singleLeader === old.id);
+    this.#checkOwner(old);
   }
 
   #restartSome(): void {
