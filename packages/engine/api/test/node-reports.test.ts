@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { parseListeners } from '@tidemark/config';
+import type { ClockReport } from '@tidemark/controller';
 import { probedEndpoints, proberIds } from '../src/health/advertised-addresses.ts';
 import { clusterHealth } from '../src/health/cluster-health.ts';
 import type { HealthInputs } from '../src/health/health-reason.ts';
@@ -131,15 +132,17 @@ describe('the health of advertised addresses', () => {
 });
 
 describe('the health that nodes report', () => {
-  it('names the clock that differs, even if it is that of the controller', () => {
-    const clockOffsetsMs = new Map([
-      [1, 0],
-      [2, 60_000],
-      [3, 60_100],
-    ]);
-    expect(health(() => ({}), { clockOffsetsMs })).to.match(
-      /^warning: the clock of node 1 is 60 s behind.*$/,
+  it('names a wrong clock, and what the cluster does about it', () => {
+    const check = (basis: ClockReport['basis'], offsets: readonly number[], jump?: ClockReport['jump']) =>
+      health(() => ({}), {
+        clocks: { basis, offsetsMs: new Map(offsets.map((ms, at) => [at + 1, ms])), jump },
+      });
+    expect(check('majority', [-60_000, 0, 100])).to.match(
+      /^warning: the clock of node 1 is 60 s behind.*uses their time.*$/,
     );
+    expect(check('earlier', [0, 60_000])).to.match(/nothing is deleted by age.*node 2 is 60 s ahead/);
+    expect(check('guess', [0])).to.contain('only node 1 responded');
+    expect(check('alone', [0], { byMs: 9_000, leftMs: 90_000 })).to.match(/jumped 9 s ahead.*2 more minutes/);
   });
 
   it('names settings that differ, but not their values', () => {

@@ -90,6 +90,26 @@ describe('compaction', () => {
     await world.logManager.close();
   });
 
+  for (const [what, config] of [
+    ['tombstones', {}],
+    ['values within min.compaction.lag.ms', { minCompactionLagMs: 1_000 }],
+  ] as const) {
+    it(`keeps ${what} while the time is in doubt`, async () => {
+      const world = await openCompacted(undefined, config);
+      const { log } = world;
+      Object.assign(world.clock, { confirmedWallMs: () => 0 });
+      await put(log, [['a', 'x']]);
+      await put(log, [['a', null]]);
+      for (const nowMs of [2 ** 50, 2 ** 51]) {
+        await put(log, [['b', 'x']]);
+        await rollOver(log);
+        await cleanAll(world, nowMs);
+      }
+      expect((await recordsOf(log))[0]).to.include({ key: 'a', value: what === 'tombstones' ? null : 'x' });
+      await world.logManager.close();
+    });
+  }
+
   it('cleans an idle log within max.compaction.lag.ms, although nothing else rolls its active segment', async () => {
     for (const timestampMs of [1_000, -1, 2 ** 50]) {
       const config = { maxCompactionLagMs: 5_000, minCleanableDirtyRatio: 1 };

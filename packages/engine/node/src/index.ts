@@ -1,5 +1,6 @@
 export * from './disk/full-disk-handler.ts';
 export { CatchUpTracker, type CatchUpStep } from './catch-up-tracker.ts';
+export { ClusterClock } from './clock/cluster-clock.ts';
 export * from './node-ports.ts';
 export { nodeSettings, type NodeSettings } from './node-settings.ts';
 export { checkMetaProperties, readMetaProperties, type MetaProperties } from './meta-properties.ts';

@@ -39,11 +39,12 @@ export interface OpenMetadataOptions extends Pick<NodePorts, 'openNetwork'> {
 /** Minimum interval between log messages about a full disk, in ms. */
 const LOG_INTERVAL_MS = 60_000;
 
+/** `passedMs` is the latest confirmed wall time in the metadata log, or 0. */
 export async function openMetadata(
   { clock, prng, disk, log, failure, observer, advertised, identifyPeer }: NodePorts,
   { config, metadata: settings, metadataLog }: NodeSettings,
   { identity, logManager, store, openNetwork, onDiskFull }: OpenMetadataOptions,
-): Promise<MetadataNode> {
+): Promise<{ readonly metadata: MetadataNode; readonly passedMs: number }> {
   const { clusterId, directoryId } = identity;
   const nodeId = identity.nodeId as NodeId;
   const role = nodeRole(config);
@@ -62,6 +63,7 @@ export async function openMetadata(
   const partition = await logManager.withLentReserve(() =>
     openMetadataLog(logManager, metadataLog, role.isController, log),
   );
+  const passedMs = (await partition.maxTimestamp())?.timestampMs ?? 0;
   const network = openNetwork(directory);
   // Voter discovery needs the network to be open, because other nodes, and this node itself, connect to this
   // node to ask for its ID.
@@ -130,7 +132,7 @@ export async function openMetadata(
   metadata.onImage((image, previous) => {
     if (metadata.isActive) warnOfLosses(image, previous, log);
   });
-  return metadata;
+  return { metadata, passedMs };
 }
 
 /**

@@ -2,8 +2,9 @@
 // and the simulator both use this.
 //
 // Startup: check the log directory -> lock and recover it -> accept messages from other nodes -> join the
-// quorum and replay the metadata -> on a broker: register (fenced) -> open the partitions -> send heartbeats
-// until the controller unfences the broker, so that it becomes leader only of partitions with open logs.
+// quorum and replay the metadata -> on a broker: register (fenced) -> learn the cluster time -> open the
+// partitions -> send heartbeats until the controller unfences the broker, so that it becomes leader only of
+// partitions with open logs.
 //
 // Shutdown: transfer leaderships -> reject new requests -> respond to pending requests -> transfer the
 // quorum's leadership -> close partitions -> close metadata -> close the log directory, which writes the
@@ -29,6 +30,8 @@ import {
   createReplicaManager,
 } from './broker-components.ts';
 import { CatchUpTracker } from './catch-up-tracker.ts';
+import { ClockExchange } from './clock/clock-exchange.ts';
+import { ClusterClock } from './clock/cluster-clock.ts';
 import { DiskHealth } from './disk-health.ts';
 import type { FullDiskHandler } from './disk/full-disk-handler.ts';
 import { openFeatures, type FeatureServices } from './features/broker-features.ts';
@@ -57,6 +60,8 @@ export interface OpenBroker extends BrokerServices {
 export interface OpenNode {
   readonly self: BrokerId;
   readonly clusterId: string;
+  /** The clock for everything that serves the node's clients. */
+  readonly clock: ClusterClock;
   readonly codecs: Codecs;
   readonly metadata: MetadataNode;
   /** Tracks whether the node has caught up with the cluster. The node already serves clients before that. */
@@ -82,7 +87,7 @@ export async function openNode(ports: NodePorts, settings: NodeSettings): Promis
   const parts = new NodeParts(diskHealth);
   try {
     const watched = { ...ports, disk: diskHealth.disk, openStore: () => diskHealth.openStore() };
-    const node = await start(watched, settings, parts);
+    const node = await start({ ...watched, clock: new ClusterClock(ports.clock) }, settings, parts);
     parts.hasStarted = true;
     await parts.logManager!.reclaimReserve();
     return { ...node, close: (clients) => diskHealth.unlessHanging(node.close(clients)) };
@@ -92,8 +97,12 @@ export async function openNode(ports: NodePorts, settings: NodeSettings): Promis
   }
 }
 
-async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts): Promise<OpenNode> {
-  const { codecs, observer } = ports;
+async function start(
+  ports: NodePorts & Pick<OpenNode, 'clock'>,
+  settings: NodeSettings,
+  parts: NodeParts,
+): Promise<OpenNode> {
+  const { clock, codecs, log, observer } = ports;
   const { config } = settings;
   const known = await checkDirectory(ports, config);
   const onDiskFull = (): void => {
@@ -112,7 +121,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   const self = identity.nodeId as BrokerId;
   observer.onStage?.('joining the quorum: the first start needs all voters, later starts need a leader');
   parts.store = await logManager.withLentReserve(() => ports.openStore());
-  const metadata = await openMetadata(ports, settings, {
+  const { metadata, passedMs } = await openMetadata(ports, settings, {
     identity,
     logManager,
     onDiskFull,
@@ -120,13 +129,14 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
     openNetwork: (peers) => (parts.network = ports.openNetwork(peers)),
   });
   parts.metadata = metadata;
+  parts.clocks = new ClockExchange({ clock, metadata, log, passedMs });
   parts.directoryLevel = new MetadataVersionRecorder(ports, identity, metadata);
   const { diskHealth } = parts;
   const isFull = (): boolean => parts.fullDisk?.wantsFence === true;
   diskHealth.start(metadata, { isFull, onChange: () => parts.lifecycle?.onWantsFenceChanged() });
   observer.onMetadata?.(metadata);
   parts.catchUp = catchUpOf(ports, settings, metadata, parts);
-  const node = { self, clusterId, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
+  const node = { self, clusterId, clock, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
   if (!nodeRole(config).isBroker) {
     return { ...node, broker: undefined, close: (clients) => shutDown(ports, settings, parts, clients) };
   }
@@ -148,6 +158,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   });
   observer.onStage?.('waiting to be registered with the controller');
   const epoch = await waitForRegistration(lifecycle);
+  await parts.clocks.synchronize();
   const replicas = createReplicaManager(ports, settings, { self, metadata, logManager, lifecycle, epoch });
   parts.replicas = replicas;
   const context = createFeatureContext(ports, settings, { self, metadata, replicas, epoch });
@@ -165,7 +176,7 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   observer.onStage?.('catching up with the metadata: the controller has not unfenced this broker yet');
   await lifecycle.unfenced();
   const { producerIds, internalProducer } = context;
-  const recordSearch = new RecordSearch({ clock: ports.clock, codecs, replicas });
+  const recordSearch = new RecordSearch({ clock, codecs, replicas });
   return {
     ...node,
     broker: {
@@ -236,6 +247,7 @@ class NodeParts {
   store: KeyValueStore | undefined;
   network: Network | undefined;
   metadata: MetadataNode | undefined;
+  clocks: ClockExchange | undefined;
   directoryLevel: MetadataVersionRecorder | undefined;
   catchUp: CatchUpTracker | undefined;
   fullDisk: FullDiskHandler | undefined;
@@ -272,6 +284,7 @@ class NodeParts {
     await this.closeFeatures();
     await this.replicas?.close();
     await this.diskHealth.stop();
+    this.clocks?.close();
     await this.metadata?.close();
     await this.directoryLevel?.close();
     await this.network?.close();

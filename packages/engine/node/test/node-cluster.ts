@@ -41,6 +41,8 @@ export async function startCluster(
   const network = new SimNetwork({ clock, prng: new SimPrng(2) });
   const ids = Array.from({ length: count }, (_, at) => at + 1);
   const voters = ids.map((id) => `${id}@node-${id}:9291`).join(',');
+  /** How far the clock of each host is ahead, by node ID. */
+  const aheadMs = new Map<number, number>();
   let startCount = 0;
   const start = async (id: number, former?: readonly [SimDisk, SimKeyValueStore]): Promise<Machine> => {
     const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=${voters}\n${settings}`;
@@ -59,7 +61,11 @@ export async function startCluster(
     const peer: Listener = { name: 'PEER', kind: 'PEER', host: `node-${id}`, port: 9291 };
     const node = await openNode(
       {
-        clock,
+        clock: {
+          wallMs: () => clock.wallMs() + (aheadMs.get(id) ?? 0),
+          monotonicMs: () => clock.monotonicMs(),
+          setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
+        },
         // A restarted process must not draw the incarnation ID of an earlier one.
         prng: new SimPrng(++startCount),
         disk,
@@ -94,7 +100,7 @@ export async function startCluster(
   const controller = (): Machine => machines.find(({ node }) => node.metadata.isActive)!;
   const fenced = (): readonly number[] =>
     ids.filter((id) => controller().node.metadata.image.broker(id)!.fenced);
-  return { clock, machines, controller, fenced };
+  return { clock, aheadMs, machines, controller, fenced };
 }
 
 export const noClients = { stop: () => undefined, drained: () => Promise.resolve() };

@@ -321,7 +321,7 @@ export class ReplicaManager implements TransactionPartitions {
     const { clock, codecs, limits, metadata } = this.#options;
     const settings = this.#options.settings(metadata.image, topic);
     const request = { settings, sizeBytes: bytes.length, addedBytes, nowMs: clock.wallMs() };
-    const valid = validateBatches(bytes, validationRules({ codecs, limits }, request));
+    const valid = validateBatches(bytes, validationRules({ clock, codecs, limits }, request));
     return valid.ok ? undefined : valid;
   }
 

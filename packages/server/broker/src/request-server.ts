@@ -50,7 +50,7 @@ import { authorizerOf, NodeSecurity, type ServiceListeners } from './security/no
 import type { TokenVerifier } from './security/token-verifier.ts';
 
 /** The parts of a node that request handlers need. */
-export interface ServingNode extends Pick<OpenNode, 'self' | 'clusterId' | 'codecs' | 'metadata'> {
+export interface ServingNode extends Pick<OpenNode, 'self' | 'clusterId' | 'clock' | 'codecs' | 'metadata'> {
   readonly disk?: OpenNode['disk'];
   /** Undefined on a node without the broker role. */
   readonly broker: BrokerServices | undefined;
@@ -171,8 +171,8 @@ function contextOf(
   gateway: GatewayContext['gateway'],
   closing: AbortSignal,
 ): ServerContext {
-  const { self, clusterId, metadata, codecs, broker } = node;
-  const { config, clock, metrics } = process;
+  const { self, clusterId, metadata, clock, codecs, broker } = node;
+  const { config, metrics } = process;
   const quotas = new ClientQuotas(clock, () => metadata.image.access, metrics.security);
   const connections = new ClientConnections(self, clock, () => metadata.image.access);
   const imageFollowers = new ImageFollowers(process.scheduler, process.onFatal);
@@ -190,6 +190,7 @@ function contextOf(
   );
   const shared: ProcessContext = {
     ...process,
+    clock,
     self,
     clusterId,
     metadata,

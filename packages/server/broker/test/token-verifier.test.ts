@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { generateKeyPair, SignJWT, UnsecuredJWT } from 'jose';
-import type { Clock } from '@tidemark/core';
 import { openTokenVerifier, type TokenVerifier } from '../src/security/token-verifier.ts';
 import { silent, temporaryFolder, testConfig } from './harness.ts';
 import { Issuer } from './issuer.ts';
@@ -15,9 +14,9 @@ const NOW_SECONDS = 1_800_000_000;
 describe('the tokens of OAUTHBEARER clients', () => {
   const folder = temporaryFolder();
   const file = join(folder, 'jwks.json');
-  const clock = { wallMs: () => NOW_SECONDS * 1000 } as Clock;
   let issuer: Issuer;
-  let verify: TokenVerifier;
+  let verifier: TokenVerifier;
+  const verify = (token: string) => verifier(token, NOW_SECONDS * 1000);
 
   const open = (settings: Readonly<Record<string, string>> = {}) =>
     openTokenVerifier(
@@ -28,7 +27,6 @@ describe('the tokens of OAUTHBEARER clients', () => {
         'sasl.oauthbearer.expected.issuer': 'https://id.example',
         ...settings,
       }),
-      clock,
       silent,
     );
   const claims = { sub: 'ann', aud: 'kafka', iss: 'https://id.example', exp: NOW_SECONDS + 60 };
@@ -40,7 +38,7 @@ describe('the tokens of OAUTHBEARER clients', () => {
   before(async () => {
     issuer = await Issuer.create('one');
     writeFileSync(file, issuer.keySet);
-    verify = (await open())!;
+    verifier = (await open())!;
   });
   after(() => rmSync(folder, { recursive: true }));
 

@@ -17,6 +17,7 @@ export { generateTopicId } from './commands/create-topics.ts';
 export { partitionsToElect } from './commands/elect-leaders.ts';
 export { AclFilterIndex, matchesAclFilter } from './commands/delete-acls.ts';
 export * from './brokers/broker-sessions.ts';
+export * from './brokers/clock-comparison.ts';
 export { isWitness, MAX_WITNESSES } from './brokers/broker-witnesses.ts';
 export * from './brokers/unreachable-brokers.ts';
 export * from './periodic-tasks.ts';

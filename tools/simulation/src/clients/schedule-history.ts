@@ -146,7 +146,9 @@ export class ScheduleHistory {
 
   #compareClocks(): void {
     const { clock, hosts } = this.#world;
-    const offsets = hosts.map((host) => host.wallMs() - clock.wallMs());
+    const offsets = hosts
+      .flatMap((host) => [host.wallMs(), host.clusterWallMs()])
+      .map((ms) => ms - clock.wallMs());
     this.#offsets.min = Math.min(this.#offsets.min, ...offsets);
     this.#offsets.max = Math.max(this.#offsets.max, ...offsets);
   }
@@ -167,7 +169,7 @@ type RecordPosition = Pick<Receipt, 'offset' | 'partition' | 'topicId'>;
  * Whether a scheduled record is not due yet by the clock of its coordinator, which a fault may have set back.
  */
 export function isNotDue({ hosts }: SimWorld, receipt: RecordPosition): boolean {
-  return hosts.some((host) => (waitingAt(host, receipt)?.dueMs ?? 0) > host.wallMs());
+  return hosts.some((host) => (waitingAt(host, receipt)?.dueMs ?? 0) > host.clusterWallMs());
 }
 
 /** The record, if `host` coordinates it and it still waits there. */

@@ -3,12 +3,13 @@
 
 import { addressFindings } from './advertised-addresses.ts';
 import { certificateReasons } from './certificate-reasons.ts';
+import { clockReasons } from './clock-reasons.ts';
 import type { HealthInputs, HealthProblem, HealthReason } from './health-reason.ts';
 import { partitionHealth } from './partition-health.ts';
 import { partitionReasons } from './partition-reasons.ts';
 import { hostReasons, quorumReasons } from './quorum-reasons.ts';
 import { resourceReasons } from './resource-reasons.ts';
-import { clockReasons, settingReasons } from './shared-settings.ts';
+import { settingReasons } from './shared-settings.ts';
 import { slowFollowerReasons } from './slow-followers.ts';
 import { stateReasons } from './state-reasons.ts';
 import { restoreReasons, tieringReasons } from './tiering-reasons.ts';

@@ -4,7 +4,7 @@
 import { isFailure, type BrokerId, type NodeId } from '@tidemark/core';
 import { brokerCalls, callPeer } from '@tidemark/replica';
 import type { NodeContext } from '../node-context.ts';
-import { ping, PING, REPORT, type ReportRequest } from './health-calls.ts';
+import { PING, REPORT, type ReportRequest } from './health-calls.ts';
 import { inspectNode } from './inspect-node.ts';
 import type { ClusterSurvey } from './node-report.ts';
 
@@ -26,7 +26,7 @@ export function serveSurveys(context: NodeContext): void {
   brokerCalls(calls, {
     ...PING,
     timeoutMs: MAX_WAIT_MS,
-    handle: () => Promise.resolve({ wallMs: Math.floor(clock.wallMs()) }),
+    handle: () => Promise.resolve({}),
   });
   brokerCalls(calls, {
     ...REPORT,
@@ -55,17 +55,12 @@ export async function surveyCluster(context: NodeContext, timeoutMs: number): Pr
   const request = reportRequest(context, timeoutMs);
   const { self, metadata } = context;
   const call = { ...REPORT, timeoutMs: request.waitMs * REPORT_WAITS };
-  const clockOffsetsMs = new Map<number, number>([[self, 0]]);
   const reports = await Promise.all(
     request.running.map(async (id) => {
       if (id === self) return [await inspectNode(context, request)];
-      const [pong, report] = await Promise.all([
-        ping(context, id, request.waitMs),
-        callPeer(metadata.peerRequests, call, id as BrokerId, request),
-      ]);
-      if (pong?.clockOffsetMs !== undefined) clockOffsetsMs.set(id, pong.clockOffsetMs);
+      const report = await callPeer(metadata.peerRequests, call, id as BrokerId, request);
       return isFailure(report) ? [] : [report];
     }),
   );
-  return { reports: reports.flat(), clockOffsetsMs };
+  return { reports: reports.flat() };
 }

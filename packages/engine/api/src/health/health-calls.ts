@@ -16,14 +16,14 @@ const reportRequestCodec = struct({
 });
 export type ReportRequest = CodecValue<typeof reportRequestCodec>;
 
-const pongCodec = struct({ wallMs: wholeNumber });
+const emptyCodec = struct<object>({});
 
 export const REPORT = {
   kind: requestKinds.healthReport,
   request: reportRequestCodec,
   response: () => nodeReportCodec,
 };
-export const PING = { kind: requestKinds.healthPing, request: struct<object>({}), response: () => pongCodec };
+export const PING = { kind: requestKinds.healthPing, request: emptyCodec, response: () => emptyCodec };
 
 /**
  * Timeout for checks of a node that is already considered dead. These checks only look for the cause of the
@@ -31,26 +31,8 @@ export const PING = { kind: requestKinds.healthPing, request: struct<object>({})
  */
 export const SUSPECTED_WAIT_MS = 250;
 
-export interface Pong {
-  /**
-   * How far the other node's clock is ahead of this node's (negative if behind), counting only the difference
-   * that the round trip cannot explain. Undefined while the other node is starting.
-   */
-  readonly clockOffsetMs: number | undefined;
-}
-
-/** Resolves with undefined if the node does not respond. */
-export async function ping(
-  { clock, metadata }: NodeContext,
-  nodeId: number,
-  timeoutMs: number,
-): Promise<Pong | undefined> {
-  const sentMs = clock.wallMs();
+/** Resolves with whether the node responds. A node that is still starting does not know the call yet. */
+export async function ping({ metadata }: NodeContext, nodeId: number, timeoutMs: number): Promise<boolean> {
   const response = await callPeer(metadata.peerRequests, { ...PING, timeoutMs }, nodeId as BrokerId, {});
-  if (isFailure(response))
-    return response.error === 'UNSUPPORTED_VERSION' ? { clockOffsetMs: undefined } : undefined;
-  // The other node read its clock at an unknown moment during the call. Comparing with the nearest local time
-  // in that interval ensures that a slow call is never mistaken for a clock offset.
-  const nearestMs = Math.min(Math.max(response.wallMs, sentMs), clock.wallMs());
-  return { clockOffsetMs: response.wallMs - nearestMs };
+  return !isFailure(response) || response.error === 'UNSUPPORTED_VERSION';
 }

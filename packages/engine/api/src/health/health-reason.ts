@@ -1,7 +1,7 @@
 // The inputs and the results of the health checks, and the phrases that their texts share.
 
 import type { BrokerConfig } from '@tidemark/config';
-import type { MetadataImage, ReportedReplica } from '@tidemark/controller';
+import type { ClockReport, MetadataImage, ReportedReplica } from '@tidemark/controller';
 import type { NodeId } from '@tidemark/core';
 import type { ReplicaKey } from '@tidemark/raft';
 import type { TieringReport } from '@tidemark/tiering';
@@ -62,6 +62,7 @@ export interface HealthInputs extends Partial<ClusterSurvey> {
   readonly image: MetadataImage;
   readonly quorum: QuorumStatus;
   readonly config: BrokerConfig;
+  readonly clocks?: ClockReport | undefined;
   /** Replicas that brokers have reported as impossible to open. */
   readonly unopened?: readonly ReportedReplica[] | undefined;
   /** Open replicas with a damaged batch. */

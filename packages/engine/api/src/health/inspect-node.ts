@@ -27,9 +27,9 @@ export async function inspectNode(context: NodeContext, request: ReportRequest):
   const config = brokerConfigWith(context.config, image.brokerConfigs(''), image.brokerConfigs(self));
   return {
     nodeId: self,
-    wallMs: Math.floor(clock.wallMs()),
-    reached: others.filter((_, at) => pongs[at] !== undefined),
-    unreached: others.filter((_, at) => pongs[at] === undefined),
+    wallMs: Math.floor(clock.hostWallMs?.() ?? clock.wallMs()),
+    reached: others.filter((_, at) => pongs[at] === true),
+    unreached: others.filter((_, at) => pongs[at] === false),
     probes,
     listeners: listenerInspector?.statuses() ?? [],
     maxConnections: Math.min(config.get('max.connections'), Number.MAX_SAFE_INTEGER),

@@ -56,6 +56,7 @@ export type SlowFollower = CodecValue<typeof slowFollowerCodec>;
 
 export const nodeReportCodec = struct({
   nodeId: wholeNumber,
+  /** The time of the host, by which TLS checks certificates. */
   wallMs: wholeNumber,
   /** Each other node is in `reached` if it has responded to a ping, and otherwise in `unreached`. */
   reached: listOf(wholeNumber),
@@ -89,8 +90,6 @@ export type NodeReport = CodecValue<typeof nodeReportCodec>;
 export interface ClusterSurvey {
   /** The nodes' reports, sorted by node ID. A node that is still starting sends no report. */
   readonly reports: readonly NodeReport[];
-  /** Map from node ID to the offset of that node's clock from the local clock. */
-  readonly clockOffsetsMs: ReadonlyMap<number, number>;
 }
 
 /**

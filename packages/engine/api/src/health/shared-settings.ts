@@ -1,5 +1,5 @@
-// Finds settings and clocks that differ between nodes. With such differences, the result of a request depends
-// on the broker that serves it, and can change after a failover.
+// Finds settings that differ between nodes. With such differences, the result of a request depends on the
+// broker that serves it, and can change after a failover.
 
 import type { BrokerConfig } from '@tidemark/config';
 import { groupBy } from '@tidemark/core';
@@ -47,8 +47,6 @@ const SHARED_SETTINGS = [
   'broker.session.timeout.ms',
 ] as const;
 
-const MAX_CLOCK_OFFSET_MS = 2_000;
-
 export function sharedSettings(config: BrokerConfig): NodeReport['settings'] {
   return SHARED_SETTINGS.map((name) => {
     // Without a value, this setting depends on the number of replicas of each partition.
@@ -93,25 +91,5 @@ export function settingReasons({ image, reports = [] }: HealthInputs): HealthRea
         command: 'tidemark server --print-config',
       };
     });
-  });
-}
-
-/**
- * Warns about nodes whose clock is off. Each clock is compared with the median of all nodes, because the
- * local clock may be the wrong one.
- */
-export function clockReasons({ clockOffsetsMs }: HealthInputs): HealthReason[] {
-  const sorted = [...(clockOffsetsMs ?? [])].sort(([, one], [, other]) => one - other);
-  return sorted.flatMap(([nodeId, offsetMs]) => {
-    const [medianId, medianMs] = sorted[(sorted.length - 1) >> 1]!;
-    const distanceMs = Math.abs(offsetMs - medianMs);
-    if (distanceMs <= MAX_CLOCK_OFFSET_MS) return [];
-    return {
-      severity: 'warning',
-      what: 'clock-offset',
-      detail: `the clock of node ${nodeId} is ${Math.round(distanceMs / 1_000)} s ${offsetMs > medianMs ? 'ahead of' : 'behind'} that of node ${medianId}, so delays, retention and tokens end at the wrong time`,
-      remedy: 'synchronize the clocks of all hosts, for example with NTP',
-      command: '',
-    };
   });
 }

@@ -7,6 +7,7 @@
 
 import { Sleeper } from '@tidemark/async';
 import {
+  confirmedTime,
   partitionName,
   failure,
   NO_OUTPUT,
@@ -202,6 +203,11 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     const growth = this.growthOf?.(request);
     this.#eventLoop.input((time) => this.#shard.handle({ ...request, requestId }, time), undefined, growth);
     return { response, cancel: () => this.#parked.settle(requestId, ABANDONED) };
+  }
+
+  /** The time by which the shard may remove state for its age. */
+  protected confirmed({ nowMs, timestampMs }: ShardTime): ShardTime {
+    return { nowMs, timestampMs: confirmedTime(this.options.clock, timestampMs) };
   }
 
   /**

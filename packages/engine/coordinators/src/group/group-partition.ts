@@ -195,7 +195,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
 
   /** Removes offsets that are past their retention time. */
   async expireOffsets(): Promise<void> {
-    await this.#remove((time, max) => this.#shard.expireOffsets(time, max));
+    await this.#remove((time, max) => this.#shard.expireOffsets(this.confirmed(time), max));
   }
 
   /**

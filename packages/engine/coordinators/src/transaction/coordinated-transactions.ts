@@ -151,7 +151,7 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
    */
   async expire(isDeleted?: TransactionFilter): Promise<void> {
     await this.writeAll(
-      (time, maxRecords) => this.#shard.expire(time, maxRecords, isDeleted),
+      (time, maxRecords) => this.#shard.expire(this.confirmed(time), maxRecords, isDeleted),
       this.#parts.settings.maxRecordsPerWrite,
     );
   }

@@ -8,7 +8,7 @@
 // - segments in which an earlier pass has stopped at a record ID, until `record.id.window.ms` has passed
 
 import { NO_LIMIT } from '@tidemark/config';
-import type { OffsetSet } from '@tidemark/core';
+import { confirmedTime, type OffsetSet } from '@tidemark/core';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import type { TimeLookup } from '../read/time-lookup.ts';
@@ -52,6 +52,7 @@ export async function findCleanableRange(
   const recoveryPoint = await context.durableRecoveryPoint(name);
   const limit = Math.min(lastStableOffset, flushedOffset, recoveryPoint);
   const lagMs = config.minCompactionLagMs ?? 0;
+  const confirmedMs = confirmedTime(context.clock, nowMs);
   const firstDirtyOffset = firstDirtyOffsetOf(context, state);
   const part: Segment[] = [];
   let endOffset = logStartOffset;
@@ -67,7 +68,7 @@ export async function findCleanableRange(
     const end = segments.endOffsetOf(index, nextOffset);
     if (end > limit) break;
     const isDirty = end > firstDirtyOffset;
-    if (isDirty && lagMs > 0 && (await times.newestTime(segment)) > nowMs - lagMs) break;
+    if (isDirty && lagMs > 0 && (await times.newestTime(segment)) > confirmedMs - lagMs) break;
     if (isDirty && segment.hasRecordIds && isInRecordIdWindow(segment, config, nowMs)) break;
     if (isDirty && end > visitedEnd) {
       dirtyBytes += segment.sizeBytes;

@@ -16,6 +16,7 @@
 // - A batch with an invalid CRC is never rewritten.
 
 import { NO_LIMIT } from '@tidemark/config';
+import { confirmedTime } from '@tidemark/core';
 import {
   batchEndTxnMarker,
   batchHasDeleteHorizon,
@@ -85,6 +86,7 @@ class CleaningPass {
   readonly #state: LogState;
   readonly #part: CleanableRange;
   readonly #nowMs: number;
+  readonly #confirmedMs: number;
   readonly #replaced: ReplacedRecords;
   readonly #batches: BatchCleaner;
   readonly #transactions = new CleanedTransactions();
@@ -107,6 +109,7 @@ class CleaningPass {
     this.#state = host.state;
     this.#part = part;
     this.#nowMs = nowMs;
+    this.#confirmedMs = confirmedTime(host.context.clock, nowMs);
     this.#replaced = new ReplacedRecords(host, rewriter, part, plan);
     this.#batches = this.#rewriter.batches;
     this.#mappedEnd = plan.mappedEnd;
@@ -238,7 +241,7 @@ class CleaningPass {
   #mayPurge(header: BatchHeader): boolean {
     const { config, purges } = this.#state;
     if (config.deleteRetentionMs === NO_LIMIT || !batchHasDeleteHorizon(header)) return false;
-    if (this.#nowMs >= header.baseTimestamp + purges.delayMs()) return true;
+    if (this.#confirmedMs >= header.baseTimestamp + purges.delayMs()) return true;
     if (this.#nowMs >= header.baseTimestamp) this.#delayedBatches += 1;
     return false;
   }

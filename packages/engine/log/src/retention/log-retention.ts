@@ -4,7 +4,7 @@
 // each. Files are removed `file.delete.delay.ms` after they were renamed.
 
 import { NO_LIMIT } from '@tidemark/config';
-import { DiskError, invariant, TidemarkError, type Timer } from '@tidemark/core';
+import { confirmedTime, DiskError, invariant, TidemarkError, type Timer } from '@tidemark/core';
 import { removeIfExists } from '../disk/atomic-file.ts';
 import { DISK_FULL_MESSAGE, isDiskFull } from '../disk/disk-failure.ts';
 import { hasRetention } from '../log-config.ts';
@@ -140,6 +140,7 @@ export class LogRetention {
     const limits = hasRetention(config)
       ? (otherLimits ?? config)
       : { retentionMs: NO_LIMIT, retentionBytes: NO_LIMIT };
+    const confirmedMs = confirmedTime(this.#context.clock, nowMs);
     let remainingBytes = segments.sizeBytes;
     let count = 0;
     for (const segment of segments.all()) segment.writtenBy(nowMs);
@@ -150,7 +151,7 @@ export class LogRetention {
       const ownMs = config.isOffloaded === true ? Math.min(recordMs, segment.writtenMs) : recordMs;
       const newestMs = otherLimits === undefined ? ownMs : Math.max(recordMs, segment.writtenMs);
       const candidate = { sizeBytes: segment.sizeBytes, endOffset, newestMs };
-      const now = { nowMs, logStartOffset, highWatermark, remainingBytes };
+      const now = { nowMs: confirmedMs, logStartOffset, highWatermark, remainingBytes };
       // Compaction may have emptied a segment. It is removed together with the next expired one.
       if (segment.sizeBytes === 0 && segment !== segments.active) continue;
       if (segment.sizeBytes === 0 || !isExpired(candidate, limits, now)) break;

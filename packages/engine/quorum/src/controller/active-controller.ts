@@ -19,6 +19,7 @@ import {
   type SessionsView,
 } from '@tidemark/controller';
 import {
+  confirmedTime,
   failure,
   invariant,
   type BrokerEpoch,
@@ -181,7 +182,8 @@ export class ActiveController {
       this.#touch(command, response);
       return this.#unchanged(command, nextOffset, response);
     }
-    const { bytes } = encodeMetadataBatch(records, clock.wallMs(), 0 as LeaderEpoch);
+    // After a restart, the timestamps in this log tell a node which time has certainly passed.
+    const { bytes } = encodeMetadataBatch(records, confirmedTime(clock), 0 as LeaderEpoch);
     const proposed = quorum.propose(bytes, records.length);
     if (!proposed.ok) return Promise.resolve(proposed);
     invariant(proposed.baseOffset === nextOffset, 'records got the offsets they were decided for');

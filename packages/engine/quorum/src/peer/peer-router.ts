@@ -24,6 +24,7 @@ export const peerChannels = {
   /** Requests and responses with `NODE_COMMANDS`, such as heartbeats. */
   nodeCommand: 10,
   nodeCommandResponse: 11,
+  clock: 20,
   recoveredRaft: 40,
 } as const;
 

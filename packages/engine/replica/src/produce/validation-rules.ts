@@ -1,5 +1,6 @@
 // The rules for the batches of a topic, from its settings and the limits of the broker.
 
+import type { Clock } from '@tidemark/core';
 import { SCHEDULE_HEADER_PREFIX, type Codecs, type ValidationRules } from '@tidemark/record';
 import type { TopicSettings } from '../topic-settings.ts';
 
@@ -11,6 +12,7 @@ interface ProduceLimits {
 }
 
 export interface RulesOptions {
+  readonly clock: Clock;
   readonly codecs: Codecs;
   readonly limits: ProduceLimits;
 }
@@ -25,11 +27,13 @@ interface RulesRequest {
 }
 
 export function validationRules(
-  { codecs, limits }: RulesOptions,
+  { clock, codecs, limits }: RulesOptions,
   { settings, sizeBytes, addedBytes, nowMs }: RulesRequest,
 ): ValidationRules {
   const createTime = settings.timestampType === 'CreateTime';
   const { maxBatchBytes } = settings;
+  // When all hosts wake from a suspend, producers have the new time before the nodes have agreed on it.
+  const latestMs = Math.max(nowMs, clock.hostWallMs?.() ?? nowMs);
   return {
     // If the batches are too large even with `addedBytes`, use the topic's own limit, so that the error
     // message shows the configured value.
@@ -40,7 +44,7 @@ export function validationRules(
     requireKeys: settings.requiresKeys,
     replacesTimestamps: !createTime,
     earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
-    latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
+    latestTimestampMs: createTime ? latestMs + settings.timestampAfterMaxMs : undefined,
     markedHeader: SCHEDULE_HEADER_PREFIX,
   };
 }

@@ -11,7 +11,7 @@ import {
   type RestoredPartition,
   type RestoreSource,
 } from '@tidemark/controller';
-import { ObjectStoreError, TidemarkError, type TopicId } from '@tidemark/core';
+import { confirmedTime, ObjectStoreError, TidemarkError, type TopicId } from '@tidemark/core';
 import { conflictKey, findRival, listMarkers } from '../commit-markers.ts';
 import { generationId } from '../format/object-keys.ts';
 import { manifestProblem } from '../read/stored-manifests.ts';
@@ -240,7 +240,7 @@ export class TopicRestore {
       prefixes,
       stateOf,
       retentionBytes,
-      expiryMs: clock.wallMs() - retentionMs,
+      expiryMs: confirmedTime(clock) - retentionMs,
     });
   }
 

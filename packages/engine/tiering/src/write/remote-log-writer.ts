@@ -8,7 +8,7 @@ import {
   type RemoteLogState,
   type RemoteTopic,
 } from '@tidemark/controller';
-import { invariant, ObjectStoreError, TidemarkError, type Offset } from '@tidemark/core';
+import { confirmedTime, invariant, ObjectStoreError, TidemarkError, type Offset } from '@tidemark/core';
 import { isExpired } from '@tidemark/log';
 import type { Partition, TopicSettings } from '@tidemark/replica';
 import { joinRanges, remoteLogStateOf } from '../format/extents.ts';
@@ -391,7 +391,7 @@ export class RemoteLogWriter {
     const { localLog, highWatermark } = this.#partition;
     const remainingBytes = remoteBytes + localLog.sizeFrom(this.#uploadedEnd).minBytes;
     return isExpired(extent, this.#leadership.tiering, {
-      nowMs: this.#context.clock.wallMs(),
+      nowMs: confirmedTime(this.#context.clock),
       logStartOffset: 0,
       highWatermark,
       remainingBytes,

@@ -3,7 +3,7 @@
 // store is down. Contract: the start offset moves only if all records before it have expired, in both tiers.
 
 import { NO_LIMIT } from '@tidemark/config';
-import { TidemarkError, type Offset } from '@tidemark/core';
+import { confirmedTime, TidemarkError, type Offset } from '@tidemark/core';
 import { applyLocalRetention } from '@tidemark/replica';
 import type { Leadership } from './leadership.ts';
 
@@ -45,9 +45,10 @@ export class TotalRetention {
     const { clock, floors } = context;
     const { log, settings } = partition;
     const nowMs = clock.wallMs();
+    const remoteAgeMs = confirmedTime(clock, nowMs) - this.#newestRemoteOnlyMs;
     const limits = {
       retentionBytes: tiering.retentionBytes,
-      retentionMs: nowMs - this.#newestRemoteOnlyMs > tiering.retentionMs ? tiering.retentionMs : NO_LIMIT,
+      retentionMs: remoteAgeMs > tiering.retentionMs ? tiering.retentionMs : NO_LIMIT,
     };
     if (limits.retentionBytes === NO_LIMIT && limits.retentionMs === NO_LIMIT) return;
     const expiredEnd = async (upTo: number): Promise<number> =>

@@ -18,6 +18,13 @@ export interface Clock {
    * timeouts.
    */
   wallMs(): number;
+  /**
+   * Like `wallMs`, but 0 while that time is in doubt. Only the clock of a server node has this method,
+   * because its wall time is the one on which the cluster agrees.
+   */
+  confirmedWallMs?(): number;
+  /** The wall time of the host. Only a clock whose `wallMs` can differ from it has this method. */
+  hostWallMs?(): number;
   /** Milliseconds since an arbitrary fixed time. Never goes back. For timeouts, sessions and intervals. */
   monotonicMs(): number;
   /**
@@ -27,3 +34,10 @@ export interface Clock {
    */
   setTimer(delayMs: number, callback: () => void): Timer;
 }
+
+/**
+ * Limits a wall time to the time that has certainly passed. Every deletion by age must use the result, which
+ * is 0 while the time is in doubt.
+ */
+export const confirmedTime = (clock: Clock, wallMs = clock.wallMs()): number =>
+  Math.min(wallMs, clock.confirmedWallMs?.() ?? Infinity);

@@ -1,6 +1,6 @@
 // Gauges for this node only: readiness, replicas, memory and disk space.
 
-import type { DiskStatus } from '@tidemark/node';
+import { ClusterClock, type DiskStatus } from '@tidemark/node';
 import type { ReplicaDescription } from '@tidemark/replica';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { ListenerMemoryPools } from '../listeners/listeners.ts';
@@ -49,8 +49,9 @@ export function addNodeGauges(
   add('tidemark_connections', 'Number of open connections from clients and other nodes.', [], () =>
     singleSample(connections()),
   );
+  const hostClock = context.clock instanceof ClusterClock ? context.clock.host : undefined;
   add('tidemark_timers', 'Number of timers that are set, such as those of requests and sessions.', [], () =>
-    context.clock instanceof NodeClock ? singleSample(context.clock.timerCount) : [],
+    hostClock instanceof NodeClock ? singleSample(hostClock.timerCount) : [],
   );
   add(
     'tidemark_peer_bytes_arriving',

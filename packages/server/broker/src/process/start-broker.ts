@@ -139,7 +139,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   const requests = new RequestMetrics();
   const shared = { config, clock, log, scheduler: new WorkScheduler(clock, nodeEventLoop) };
   warnIfMemoryLow(config, log);
-  const verifyToken = await openTokenVerifier(config, clock, log);
+  const verifyToken = await openTokenVerifier(config, log);
   const objectStore = await brokerObjectStore(config, options.environment);
   const listeners = await Listeners.bind({
     ...shared,

@@ -1,6 +1,7 @@
 // Authenticates users with a signed JWT for every protocol. The session ends when the token expires.
 
 import { userPrincipal } from '@tidemark/config';
+import type { Clock } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import type { FailedLogin, ScramAuthenticator } from './scram-authenticator.ts';
@@ -8,6 +9,7 @@ import type { TokenSession } from './token-sessions.ts';
 import type { TokenVerifier } from './token-verifier.ts';
 
 export interface JwtAuthenticatorOptions {
+  readonly clock: Clock;
   readonly verify: TokenVerifier;
   /** Logs, counts and delays failures like those of passwords. */
   readonly logins: ScramAuthenticator;
@@ -26,8 +28,8 @@ export class JwtAuthenticator {
    * the token must belong to that user.
    */
   async login(token: string, host: string, expectedUser = ''): Promise<TokenSession | FailedLogin> {
-    const { verify, logins, metrics } = this.#options;
-    const verified = await verify(token);
+    const { clock, verify, logins, metrics } = this.#options;
+    const verified = await verify(token, clock.wallMs());
     if ('cause' in verified) return this.reject(host, verified.cause);
     if (expectedUser !== '' && verified.principal !== userPrincipal(expectedUser)) {
       return this.reject(host, `the token belongs to ${verified.principal}, not to User:${expectedUser}`);

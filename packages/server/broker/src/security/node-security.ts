@@ -99,7 +99,7 @@ export class NodeSecurity {
       metrics: metrics.security,
     });
     this.#tokens =
-      verify && new JwtAuthenticator({ verify, logins: this.#logins, metrics: metrics.security });
+      verify && new JwtAuthenticator({ clock, verify, logins: this.#logins, metrics: metrics.security });
     this.#streams = new StreamSessionMonitor(clock, sessions);
   }
 

@@ -4,7 +4,6 @@
 import { fileURLToPath } from 'node:url';
 import type { Logger } from 'pino';
 import { userPrincipal, type BrokerConfig } from '@tidemark/config';
-import type { Clock } from '@tidemark/core';
 import { StartupError } from '@tidemark/node';
 import { JwksFile, JwksFileError } from './jwks-file.ts';
 
@@ -22,7 +21,8 @@ export interface InvalidToken {
   readonly cause: string;
 }
 
-export type TokenVerifier = (token: string) => Promise<VerifiedToken | InvalidToken>;
+/** `nowMs` is the wall time. */
+export type TokenVerifier = (token: string, nowMs: number) => Promise<VerifiedToken | InvalidToken>;
 
 /**
  * The accepted signatures. All of them are asymmetric. `none` and HMAC must never be in this list: the file
@@ -38,7 +38,6 @@ const MAX_TOKEN_LENGTH = 64 * 1024;
 /** Returns undefined if OAUTHBEARER is not enabled. Throws `StartupError` if the keys cannot be read. */
 export async function openTokenVerifier(
   config: BrokerConfig,
-  clock: Clock,
   log: Logger,
 ): Promise<TokenVerifier | undefined> {
   if (!config.get('sasl.enabled.mechanisms').includes('OAUTHBEARER')) return undefined;
@@ -56,11 +55,10 @@ export async function openTokenVerifier(
     ...(audience.length > 0 && { audience }),
     ...(issuer !== '' && { issuer }),
   };
-  return async (token) => {
+  return async (token, nowMs) => {
     if (token.length > MAX_TOKEN_LENGTH) {
       return { cause: `the token has ${token.length} characters, and the limit is ${MAX_TOKEN_LENGTH}` };
     }
-    const nowMs = clock.wallMs();
     try {
       const { payload } = await jwtVerify(token, file.keys, { ...rules, currentDate: new Date(nowMs) });
       const user = payload[userClaim];

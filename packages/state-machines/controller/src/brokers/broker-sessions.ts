@@ -8,9 +8,12 @@
 import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
 import type { DiskSpace, OfflineReplica } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
+import type { ClockReport } from './clock-comparison.ts';
 
 /** Read access to the sessions for handlers and periodic tasks. */
 export interface SessionsView {
+  /** Undefined until the current controller has compared the clocks of the nodes. */
+  readonly clocks?: ClockReport | undefined;
   /**
    * Whether the broker has a valid session and has not refused a connection since it was last heard from.
    * Otherwise, a new incarnation may register at once, since a supervisor may restart a process before enough
@@ -72,6 +75,7 @@ export class BrokerSessions implements SessionsView {
   readonly #sessions = new Map<BrokerId, Session>();
   readonly #diskSpaces = new Map<BrokerId, DiskSpace | undefined>();
   #activeSinceMs = -Infinity;
+  #clocks: ClockReport | undefined;
   #offlineReports = 0;
   readonly #reports = new Map<BrokerId, ReplicaReport>();
   readonly #partitionStateBytes = new Map<BrokerId, number>();
@@ -114,6 +118,14 @@ export class BrokerSessions implements SessionsView {
 
   diskSpace(id: BrokerId): DiskSpace | undefined {
     return this.#diskSpaces.get(id);
+  }
+
+  reportClocks(report: ClockReport): void {
+    this.#clocks = report;
+  }
+
+  get clocks(): ClockReport | undefined {
+    return this.#clocks;
   }
 
   reportPartitionState(id: BrokerId, sizeBytes: number): void {
@@ -245,6 +257,7 @@ export class BrokerSessions implements SessionsView {
   reset(image: MetadataImage, nowMs: number, known: InitialBrokerLiveness = {}): void {
     const { self, refusals, before } = known;
     this.#activeSinceMs = nowMs;
+    this.#clocks = undefined;
     this.#sessions.clear();
     this.#diskSpaces.clear();
     this.#reports.clear();

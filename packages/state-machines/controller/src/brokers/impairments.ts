@@ -11,6 +11,7 @@ import type { ControllerCommand } from '../controller-command.ts';
 import { IMPAIRMENT_KINDS, type Impairment, type ImpairmentKind } from '../image/impairment.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { SessionsView } from './broker-sessions.ts';
+import { wrongClocks } from './clock-comparison.ts';
 
 export interface ImpairmentEvidence {
   readonly image: MetadataImage;
@@ -33,7 +34,7 @@ export type ImpairmentRule = (
 const keepStored: ImpairmentRule = (_, stored) => stored;
 
 const IMPAIRMENT_RULES: Readonly<Record<ImpairmentKind, ImpairmentRule>> = {
-  clock: keepStored,
+  clock: ({ sessions }, stored) => wrongClocks(sessions.clocks, stored),
 
   disk: keepStored,
 

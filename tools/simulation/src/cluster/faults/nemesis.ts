@@ -66,7 +66,7 @@ export class Nemesis {
     for (const host of this.#world.hosts) {
       host.clearFaults();
       host.resume();
-      host.setClock(1, 0);
+      host.resetClock();
       host.start();
     }
   }

@@ -139,6 +139,11 @@ export class SimHost {
     return this.#current?.clock.wallMs() ?? this.#world.clock.wallMs() + this.#wallOffsetMs;
   }
 
+  /** The wall time that the node uses. Until it serves clients, this is the time of the machine. */
+  clusterWallMs(): number {
+    return this.node?.serving?.node.clock.wallMs() ?? this.wallMs();
+  }
+
   /** Starts a process, unless there is one. */
   start(): void {
     if (this.#current !== undefined) return;
@@ -308,6 +313,12 @@ export class SimHost {
     this.#wallOffsetMs += wallJumpMs;
     this.#current?.clock.setRate(rate);
     this.#current?.clock.jumpWall(wallJumpMs);
+  }
+
+  /** Lets the clock run at the right speed, `aheadMs` ahead of the real time, also after restarts. */
+  resetClock(aheadMs = 0): void {
+    this.setClock(1, this.#world.clock.wallMs() + aheadMs - this.wallMs());
+    this.#wallOffsetMs = aheadMs;
   }
 
   /**

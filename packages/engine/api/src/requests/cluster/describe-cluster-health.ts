@@ -44,6 +44,7 @@ export const describeClusterHealth = defineRequest({
       image,
       quorum,
       config,
+      clocks: metadata.isActive === true ? metadata.sessions?.clocks : undefined,
       unopened,
       damaged,
       hanging,

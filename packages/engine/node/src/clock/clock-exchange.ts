@@ -1,0 +1,197 @@
+// Sets the `ClusterClock` of a node. Every second, the active controller reads the clocks of all hosts and
+// chooses the cluster time, and every other node reads that time from the active controller.
+
+import { deferred, withTimeout } from '@tidemark/async';
+import {
+  chooseClusterTime,
+  clocksAgree,
+  isConfirmedBasis,
+  type ClockReading,
+  type ClusterTime,
+} from '@tidemark/controller';
+import type { NodeId, Timer } from '@tidemark/core';
+import { peerChannels, type MetadataNode, type PeerChannel } from '@tidemark/quorum';
+import type { NodeLogger } from '../node-ports.ts';
+import { decodeClockMessage, encodeClockMessage, type ClockMessage } from './clock-codec.ts';
+import type { ClusterClock } from './cluster-clock.ts';
+
+export interface ClockExchangeOptions {
+  readonly clock: ClusterClock;
+  readonly metadata: MetadataNode;
+  readonly log: NodeLogger;
+  /** The latest confirmed wall time from before this start, or 0. */
+  readonly passedMs: number;
+}
+
+/**
+ * One comparison by the active controller. Readings of different rounds are never mixed, or clocks that were
+ * wrong one after the other could form a majority.
+ */
+interface Round {
+  readonly startMs: number;
+  readonly nodes: ReadonlySet<NodeId>;
+  readonly readings: Map<NodeId, ClockReading>;
+}
+
+/** Also the longest round trip that counts, which limits the error of a reading. */
+const ROUND_MS = 1_000;
+/** The interval of requests until the node has learned the cluster time. */
+const RETRY_MS = 50;
+const MAX_START_WAIT_MS = 5 * ROUND_MS;
+
+const CONDITIONS = {
+  right: 'the clock of this host is confirmed',
+  wrong: 'the clock of this host is wrong: this node uses the time of the other nodes',
+  unconfirmed: 'no majority of the nodes agrees on the time: nothing is deleted by age',
+  jumped: 'the clock of this host has jumped: nothing is deleted by age for an hour',
+} as const;
+
+export class ClockExchange {
+  readonly #options: ClockExchangeOptions;
+  readonly #channel: PeerChannel;
+  readonly #firstTime = deferred();
+  #round: Round | undefined;
+  #timer: Timer | undefined;
+  #logged: keyof typeof CONDITIONS = 'right';
+
+  constructor(options: ClockExchangeOptions) {
+    this.#options = options;
+    this.#channel = options.metadata.peerChannel(peerChannels.clock);
+    this.#channel.onMessage(({ from, payload }) => {
+      const message = decodeClockMessage(payload);
+      if (message !== undefined) this.#receive(from, message);
+    });
+    this.#tick();
+  }
+
+  /**
+   * Resolves when the node has learned the cluster time. After five seconds it resolves without, so that a
+   * node whose round trips are too slow to read a clock still starts. That node deletes nothing by age.
+   */
+  async synchronize(): Promise<void> {
+    const { clock } = this.#options;
+    if (clock.time?.basis !== 'majority') this.#tick();
+    await withTimeout(
+      clock,
+      MAX_START_WAIT_MS,
+      () => this.#firstTime.promise,
+      () => undefined,
+    );
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #tick(): void {
+    const { clock, metadata } = this.#options;
+    if (metadata.isActive) this.#readHosts();
+    else {
+      this.#round = undefined;
+      if (metadata.leader !== undefined) this.#request(metadata.leader.nodeId);
+    }
+    this.#timer?.cancel();
+    this.#timer = clock.setTimer(clock.time === undefined ? RETRY_MS : ROUND_MS, () => this.#tick());
+  }
+
+  #readHosts(): void {
+    const { clock, metadata } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (this.#round !== undefined && nowMs >= this.#round.startMs + ROUND_MS) this.#finish(this.#round);
+    const { self } = this.#channel;
+    const round = (this.#round ??= {
+      startMs: Math.floor(nowMs),
+      nodes: new Set([
+        self,
+        ...metadata.quorum.voters.map(({ nodeId }) => nodeId),
+        ...metadata.image.brokers().map(({ id }) => id as number as NodeId),
+      ]),
+      readings: new Map<NodeId, ClockReading>(),
+    });
+    this.#add(round, self, { hostOriginMs: clock.hostWallMs() - nowMs, time: clock.time });
+    for (const node of round.nodes) if (!round.readings.has(node)) this.#request(node);
+  }
+
+  #request(node: NodeId): void {
+    const sentMs = Math.floor(this.#options.clock.monotonicMs());
+    if (node !== this.#channel.self) this.#channel.send(node, encodeClockMessage({ sentMs }));
+  }
+
+  #respond(to: NodeId, sentMs: number): void {
+    const { clock } = this.#options;
+    const whole = (wallMs: number): number => Math.max(0, Math.floor(wallMs));
+    const response = {
+      hostMs: whole(clock.hostWallMs()),
+      clusterMs: whole(clock.wallMs()),
+      basis: clock.time?.basis,
+    };
+    this.#channel.send(to, encodeClockMessage({ sentMs, response }));
+  }
+
+  #receive(from: NodeId, { sentMs, response }: ClockMessage): void {
+    if (response === undefined) {
+      this.#respond(from, sentMs);
+      return;
+    }
+    const { clock, metadata } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (sentMs > nowMs || nowMs - sentMs > ROUND_MS) return;
+    // The other node has read its clock at an unknown moment of the round trip. Taking the moment that fits
+    // the own time best ensures that a slow response is never mistaken for a wrong clock.
+    const ownMs = clock.wallMs() - nowMs;
+    const originOf = (wallMs: number): number => Math.min(Math.max(ownMs, wallMs - nowMs), wallMs - sentMs);
+    // A node that was alone has company now, and has not compared the clocks yet.
+    const basis = response.basis === 'alone' ? 'earlier' : response.basis;
+    const time = basis && { basis, originMs: originOf(response.clusterMs) };
+    const round = this.#round;
+    if (from === metadata.leader?.nodeId) {
+      // A guess does not replace a better time, which the controller takes from this node in its next round.
+      const isWorse = basis === 'guess' && (clock.time?.basis ?? 'guess') !== 'guess';
+      if (time !== undefined && !isWorse) this.#set(time);
+    } else if (round?.nodes.has(from) === true && sentMs >= round.startMs)
+      this.#add(round, from, { hostOriginMs: originOf(response.hostMs), time });
+  }
+
+  #add(round: Round, node: NodeId, reading: ClockReading): void {
+    round.readings.set(node, reading);
+    if (round.readings.size === round.nodes.size) this.#finish(round);
+    else if (this.#options.clock.time === undefined) {
+      // A start does not wait for stopped nodes if the others are enough.
+      const time = this.#choose(round);
+      if (time.basis === 'majority') this.#set(time);
+    }
+  }
+
+  #choose({ readings, nodes, startMs }: Round): ClusterTime {
+    return chooseClusterTime([...readings.values()], nodes.size, this.#options.passedMs - startMs);
+  }
+
+  #finish(round: Round): void {
+    const { clock, metadata } = this.#options;
+    this.#round = undefined;
+    // An active controller reaches most voters. With fewer responses, it was paused or has lost messages.
+    if (2 * round.readings.size <= metadata.quorum.voters.length) return;
+    const time = this.#choose(round);
+    this.#set(time);
+    const offsetsMs = new Map<number, number>();
+    for (const [node, { hostOriginMs }] of round.readings) offsetsMs.set(node, hostOriginMs - time.originMs);
+    metadata.sessions.reportClocks({ basis: time.basis, offsetsMs, jump: clock.jump });
+  }
+
+  #set(time: ClusterTime): void {
+    const { clock, log } = this.#options;
+    clock.set(time);
+    this.#firstTime.resolve();
+    const condition = conditionOf(clock);
+    if (condition === this.#logged) return;
+    this.#logged = condition;
+    const aheadMs = Math.round(clock.jump?.byMs ?? clock.hostWallMs() - clock.wallMs());
+    log[condition === 'right' ? 'info' : 'warn']({ aheadMs }, CONDITIONS[condition]);
+  }
+}
+
+function conditionOf(clock: ClusterClock): keyof typeof CONDITIONS {
+  if (clock.jump !== undefined) return 'jumped';
+  if (!isConfirmedBasis(clock.time?.basis)) return 'unconfirmed';
+  return clocksAgree(clock.hostWallMs(), clock.wallMs()) ? 'right' : 'wrong';
+}
