@@ -24,6 +24,7 @@ import {
   type ReachabilityFault,
 } from './faults/reachability-trial.ts';
 import { runSlowLinkTrial } from './faults/slow-link-trial.ts';
+import { WrongClockTrial } from './faults/wrong-clock-trial.ts';
 import { CleanupLoad } from './loads/cleanup-load.ts';
 import { GroupLoad } from './loads/group-load.ts';
 import { MetadataLoad } from './loads/metadata-load.ts';
@@ -56,7 +57,7 @@ export type KafkaLoadFactory = (
   prng: SimPrng,
 ) => KafkaLoad;
 
-type Trial = ReachabilityFault | 'hanging-disk' | 'host-replacement' | 'slow-link';
+type Trial = ReachabilityFault | 'hanging-disk' | 'host-replacement' | 'slow-link' | 'wrong-clock';
 
 export interface SeedOptions {
   readonly seed: number;
@@ -74,7 +75,8 @@ export interface SeedOptions {
   readonly minEvents?: number;
   /**
    * Ends the run with a trial. By default, one in `TRIAL_ONE_IN` seeds has a `ReachabilityTrial`, with
-   * alternating troubles, one a `HostReplacementTrial` or a slow link, and two a `HangingDiskTrial`.
+   * alternating troubles, one a `HostReplacementTrial` or a slow link, and two a `HangingDiskTrial`, or
+   * sometimes a `WrongClockTrial`.
    */
   readonly trial?: Trial;
 }
@@ -290,6 +292,7 @@ class SeedRun {
         prng.fork('trial'),
         clusterVariantOf(this.#options.seed, loads).replication,
       );
+    else if (trial === 'wrong-clock') await new WrongClockTrial(this.#world, prng.fork('trial')).run();
     else if (trial === 'host-replacement') {
       await new HostReplacementTrial(this.#world, prng.fork('trial')).run();
       replicas.observe();
@@ -381,6 +384,7 @@ class SeedRun {
 
 function trialOf(seed: number, loads: Workloads): Trial | undefined {
   if (loads.isLean === true) return undefined;
+  if ([14, 15].includes(seed % (4 * TRIAL_ONE_IN))) return 'wrong-clock';
   if (seed % TRIAL_ONE_IN === 1)
     return reachabilityFaults[Math.floor(seed / TRIAL_ONE_IN) % reachabilityFaults.length];
   if (seed % TRIAL_ONE_IN !== 0) return 'hanging-disk';

@@ -9,6 +9,7 @@ import { workerMutants } from './worker-mutants.ts';
 import { bufferMutants } from './buffer-mutants.ts';
 import { cleanupMutants } from './cleanup-mutants.ts';
 import { clientMutants } from './client-mutants.ts';
+import { clockMutants } from './clock-mutants.ts';
 import { commitTransactionMutants } from './commit-transaction-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { fileMutants } from './file-mutants.ts';
@@ -157,6 +158,7 @@ export const mutants: readonly Mutant[] = [
   ...outageMutants,
   ...fileMutants,
   ...clientMutants,
+  ...clockMutants,
   ...transactionMutants,
   ...queueMutants,
   ...produceMutants,

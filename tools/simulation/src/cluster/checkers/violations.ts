@@ -78,6 +78,8 @@ export const checkerNames = [
    * was in sync.
    */
   'slow-link',
+  /** A node has used a wrong time although most clocks were right, or kept leading with a wrong clock. */
+  'wrong-clock',
   /** A broker was fenced although it was only slow, or unreachable for only one other broker. */
   'healthy-broker-fenced',
   /** Long turns of event loops, or a pause of all nodes, fenced a broker or changed the controller. */
