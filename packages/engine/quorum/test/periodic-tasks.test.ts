@@ -273,6 +273,6 @@ describe('PeriodicTasks', () => {
       all.sessions.touch(1 as BrokerId, 0 as BrokerEpoch, all.clock.monotonicMs());
     }
     expect(all.submitted).to.deep.equal([{ atMs: 9000, command: fence(2) }]);
-    expect(all.requestedMs.length, 'no more often than needed').to.be.below(6);
+    expect(all.requestedMs.length, 'about once a second, for the impairments').to.be.below(15);
   });
 });
