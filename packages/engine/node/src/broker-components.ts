@@ -147,6 +147,7 @@ export function createReplicaManager(
     submit: (command, timeoutMs) => metadata.submit(command, timeoutMs),
     isIsolated: () => lifecycle.isIsolated,
     isCutOff: () => lifecycle.isCutOff,
+    isLinkCut: (broker) => metadata.reachability.isLinkCut(broker),
     readBarrier: (timeoutMs) => metadata.readBarrier(timeoutMs),
     observer: observer.replicas,
     onError: (cause, doing) => log.error({ err: cause }, doing),

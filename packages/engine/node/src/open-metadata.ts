@@ -113,6 +113,8 @@ export async function openMetadata(
       ),
     onRefused: (broker) =>
       log.info({ broker }, 'a broker sends no heartbeats and refuses connections: fencing it'),
+    onLinkCut: (brokers, successor) =>
+      log.warn({ brokers, successor }, 'the link to a broker is cut: handing over the controller role'),
     onUnreachable: (broker) =>
       log.warn({ broker }, 'a broker does not respond to most of the nodes that monitor it: fencing it'),
     onTaskDone: (command) => {

@@ -76,6 +76,8 @@ export interface MetadataNodeOptions {
    * (its witnesses) get no response.
    */
   readonly onUnreachable?: ((broker: BrokerId) => void) | undefined;
+  /** Called when the active controller hands over its role, because it cannot reach these running brokers. */
+  readonly onLinkCut?: ((brokers: readonly BrokerId[], successor: NodeId) => void) | undefined;
   /** Called when a periodic task of the active controller is committed. */
   readonly onTaskDone?: ((command: ControllerCommand) => void) | undefined;
   /** Called when a periodic task of the active controller failed. It is retried. */

@@ -166,7 +166,7 @@ export class MetadataNode {
     this.#state.onImage((image) => this.imageSize.metadataBytes(image));
     this.#requests = this.#requestsOn(peerChannels.request, peerChannels.response);
     this.#nodeCommands = this.#requestsOn(peerChannels.nodeCommand, peerChannels.nodeCommandResponse);
-    this.peerRequests = brokerRequests(this.#requests, options.self.nodeId, this.#state);
+    this.peerRequests = brokerRequests(this.#requests, options.self.nodeId, this.#state, this.reachability);
     this.#barriers = new AppliedOffsetWaiters(clock, () => this.appliedOffset);
     this.#leader = new LeaderCaller({
       self: options.self.nodeId,

@@ -102,7 +102,7 @@ describe('PeerRequests', () => {
     const { a } = byHand();
     const toBroker = a.call(B, ECHO, bytesOf(1), 1000, 7);
     void a.call(B, ECHO, bytesOf(2), 1000);
-    a.peerFenced(B);
+    a.abandonCalls(B);
     expect(outcome(await toBroker)).to.equal('REQUEST_TIMED_OUT');
     expect(a.waitingCalls).to.equal(1);
   });
@@ -111,12 +111,26 @@ describe('PeerRequests', () => {
     const { clock, a, b } = cluster();
     b.serve(ECHO, (_from, body) => Promise.resolve(body));
     const calls = [7, 9, -1].map((offset) => a.call(B, ECHO, bytesOf(1), 1000, offset));
-    b.selfFenced(8);
+    b.rejectAbandoned(8);
     expect((await clock.settle(Promise.all(calls))).map(outcome)).to.deep.equal([
       'NETWORK_EXCEPTION',
       'ok 1',
       'ok 1',
     ]);
+  });
+
+  it('does not execute an abandoned request after its retry', () => {
+    const { clock, wireA, wireB, a } = byHand();
+    const executed: number[] = [];
+    requestsOver(wireB, clock, 3).serve(ECHO, (_from, body) => {
+      executed.push(...body);
+      return Promise.resolve(body);
+    });
+    void a.call(B, ECHO, bytesOf(1), 1000, 7);
+    a.abandonCalls(B);
+    void a.call(B, ECHO, bytesOf(2), 1000, 8);
+    for (const { payload } of wireA.sent.toReversed()) wireB.deliver(A, payload);
+    expect(executed).to.deep.equal([2]);
   });
 
   it('returns the error of a rejected handler', async () => {

@@ -70,6 +70,8 @@ export interface ReplicaManagerOptions {
   readonly isIsolated: () => boolean;
   /** See `ReplicaManager.isCutOff`. */
   readonly isCutOff: () => boolean;
+  /** See `Reachability.isLinkCut`. By default, no link is cut. */
+  readonly isLinkCut?: ((broker: BrokerId) => boolean) | undefined;
   readonly readBarrier: ReadBarrier;
   readonly logManager: LogManager;
   readonly metadata: MetadataSource;

@@ -174,6 +174,7 @@ export class ReplicaManager implements TransactionPartitions {
       verifier,
       quotas: this.#quotas,
       isIsolated: () => this.#isolation.sample(),
+      isLinkCut: options.isLinkCut,
       observer: options.observer,
       onError,
     };

@@ -19,6 +19,7 @@ export { AclFilterIndex, matchesAclFilter } from './commands/delete-acls.ts';
 export * from './brokers/broker-sessions.ts';
 export * from './brokers/clock-comparison.ts';
 export { isWitness, MAX_WITNESSES } from './brokers/broker-witnesses.ts';
+export { hasCutLink, type LinkSurvey } from './brokers/cut-links.ts';
 export * from './brokers/unreachable-brokers.ts';
 export * from './periodic-tasks.ts';
 export {

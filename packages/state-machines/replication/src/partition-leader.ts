@@ -53,6 +53,11 @@ export interface PartitionLeaderOptions {
   readonly brokerEpoch: BrokerEpoch;
   readonly view: PartitionView;
   readonly brokers: BrokerLookup;
+  /**
+   * Whether the link to a broker is known to be cut. Such a follower cannot catch up, so it leaves the ISR
+   * with the first `tick` at which it lacks a record. By default, no link is cut.
+   */
+  readonly isLinkCut?: ((broker: BrokerId) => boolean) | undefined;
   readonly settings: LeaderSettings;
   /**
    * The log end offset, where this epoch begins. No write may be queued, because a failed write would change
@@ -94,6 +99,7 @@ export class PartitionLeader {
   readonly #self: BrokerId;
   readonly #brokerEpoch: BrokerEpoch;
   readonly #isr: IsrState;
+  readonly #isLinkCut: PartitionLeaderOptions['isLinkCut'];
   #settings: LeaderSettings;
   #followers: readonly FollowerProgress[];
   #logEndOffset: Offset;
@@ -121,6 +127,7 @@ export class PartitionLeader {
     this.leaderEpoch = view.leaderEpoch;
     this.epochStartOffset = epochStartOffset;
     this.#isr = new IsrState(view);
+    this.#isLinkCut = options.isLinkCut;
     this.#settings = options.settings;
     this.#logEndOffset = epochStartOffset;
     this.#acknowledgeable = acknowledgeableEndOffset;
@@ -435,7 +442,7 @@ export class PartitionLeader {
     for (const follower of this.#followers) {
       const { id, registeredEpoch } = follower;
       const isMember = this.#isr.isCommitted(id);
-      const isLagging = nowMs - follower.lagsSinceMs(this.#logEndOffset) > this.#settings.replicaLagTimeMaxMs;
+      const isLagging = this.#isLagging(follower, nowMs);
       const stays = isMember ? !isLagging : !isLagging && this.#mayJoin(follower);
       if (stays !== isMember) isChanged = true;
       if (!stays) continue;
@@ -445,6 +452,12 @@ export class PartitionLeader {
     }
     invariant(this.#isr.isCommitted(this.#self), 'the leader is in sync', { isr: this.#isr.committed });
     if (isChanged) this.#isr.propose(members, this.leaderEpoch);
+  }
+
+  #isLagging(follower: FollowerProgress, nowMs: number): boolean {
+    const sinceMs = follower.lagsSinceMs(this.#logEndOffset);
+    if (sinceMs === Infinity) return false;
+    return nowMs - sinceMs > this.#settings.replicaLagTimeMaxMs || this.#isLinkCut?.(follower.id) === true;
   }
 
   /**

@@ -89,6 +89,15 @@ export class ClientNetwork {
     this.#cuts.set(`${client} ${address}`, this.#world.clock.monotonicMs());
   }
 
+  /**
+   * Blocks the calls that two brokers make to each other for their clients, until `heal`. Keepalive does not
+   * end them, because a real one takes longer than a failover may.
+   */
+  cutForwarding(one: string, other: string): void {
+    this.#cuts.set(`${gatewayName(one)} ${other}`, Infinity);
+    this.#cuts.set(`${gatewayName(other)} ${one}`, Infinity);
+  }
+
   heal(client?: string, address?: string): void {
     if (client === undefined) this.#cuts.clear();
     else this.#cuts.delete(`${client} ${address ?? ''}`);

@@ -12,6 +12,7 @@ import { RecordHistory } from './checkers/record-history.ts';
 import { ReplicaChecks } from './checkers/replica-checks.ts';
 import type { Violation } from './checkers/violations.ts';
 import { runBacklogTrial } from './faults/backlog-trial.ts';
+import { runCutLinkTrial } from './faults/cut-link-trial.ts';
 import type { FaultSchedule } from './faults/faults.ts';
 import { runFullStateTrial } from './faults/full-state-trial.ts';
 import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
@@ -286,14 +287,12 @@ class SeedRun {
     if (trial === undefined || this.#world.violations.first !== undefined) return;
     if (!this.#nodes().every(({ node }) => node.holdsRecords)) return;
     if (trial === 'hanging-disk') await new HangingDiskTrial(this.#world, records, prng.fork('trial')).run();
-    else if (trial === 'slow-link')
-      await runSlowLinkTrial(
-        this.#world,
-        prng.fork('trial'),
-        clusterVariantOf(this.#options.seed, loads).replication,
-      );
     else if (trial === 'wrong-clock') await new WrongClockTrial(this.#world, prng.fork('trial')).run();
-    else if (trial === 'host-replacement') {
+    else if (trial === 'slow-link') {
+      const { replication, unreachableMs } = clusterVariantOf(this.#options.seed, loads);
+      await runSlowLinkTrial(this.#world, prng.fork('trial'), replication);
+      await runCutLinkTrial(this.#world, prng.fork('cut link'), unreachableMs);
+    } else if (trial === 'host-replacement') {
       await new HostReplacementTrial(this.#world, prng.fork('trial')).run();
       replicas.observe();
     } else await new ReachabilityTrial(this.#world, prng.fork('trial'), trial, REPLACED_WITHIN_MS).run();

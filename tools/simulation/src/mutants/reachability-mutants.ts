@@ -26,4 +26,32 @@ export const reachabilityMutants: readonly Mutant[] = [
     replace: ';',
     expected: ['busy-node-accused'],
   },
+  {
+    name: 'cut link: only one end is impaired',
+    file: 'controller/dist/brokers/cut-links.js',
+    find: 'peers.get(other).length > others.length',
+    replace: 'other > id',
+    expected: ['cut-link'],
+  },
+  {
+    name: 'cut link: the controller at one end keeps its role',
+    file: 'controller/dist/brokers/cut-links.js',
+    find: 'return successor;',
+    replace: 'return undefined;',
+    expected: ['cut-link'],
+  },
+  {
+    name: 'cut link: calls across it wait for their timeout',
+    file: 'quorum/dist/peer/broker-requests.js',
+    find: 'hasCutLink(image, id) && !hasCutLink(previous, id)',
+    replace: 'false',
+    expected: ['cut-link'],
+  },
+  {
+    name: 'cut link: the follower at the other end stays in the ISR',
+    file: 'replication/dist/partition-leader.js',
+    find: 'this.#isLinkCut?.(follower.id) === true',
+    replace: 'false',
+    expected: ['cut-link'],
+  },
 ];

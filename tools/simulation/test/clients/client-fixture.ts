@@ -28,6 +28,8 @@ export interface FixtureOptions {
   readonly hasRacks?: boolean;
   /** Nodes have the timeouts and sizes of a server. */
   readonly hasDefaultTimeouts?: boolean;
+  /** The number of further brokers, which are no controllers. Default: 0. */
+  readonly observers?: number;
   /** The cluster has a bucket. */
   readonly hasStore?: boolean;
   /** `remote.backup.secret` */
@@ -74,7 +76,7 @@ export class ClientFixture {
     this.#world = new SimWorld({
       seed: SEED + ((predecessor?.clock.wallMs() ?? 0) % 1_000_000),
       voters: 3,
-      observers: 0,
+      observers: options.observers ?? 0,
       factory,
       predecessor,
     });
@@ -126,8 +128,15 @@ export class ClientFixture {
   }
 
   cutLink(one: SimHost, other: SimHost): void {
-    this.#world.network.block(one.id, other.id);
-    this.#world.network.block(other.id, one.id);
+    this.cutOneWay(one, other);
+    this.cutOneWay(other, one);
+  }
+
+  /** Forwarded calls need both directions, so they stop either way. `network.heal()` lets them continue. */
+  cutOneWay(from: SimHost, to: SimHost): void {
+    const addressOf = (host: SimHost): string => this.network.addresses[this.hosts.indexOf(host)]!;
+    this.#world.network.block(from.id, to.id);
+    this.network.cutForwarding(addressOf(from), addressOf(to));
   }
 
   /** Followers get no more records from this broker. Its other messages arrive. */

@@ -1,6 +1,7 @@
 // Reports all unavailable nodes as a single problem, including what would happen if one more node failed.
 // Also reports broken links between running nodes.
 
+import { hasCutLink } from '@tidemark/controller';
 import { groupBy } from '@tidemark/core';
 import { majorityOf } from '@tidemark/raft';
 import { counted, named, type HealthInputs, type HealthReason } from './health-reason.ts';
@@ -123,13 +124,18 @@ export function brokenLinks(inputs: HealthInputs): readonly (readonly [number, n
 export function brokenLinkReasons(inputs: HealthInputs): HealthReason[] {
   const links = brokenLinks(inputs);
   if (links.length === 0) return [];
+  const impaired = [...new Set(links.flat())].filter((id) => hasCutLink(inputs.image, id));
+  const effect =
+    impaired.length === 0
+      ? 'Writes, transactions and jobs that need this link wait until the controller has moved their leaders'
+      : `The controller has moved the leaders away from ${named(impaired.map((id) => `broker ${id}`))}, wherever a better replica is in sync`;
   return [
     {
       severity: 'warning',
       what: 'broken-links',
-      detail: `the link is cut or congested ${named(links.map(([one, other]) => `between node ${one} and node ${other}`))}. Writes with acks=all wait until a follower that cannot reach its leader has left the in-sync replicas. Transactions, queues and delayed records stall while their partition is led on one side, and their coordinator is on the other`,
+      detail: `the link is cut or congested ${named(links.map(([one, other]) => `between node ${one} and node ${other}`))}. ${effect}`,
       remedy:
-        'check the firewall, routes, DNS and certificates for the PEER listeners in both directions; the logs of these nodes have the cause. If the repair takes time, stop one node of the link',
+        'check the firewall, routes, DNS and certificates for the PEER listeners in both directions; the logs of these nodes have the cause',
       command: 'tidemark cluster info -o wide',
     },
   ];

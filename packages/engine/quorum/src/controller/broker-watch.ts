@@ -2,7 +2,7 @@
 // sessions, and runs the active controller's periodic tasks, which fence a broker whose session has ended.
 
 import type { ListeningClock } from '@tidemark/async';
-import { dueTasks } from '@tidemark/controller';
+import { dueTasks, type LinkSurvey } from '@tidemark/controller';
 import type { BrokerId, NodeId } from '@tidemark/core';
 import type { MetadataNodeOptions } from '../metadata-node-options.ts';
 import { BrokerProbe } from '../peer/broker-probe.ts';
@@ -15,7 +15,7 @@ import { PeriodicTasks } from './periodic-tasks.ts';
 
 interface NodeParts {
   readonly active: ActiveController;
-  readonly quorum: Pick<RaftQuorum, 'leader' | 'voters' | 'fail'>;
+  readonly quorum: Pick<RaftQuorum, 'leader' | 'voters' | 'fail' | 'transferLeadership'>;
   readonly state: Pick<MetadataState, 'image' | 'onImage'>;
   readonly router: PeerRouter;
   readonly listening: ListeningClock;
@@ -64,6 +64,7 @@ export class BrokerWatch {
       voters: () => quorum.voters,
       isActive: () => active.isActive,
       onUnreachable: (id) => this.#unreachable(id),
+      onSurvey: (survey) => this.#surveyed(survey, quorum),
     });
     state.onImage(() => this.reachability.changed());
     router.onArriving((from) => this.reachability.messageArriving(from));
@@ -105,6 +106,17 @@ export class BrokerWatch {
     if (this.#active.pendingImage.broker(broker)?.fenced !== false) return;
     onRefused?.(broker);
     this.#periodicTasks.runSoon();
+  }
+
+  #surveyed(survey: LinkSurvey, quorum: NodeParts['quorum']): void {
+    const { preferredLeader, onLinkCut } = this.#options;
+    const { links } = this.#active.sessions;
+    const before = links.confirmed.length;
+    const successor = links.observe(survey, this.#listening.monotonicMs());
+    if (links.confirmed.length > before) this.#periodicTasks.runSoon();
+    // The successor would return the role to the preferred leader.
+    if (successor === undefined || preferredLeader === survey.self) return;
+    if (quorum.transferLeadership(successor).ok) onLinkCut?.(survey.unreached.get(survey.self)!, successor);
   }
 
   /**

@@ -1,9 +1,10 @@
-// Requests between brokers. Pending requests to a broker fail as soon as the metadata shows it as fenced, so
-// that callers retry with the new leaders instead of waiting for a dead host.
+// Requests between brokers. Pending requests to a broker fail as soon as the metadata shows that it is fenced
+// or has a cut link, so that callers retry with the new leaders instead of waiting for their timeouts.
 
-import type { MetadataImage } from '@tidemark/controller';
-import type { NodeId } from '@tidemark/core';
+import { hasCutLink, type MetadataImage } from '@tidemark/controller';
+import { failure, type NodeId } from '@tidemark/core';
 import type { PeerRequests } from './peer-requests.ts';
+import type { Reachability } from './reachability.ts';
 
 interface ImageSource {
   readonly image: MetadataImage;
@@ -14,19 +15,23 @@ export function brokerRequests(
   requests: PeerRequests,
   self: NodeId,
   metadata: ImageSource,
+  reachability: Pick<Reachability, 'isLinkCut'>,
 ): Pick<PeerRequests, 'call' | 'serve'> {
   metadata.onImage((image, previous) => {
     if (image.parts.brokers === previous.parts.brokers) return;
     for (const { id, fenced } of previous.brokers()) {
-      if (fenced || image.broker(id)?.fenced === false) continue;
+      const isNewlyCut = hasCutLink(image, id) && !hasCutLink(previous, id);
+      if (fenced || (image.broker(id)?.fenced === false && !isNewlyCut)) continue;
       const node = id as number as NodeId;
-      if (node === self) requests.selfFenced(image.offset);
-      else requests.peerFenced(node);
+      if (node === self) requests.rejectAbandoned(image.offset);
+      else requests.abandonCalls(node);
     }
   });
   return {
     serve: (kind, handler) => requests.serve(kind, handler),
     call: (to, kind, body, timeoutMs) => {
+      if (reachability.isLinkCut(to))
+        return Promise.resolve(failure('NETWORK_EXCEPTION', `The link to broker ${to} is cut.`));
       const { image } = metadata;
       return requests.call(to, kind, body, timeoutMs, image.broker(to)?.fenced === false ? image.offset : -1);
     },

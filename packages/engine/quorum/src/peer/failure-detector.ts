@@ -14,9 +14,9 @@ export interface FailureDetectorOptions {
   /** A node is lost after this time without a response, in ms. */
   readonly timeoutMs: number;
   /** Called after every round of probes. */
-  readonly onRound: () => void;
+  readonly onRound?: () => void;
   /** Called when this node gets responses again after it got none from any node for the whole timeout. */
-  readonly onReturn: () => void;
+  readonly onReturn?: () => void;
 }
 
 interface Peer {
@@ -106,7 +106,7 @@ export class FailureDetector {
     peer.respondedMs = nowMs;
     if (!wasAbsent) return;
     this.#absentUntilMs = nowMs;
-    this.#options.onReturn();
+    this.#options.onReturn?.();
   }
 
   /** Time without a response in ms, at most since the node is watched; undefined if it is not watched. */
@@ -173,7 +173,7 @@ export class FailureDetector {
         channel.sendPrefixed(node, encodeReachabilityMessage({ type: 'probe' }));
       }
     }
-    onRound();
+    onRound?.();
   }
 
   #count(peer: Peer, countedMs: number): void {

@@ -4,6 +4,8 @@
 
 /** A request that arrives after this many later ones of its caller is treated as a duplicate. */
 export const REORDER_WINDOW = 4096;
+/** Once a request has arrived that skips this many sequence numbers, no earlier request is admitted. */
+export const SUPERSEDING_GAP = 2 * REORDER_WINDOW;
 /** Upper bound of the drift between two monotonic clocks. NTP slews by at most half of it. */
 const MAX_DRIFT = 0.001;
 

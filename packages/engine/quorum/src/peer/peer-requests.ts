@@ -23,7 +23,7 @@ import {
   type PeerResponse,
   type RequestFrame,
 } from './peer-request-frames.ts';
-import { PeerRequestWindow } from './peer-request-window.ts';
+import { PeerRequestWindow, SUPERSEDING_GAP } from './peer-request-window.ts';
 import type { PeerChannel } from './peer-router.ts';
 
 export type { PeerResponse } from './peer-request-frames.ts';
@@ -73,7 +73,7 @@ export type PeerRequestHandler = (
 
 interface WaitingCall {
   readonly bytes: number;
-  readonly endsWhenFenced: boolean;
+  readonly mayBeAbandoned: boolean;
   readonly timer: Timer;
   readonly settle: (response: PeerResponse) => void;
 }
@@ -98,7 +98,7 @@ export class PeerRequests {
   #served = 0;
   #servedBytes = 0;
   #ignored = 0;
-  #fencedAtOffset = -1;
+  #abandonedAtOffset = -1;
   #closed = false;
 
   constructor(options: PeerRequestsOptions) {
@@ -131,7 +131,7 @@ export class PeerRequests {
    * unknown).
    *
    * `unfencedAtOffset` is a metadata offset at which `to` is an unfenced broker. The call then also ends,
-   * with REQUEST_TIMED_OUT, when that broker is fenced.
+   * with REQUEST_TIMED_OUT, in `abandonCalls`.
    */
   call(
     to: NodeId,
@@ -170,7 +170,7 @@ export class PeerRequests {
       );
       server.waiting.set(sequence, {
         bytes: body.length,
-        endsWhenFenced: unfencedAtOffset >= 0,
+        mayBeAbandoned: unfencedAtOffset >= 0,
         timer,
         settle,
       });
@@ -185,23 +185,26 @@ export class PeerRequests {
     this.#handlers.set(kind, handler);
   }
 
-  peerFenced(node: NodeId): void {
+  /** Called when the broker was fenced, or when one of its links was found to be cut. */
+  abandonCalls(node: NodeId): void {
     const server = this.#server(node);
-    const cause = failure('REQUEST_TIMED_OUT', `Broker ${node} was fenced before it responded.`);
-    for (const [sequence, { endsWhenFenced }] of server.waiting)
-      if (endsWhenFenced) this.#settle(server, sequence, cause);
+    // The broker may keep a partition, and get a retry before it has called `rejectAbandoned`.
+    server.sequence += SUPERSEDING_GAP;
+    const cause = failure('REQUEST_TIMED_OUT', `Broker ${node} was fenced or cut off before it responded.`);
+    for (const [sequence, { mayBeAbandoned }] of server.waiting)
+      if (mayBeAbandoned) this.#settle(server, sequence, cause);
   }
 
   /**
-   * Called when this broker was fenced at `metadataOffset`. From now on, it rejects requests that were sent
-   * based on older metadata, because their callers abandon them in `peerFenced`. Otherwise this could happen:
+   * Called when the metadata at `metadataOffset` makes other nodes abandon their calls to this broker. From
+   * now on, it rejects requests that were sent based on older metadata. Otherwise this could happen:
    * 1. A write request to this broker is delayed in the network.
    * 2. This broker is fenced. The caller sends that write and later ones to the new leader.
    * 3. This broker becomes the leader again.
    * 4. The delayed request arrives before its deadline, and overwrites the later writes.
    */
-  selfFenced(metadataOffset: number): void {
-    this.#fencedAtOffset = metadataOffset;
+  rejectAbandoned(metadataOffset: number): void {
+    this.#abandonedAtOffset = metadataOffset;
   }
 
   /**
@@ -271,8 +274,8 @@ export class PeerRequests {
     const leftMs = frame.timeoutMs - window.lateMs(frame.sentAtMs, nowMs);
     const handler = this.#handlers.get(frame.kind);
     if (leftMs <= 0) this.#ignored += 1;
-    else if (frame.unfencedAtOffset >= 0 && frame.unfencedAtOffset < this.#fencedAtOffset) {
-      this.#reply(from, frame, failure('NETWORK_EXCEPTION', 'The broker was fenced meanwhile. Try again.'));
+    else if (frame.unfencedAtOffset >= 0 && frame.unfencedAtOffset < this.#abandonedAtOffset) {
+      this.#reply(from, frame, failure('NETWORK_EXCEPTION', 'The broker was fenced or cut off. Try again.'));
     } else if (handler === undefined) {
       const unknown = failure(
         'UNSUPPORTED_VERSION',

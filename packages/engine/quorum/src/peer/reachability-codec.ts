@@ -9,7 +9,7 @@ export type ReachabilityMessage =
   /** Sent immediately in response to a probe. */
   | { readonly type: 'response' }
   /**
-   * Sent by brokers to the active controller: the brokers that do not respond to probes. Replaces the
+   * Sent by all nodes to the active controller: the brokers that do not respond to probes. Replaces the
    * previous report.
    */
   | { readonly type: 'report'; readonly silent: readonly UnresponsiveBroker[] };

@@ -1,12 +1,14 @@
 // Nodes probe each other, brokers report unresponsive peers to the active controller, and the active
 // controller fences brokers that most witnesses cannot reach, long before their session expires.
-// `UnreachableBrokers` implements the rule.
+// `UnreachableBrokers` implements the rule. The same reports show `CutLinks` which single links are cut.
 
 import { LONG_TURN_MS, type ListeningClock } from '@tidemark/async';
 import {
+  hasCutLink,
   isWitness,
   UnreachableBrokers,
   type BrokerImage,
+  type LinkSurvey,
   type MetadataImage,
   type UnresponsiveBroker,
 } from '@tidemark/controller';
@@ -32,6 +34,8 @@ export interface ReachabilityOptions {
   readonly isActive: () => boolean;
   /** Called on the active controller when it must fence the broker. */
   readonly onUnreachable: (broker: BrokerId) => void;
+  /** Called on the active controller after each round of probes, and after reports. */
+  readonly onSurvey: (survey: LinkSurvey) => void;
 }
 
 /**
@@ -46,11 +50,18 @@ const PART_OF_SESSION = 1 / 3;
 const OVERDUE_PART = 1 / 4;
 /** `respondAhead` vouches for this node for at most this many timeouts after it has read a probe. */
 const MAX_AHEAD_TIMEOUTS = 2;
+/**
+ * Brokers for which this node is no witness get this many timeouts to respond, and fewer probes. A voter must
+ * report such a broker before `CutLinks` would make that voter the active controller.
+ */
+const LINK_TIMEOUTS = 2;
 
 export class Reachability {
   readonly #options: ReachabilityOptions;
   readonly #timeoutMs: number;
   readonly #failureDetector: FailureDetector;
+  /** Watches the unfenced brokers that `#failureDetector` leaves out, because any link can be cut. */
+  readonly #linkDetector: FailureDetector;
   readonly #unreachable: UnreachableBrokers;
   readonly #returnListeners = new Set<() => void>();
   readonly #excludedUntilMs = new Map<BrokerId, number>();
@@ -82,6 +93,12 @@ export class Reachability {
         for (const listener of [...this.#returnListeners]) listener();
       },
     });
+    this.#linkDetector = new FailureDetector({
+      clock,
+      listening,
+      channel,
+      timeoutMs: LINK_TIMEOUTS * this.#timeoutMs,
+    });
     channel.onMessage(({ from, payload }) => this.#receive(from, payload));
   }
 
@@ -90,6 +107,7 @@ export class Reachability {
     this.#isClosed = true;
     this.#evaluation?.cancel();
     this.#failureDetector.end();
+    this.#linkDetector.end();
   }
 
   /**
@@ -115,6 +133,13 @@ export class Reachability {
     const silentMs = this.#failureDetector.silentMs(node);
     const isFenced = this.#options.image().broker(node)?.fenced === true;
     return silentMs === undefined ? isFenced : silentMs >= (isFenced ? this.#timeoutMs / 2 : this.#timeoutMs);
+  }
+
+  /**
+   * Whether the controller has found that the broker has a cut link, and it does not respond to this node.
+   */
+  isLinkCut(broker: number): boolean {
+    return hasCutLink(this.#options.image(), broker) && this.#unreached.includes(broker as NodeId);
   }
 
   /**
@@ -185,7 +210,7 @@ export class Reachability {
    * probes may be lost.
    */
   messageArriving(from: NodeId): void {
-    this.#failureDetector.onResponse(from);
+    this.#onResponse(from);
     const quietMs = this.#options.clock.monotonicMs() - (this.#respondedMs.get(from) ?? Infinity);
     if (quietMs >= this.#timeoutMs * OVERDUE_PART) this.#respond(from);
   }
@@ -216,6 +241,15 @@ export class Reachability {
     this.respondAhead();
   }
 
+  get #unreached(): readonly NodeId[] {
+    return [...this.#failureDetector.silent, ...this.#linkDetector.silent];
+  }
+
+  #onResponse(from: NodeId): void {
+    this.#failureDetector.onResponse(from);
+    this.#linkDetector.onResponse(from);
+  }
+
   #respond(to: NodeId): void {
     const { clock, channel } = this.#options;
     this.#respondedMs.set(to, clock.monotonicMs());
@@ -231,7 +265,7 @@ export class Reachability {
         this.#respond(from);
         return;
       case 'response':
-        this.#failureDetector.onResponse(from);
+        this.#onResponse(from);
         return;
       case 'report': {
         const nowMs = this.#options.listening.monotonicMs();
@@ -257,19 +291,21 @@ export class Reachability {
     });
   }
 
-  /** On the active controller, calls `onUnreachable` for each broker that must be fenced. */
+  /** On the active controller, calls `onUnreachable` for each broker that must be fenced, and `onSurvey`. */
   #evaluate(): void {
-    const { listening, image, broker, onUnreachable } = this.#options;
+    const { listening, channel, image, broker, voters, onUnreachable, onSurvey } = this.#options;
     const nowMs = listening.monotonicMs();
     const own = { silentMs: (id: BrokerId) => this.#failureDetector.silentMs(nodeOf(id)) };
     for (const id of this.#unreachable.brokersToFence(image(), broker, own, nowMs)) onUnreachable(id);
+    const quorum = { self: channel.self, voters: voters().map(({ nodeId }) => nodeId) };
+    onSurvey(this.#unreachable.survey(image(), quorum, own, nowMs));
   }
 
   #report(): void {
-    const { channel, image, leader, broker, timeoutMs } = this.#options;
+    const { channel, image, leader, timeoutMs } = this.#options;
     const to = leader();
-    if (timeoutMs === 0 || broker === undefined || to === undefined || to === channel.self) return;
-    const silent = this.#failureDetector.silent.flatMap((node): readonly UnresponsiveBroker[] => {
+    if (timeoutMs === 0 || to === undefined || to === channel.self) return;
+    const silent = this.#unreached.flatMap((node): readonly UnresponsiveBroker[] => {
       const found = image().broker(node);
       return found?.fenced === false ? [{ brokerId: found.id, brokerEpoch: found.epoch }] : [];
     });
@@ -281,11 +317,11 @@ export class Reachability {
   /**
    * The active controller watches all registered brokers, including fenced ones so that they can return.
    * Other brokers watch the brokers for which they are witnesses. Voters also watch each other, and all nodes
-   * watch the quorum leader.
+   * watch the quorum leader. The links to all remaining unfenced brokers are probed less often.
    */
   #watch(): void {
     if (this.#isClosed) return;
-    const { channel, broker, voters } = this.#options;
+    const { channel, broker, voters, timeoutMs } = this.#options;
     const image = this.#options.image();
     const isActive = this.#options.isActive();
     const leader = this.#options.leader();
@@ -310,6 +346,9 @@ export class Reachability {
     const nodes = new Set([...watched, ...quorum, ...(leader === undefined ? [] : [leader])]);
     nodes.delete(channel.self);
     this.#failureDetector.watch(new Map([...nodes].map((node) => [node, image.broker(node)?.epoch])));
+    if (timeoutMs === 0) return;
+    const rest = unfenced.filter(({ id }) => nodeOf(id) !== channel.self && !nodes.has(nodeOf(id)));
+    this.#linkDetector.watch(new Map(rest.map(({ id, epoch }) => [nodeOf(id), epoch])));
   }
 }
 

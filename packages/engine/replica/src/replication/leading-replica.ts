@@ -95,6 +95,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
       brokerEpoch: context.brokerEpoch,
       view: image,
       brokers: context.brokers,
+      isLinkCut: context.isLinkCut,
       settings: options.settings,
       epochStartOffset: log.nextOffset,
       acknowledgeableEndOffset: log.acknowledgeableEndOffset,

@@ -41,6 +41,7 @@ export interface ReplicaContext {
   readonly quotas: ReplicationQuotas;
   /** Whether the controller has not responded for a whole session timeout. */
   readonly isIsolated: () => boolean;
+  readonly isLinkCut?: ((broker: BrokerId) => boolean) | undefined;
   /** Receives measurements for metrics. */
   readonly observer: ReplicaObserver | undefined;
   /** Called when a background task failed and will continue, for the process log. */

@@ -1,14 +1,15 @@
 // The streams from this node to the others, for all clients in this process. Their unary calls share three
 // streams to each node, so that urgent calls wait neither behind large responses nor behind records.
 //
-// Contract: everything that leads to a broker fails as soon as the controller has fenced it. A remote client
-// has to watch other brokers for that, whereas this node has the metadata itself.
+// Contract: everything that leads to a broker fails as soon as the controller has fenced it, or has found a
+// cut link at it. A remote client has to watch other brokers for that, whereas this node has the metadata.
 
 import { ANONYMOUS_CALLER, clientEndpoint, flowOf, type Caller } from '@tidemark/api';
 import type { Priority, WorkScheduler } from '@tidemark/async';
 import { fencedAddresses, type CallStream, type Connection } from '@tidemark/client/internal';
-import type { MetadataImage } from '@tidemark/controller';
-import { TidemarkError, type Clock } from '@tidemark/core';
+import { hostAndPort } from '@tidemark/config';
+import { hasCutLink, type MetadataImage } from '@tidemark/controller';
+import { TidemarkError, type BrokerId, type Clock } from '@tidemark/core';
 import { peerService, type CallDefinition } from '@tidemark/grpc';
 import type { MetadataNode } from '@tidemark/quorum';
 import { CallLink, outgoingBytes, type OutgoingCall } from './call-link.ts';
@@ -24,7 +25,7 @@ export type PeerConnection = Pick<Connection, 'stream' | 'close'>;
 export interface PeerLinksOptions {
   readonly clock: Clock;
   readonly scheduler: WorkScheduler;
-  readonly metadata: Pick<MetadataNode, 'image' | 'onImage'>;
+  readonly metadata: Pick<MetadataNode, 'image' | 'onImage' | 'reachability'>;
   /** `socket.request.max.bytes` */
   readonly maxRequestBytes: number;
   readonly connect: (caller: Caller, address: string) => PeerConnection;
@@ -42,6 +43,20 @@ const fencedPeers = (image: MetadataImage): ReadonlySet<string> =>
     image.brokers().map((broker) => ({ ...clientEndpoint(broker, 'PEER')!, fenced: broker.fenced })),
   );
 
+/** The unfenced brokers that have a cut link, by address. */
+function cutPeers(image: MetadataImage): ReadonlyMap<string, BrokerId> {
+  const brokers = image.brokers().filter(({ id, fenced }) => !fenced && hasCutLink(image, id));
+  return new Map(
+    brokers.map((broker) => {
+      const { host, port } = clientEndpoint(broker, 'PEER')!;
+      return [hostAndPort(host, port), broker.id];
+    }),
+  );
+}
+
+const cutError = (address: string): TidemarkError =>
+  new TidemarkError('NETWORK_EXCEPTION', `a link to the broker at ${address} is cut`);
+
 const fencedError = (address: string): TidemarkError =>
   new TidemarkError(
     'NETWORK_EXCEPTION',
@@ -56,6 +71,7 @@ export class PeerLinks {
   /** By address. A peer is forgotten with its last stream. */
   readonly #peers = new Map<string, Peer>();
   #fenced: ReadonlySet<string>;
+  #cut: ReadonlyMap<string, BrokerId>;
 
   constructor(options: PeerLinksOptions) {
     this.clock = options.clock;
@@ -63,8 +79,9 @@ export class PeerLinks {
     this.#options = options;
     this.#messageBytes = Math.min(MESSAGE_BYTES, options.maxRequestBytes);
     this.#fenced = fencedPeers(options.metadata.image);
+    this.#cut = cutPeers(options.metadata.image);
     options.metadata.onImage((image, previous) => {
-      if (image.parts.brokers !== previous.parts.brokers) this.#setFenced(fencedPeers(image));
+      if (image.parts.brokers !== previous.parts.brokers) this.#brokersChanged(image);
     });
   }
 
@@ -91,7 +108,8 @@ export class PeerLinks {
   ): CallStream<Request, Response> {
     const peer = this.#peers.get(address) ?? { streams: new Set(), links: {} };
     this.#peers.set(address, peer);
-    const connection = this.#fenced.has(address) ? undefined : this.#options.connect(caller, address);
+    const refusal = this.#refusal(address);
+    const connection = refusal === undefined ? this.#options.connect(caller, address) : undefined;
     const stream = new PeerStream({
       stream: connection?.stream(method),
       defer: (work) => this.scheduler.enqueue(flowOf(caller), 'begun', work),
@@ -103,8 +121,16 @@ export class PeerLinks {
       },
     });
     peer.streams.add(stream);
-    if (connection === undefined) stream.abort(fencedError(address));
+    if (refusal !== undefined) stream.abort(refusal);
     return stream;
+  }
+
+  #refusal(address: string): TidemarkError | undefined {
+    if (this.#fenced.has(address)) return fencedError(address);
+    const id = this.#cut.get(address);
+    return id !== undefined && this.#options.metadata.reachability.isLinkCut(id)
+      ? cutError(address)
+      : undefined;
   }
 
   #openLink(address: string, caller: Caller, isBulk: boolean, isShared: boolean): CallLink {
@@ -117,15 +143,17 @@ export class PeerLinks {
    * The clients learn of the failures in later turns, so the rest of the node applies the new metadata image
    * before they look for new leaders.
    */
-  #setFenced(fenced: ReadonlySet<string>): void {
-    const before = this.#fenced;
-    this.#fenced = fenced;
-    for (const address of fenced) {
-      if (before.has(address)) continue;
-      const error = fencedError(address);
-      for (const stream of this.#peers.get(address)?.streams ?? []) stream.abort(error);
-      // The connections may stay stuck after the host returns.
-      this.#options.reconnect(address);
-    }
+  #brokersChanged(image: MetadataImage): void {
+    const [fenced, cut] = [this.#fenced, this.#cut];
+    this.#fenced = fencedPeers(image);
+    this.#cut = cutPeers(image);
+    for (const address of this.#fenced) if (!fenced.has(address)) this.#abort(address, fencedError(address));
+    for (const address of this.#cut.keys()) if (!cut.has(address)) this.#abort(address, cutError(address));
+  }
+
+  #abort(address: string, error: TidemarkError): void {
+    for (const stream of this.#peers.get(address)?.streams ?? []) stream.abort(error);
+    // The connections may stay stuck after the host returns.
+    this.#options.reconnect(address);
   }
 }

@@ -9,11 +9,13 @@ import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
 import type { DiskSpace, OfflineReplica } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { ClockReport } from './clock-comparison.ts';
+import { CutLinks, type LinksView } from './cut-links.ts';
 
 /** Read access to the sessions for handlers and periodic tasks. */
 export interface SessionsView {
   /** Undefined until the current controller has compared the clocks of the nodes. */
   readonly clocks?: ClockReport | undefined;
+  readonly links: LinksView;
   /**
    * Whether the broker has a valid session and has not refused a connection since it was last heard from.
    * Otherwise, a new incarnation may register at once, since a supervisor may restart a process before enough
@@ -69,6 +71,7 @@ interface ReplicaReport {
 }
 
 export class BrokerSessions implements SessionsView {
+  readonly links = new CutLinks();
   readonly #sessionTimeoutMs: number;
   readonly #refusedTimeoutMs: number;
   readonly #isReachable: SessionsView['isReachable'];
@@ -256,6 +259,7 @@ export class BrokerSessions implements SessionsView {
    */
   reset(image: MetadataImage, nowMs: number, known: InitialBrokerLiveness = {}): void {
     const { self, refusals, before } = known;
+    this.links.reset(nowMs);
     this.#activeSinceMs = nowMs;
     this.#clocks = undefined;
     this.#sessions.clear();
@@ -315,6 +319,7 @@ export interface InitialBrokerLiveness {
 
 /** No sessions, for images that are only read. */
 export const NO_SESSIONS: SessionsView = {
+  links: { confirmed: [], sinceMs: Infinity },
   isAlive: () => false,
   silentMs: () => Infinity,
   diskSpace: () => undefined,

@@ -1,6 +1,6 @@
 // Determines which brokers monitor each other, similar to SWIM's indirect probes, but with fixed groups. All
-// nodes compute the same groups from the metadata, so no coordination is needed. The cost per broker does not
-// grow with the cluster.
+// nodes compute the same groups from the metadata, so no coordination is needed. Witnesses probe more often
+// than other nodes, and only they can have a broker fenced.
 
 import { hostOf, type HostedNode, type HostKey } from '@tidemark/core';
 

@@ -12,6 +12,7 @@ import { IMPAIRMENT_KINDS, type Impairment, type ImpairmentKind } from '../image
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { SessionsView } from './broker-sessions.ts';
 import { wrongClocks } from './clock-comparison.ts';
+import { brokersWithCutLinks } from './cut-links.ts';
 
 export interface ImpairmentEvidence {
   readonly image: MetadataImage;
@@ -38,7 +39,7 @@ const IMPAIRMENT_RULES: Readonly<Record<ImpairmentKind, ImpairmentRule>> = {
 
   disk: keepStored,
 
-  link: keepStored,
+  link: brokersWithCutLinks,
 };
 
 /** Evidence changes without any change of the metadata, so the rules run at least this often. */

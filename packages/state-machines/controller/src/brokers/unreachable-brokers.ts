@@ -6,9 +6,10 @@
 // while it responds to the controller. A node that is cut off itself therefore cannot accuse others, and in a
 // cluster of two brokers only the session decides. Each host has one vote.
 
-import { hostOf, type BrokerEpoch, type BrokerId } from '@tidemark/core';
+import { hostOf, type BrokerEpoch, type BrokerId, type NodeId } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { isWitness } from './broker-witnesses.ts';
+import type { LinkSurvey } from './cut-links.ts';
 
 /** A broker that has not responded to a witness for the whole timeout. */
 export interface UnresponsiveBroker {
@@ -77,20 +78,17 @@ export class UnreachableBrokers {
     own: LocalProbeResults,
     nowMs: number,
   ): readonly BrokerId[] {
-    for (const [witness, { atMs }] of this.#reports) {
-      if (nowMs - atMs > this.#timeoutMs * FRESH_PART) this.#reports.delete(witness);
-    }
+    this.#expireReports(nowMs);
     const active = image.brokers().filter(({ fenced }) => !fenced);
     const isAccused = (id: BrokerId): boolean =>
       this.#isSilent(own.silentMs(id)) || [...this.#reports.values()].some(({ epochs }) => epochs.has(id));
     const accused = active.filter(({ id }) => id !== self && isAccused(id));
     if (accused.length === 0) return [];
     const ownHost = self === undefined ? undefined : hostOf(image.broker(self) ?? { id: self });
-    const isHeard = (id: BrokerId): boolean => (own.silentMs(id) ?? Infinity) < this.#timeoutMs * FRESH_PART;
     const unreachable = accused.filter((broker) => {
       const { id, epoch } = broker;
       const witnesses = active.filter(
-        (each) => hostOf(each) !== ownHost && isWitness(each, broker, active) && isHeard(each.id),
+        (each) => hostOf(each) !== ownHost && isWitness(each, broker, active) && this.#isHeard(own, each.id),
       );
       const votes = witnesses.map((witness) => this.#reports.get(witness.id)?.epochs.get(id) === epoch);
       const ownMs = own.silentMs(id);
@@ -102,6 +100,29 @@ export class UnreachableBrokers {
     return unreachable.map(({ id }) => id);
   }
 
+  /** Returns who cannot reach whom, among the unfenced brokers and the voters. */
+  survey(
+    image: MetadataImage,
+    { self, voters }: { readonly self: NodeId; readonly voters: readonly NodeId[] },
+    own: LocalProbeResults,
+    nowMs: number,
+  ): LinkSurvey {
+    this.#expireReports(nowMs);
+    const active = image.brokers().flatMap(({ id, fenced }) => (fenced ? [] : [id]));
+    const unreached = new Map<number, readonly BrokerId[]>([
+      [self, active.filter((id) => this.#isSilent(own.silentMs(id)))],
+    ]);
+    for (const node of [...active, ...voters] as readonly BrokerId[]) {
+      if (unreached.has(node) || !this.#isHeard(own, node)) continue;
+      const reported = [...(this.#reports.get(node)?.epochs.keys() ?? [])];
+      unreached.set(
+        node,
+        reported.filter((id) => active.includes(id)),
+      );
+    }
+    return { self, voters, unreached, timeoutMs: this.#timeoutMs };
+  }
+
   /**
    * Whether the broker may serve again. The hold time doubles each time the broker becomes unreachable, so
    * that leaders do not flap.
@@ -109,6 +130,16 @@ export class UnreachableBrokers {
   mayServe(id: BrokerId, epoch: BrokerEpoch | undefined, nowMs: number): boolean {
     const hold = this.#holds.get(id);
     return hold?.epoch !== epoch || hold === undefined || nowMs >= hold.untilMs;
+  }
+
+  #expireReports(nowMs: number): void {
+    for (const [witness, { atMs }] of this.#reports) {
+      if (nowMs - atMs > this.#timeoutMs * FRESH_PART) this.#reports.delete(witness);
+    }
+  }
+
+  #isHeard(own: LocalProbeResults, id: BrokerId): boolean {
+    return (own.silentMs(id) ?? Infinity) < this.#timeoutMs * FRESH_PART;
   }
 
   #isSilent(silentMs: number | undefined): boolean {

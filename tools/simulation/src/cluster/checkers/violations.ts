@@ -80,6 +80,8 @@ export const checkerNames = [
   'slow-link',
   /** A node has used a wrong time although most clocks were right, or kept leading with a wrong clock. */
   'wrong-clock',
+  /** With one link cut, a write or a call did not go on in time, or leaders kept moving. */
+  'cut-link',
   /** A broker was fenced although it was only slow, or unreachable for only one other broker. */
   'healthy-broker-fenced',
   /** Long turns of event loops, or a pause of all nodes, fenced a broker or changed the controller. */

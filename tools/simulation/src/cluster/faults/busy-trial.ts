@@ -2,6 +2,7 @@
 // overload. Then all nodes stop together for longer than any timeout, as on a crowded host. Neither may fence
 // a broker or change the controller.
 
+import { hasCutLink } from '@tidemark/controller';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { type SimHost } from '../nodes/sim-host.ts';
 import { simulatedTiming, type SimWorld } from '../nodes/sim-world.ts';
@@ -21,9 +22,16 @@ export function watchAccusations(world: SimWorld): (load: string, forMs: number)
   const { clock, hosts, violations } = world;
   const controller = world.leader();
   const term = controller?.node?.status.term;
+  const withCutLinks = (): readonly number[] => {
+    const image = controller?.node?.serving?.node.metadata.image;
+    return hosts.map(({ id }) => id).filter((id) => image !== undefined && hasCutLink(image, id));
+  };
+  const cutBefore = withCutLinks();
   const check = (load: string): void => {
     const fenced = hosts.find(({ id }) => world.furthest()?.isFenced(id) === true);
+    const cut = withCutLinks().find((id) => !cutBefore.includes(id));
     if (fenced !== undefined) violations.report('busy-node-accused', `${load} fenced broker ${fenced.id}`);
+    else if (cut !== undefined) violations.report('busy-node-accused', `${load} impaired broker ${cut}`);
     else if (world.leader() !== controller || controller?.node?.status.term !== term)
       violations.report('busy-node-accused', `${load} ended the term of controller ${controller?.id}`);
   };

@@ -2,6 +2,7 @@
 // which no broker may be fenced. Then a leader is frozen, isolated, or blocked in one direction. It must be
 // replaced in time and must not return before it has healed.
 
+import { hasCutLink } from '@tidemark/controller';
 import { type NodeId } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
@@ -24,6 +25,8 @@ const REST_MS = 1_000;
 const SLICE_MS = 20;
 /** Time within which every broker must serve again after the last fault has ended. */
 const RETURN_MS = 10_000;
+/** A link counts as cut for this long after its last outage. */
+const CUT_LINK_HOLD_MS = 10_000;
 
 export class ReachabilityTrial {
   readonly #world: SimWorld;
@@ -138,21 +141,24 @@ export class ReachabilityTrial {
 
 /**
  * A broker that failed or was stopped shortly before everything healed may still be starting or shutting
- * down.
+ * down. One whose link was cut may still be impaired.
  */
 export async function waitUntilAllBrokersServe(world: SimWorld): Promise<void> {
   const { clock, violations } = world;
   const startMs = clock.monotonicMs();
   for (;;) {
     // The session of a broker that is starting may still be that of its previous process.
-    const missing =
+    const absent =
       world.hosts.find(({ node, isStopping }) => isStopping || node?.replicas === undefined) ??
       firstFenced(world);
+    const image = world.furthest()?.serving?.node.metadata.image;
+    const missing = absent ?? world.hosts.find(({ id }) => image === undefined || hasCutLink(image, id));
     if (missing === undefined) return;
-    if (clock.monotonicMs() - startMs >= RETURN_MS) {
+    const limitMs = RETURN_MS + (absent === undefined ? CUT_LINK_HOLD_MS : 0);
+    if (clock.monotonicMs() - startMs >= limitMs) {
       violations.report(
         'liveness',
-        `broker ${missing.id} does not serve clients ${RETURN_MS} ms after all faults ended`,
+        `broker ${missing.id} does not serve clients ${limitMs} ms after all faults ended`,
       );
       return;
     }
