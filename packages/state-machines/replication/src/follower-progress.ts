@@ -8,12 +8,14 @@
 // counts as exceeding it, and a lag above the limit is always detected.
 
 import type { BrokerEpoch, BrokerId } from '@tidemark/core';
+import { FollowerPace } from './follower-pace.ts';
 import type { BrokerView } from './partition-view.ts';
 
 const UNKNOWN = -1;
 
 export class FollowerProgress {
   readonly id: BrokerId;
+  pace = new FollowerPace();
   /** Broker epoch of the last request; -1 before the first one. */
   brokerEpoch = UNKNOWN;
   /** Broker epoch in the metadata; -1 if the broker is not registered. */
@@ -75,6 +77,7 @@ export class FollowerProgress {
       // The follower has a new broker epoch, as after a restart, so its earlier progress no longer counts.
       this.#caughtUpMs = -Infinity;
       this.copyPurgeCount = UNKNOWN;
+      this.pace = new FollowerPace();
       this.#mark(leaderEndOffset, nowMs);
     }
     this.brokerEpoch = brokerEpoch;
@@ -84,6 +87,8 @@ export class FollowerProgress {
   }
 
   acknowledged(endOffset: number, leaderEndOffset: number, nowMs: number): void {
+    if (this.acknowledgedOffset < this.#markOffset && endOffset >= this.#markOffset)
+      this.pace.reachedMark(this.#markMs, this.#caughtUpMs, nowMs);
     this.acknowledgedOffset = endOffset;
     if (endOffset > this.logEndOffset) this.logEndOffset = endOffset;
     if (endOffset >= leaderEndOffset) {
@@ -108,6 +113,11 @@ export class FollowerProgress {
   /** Monotonic time since when the follower lags; Infinity if it is caught up, -Infinity if it never was. */
   lagsSinceMs(leaderEndOffset: number): number {
     return this.acknowledgedOffset >= leaderEndOffset ? Infinity : this.#caughtUpMs;
+  }
+
+  /** Monotonic time since when the follower is on its way to its mark; Infinity if it is caught up. */
+  markedMs(leaderEndOffset: number): number {
+    return this.acknowledgedOffset >= leaderEndOffset ? Infinity : this.#markMs;
   }
 
   #mark(offset: number, nowMs: number): void {

@@ -287,8 +287,10 @@ export class PartitionLeader {
     consider(this.#isr.nextSendMs);
     const maxMs = this.#settings.replicaLagTimeMaxMs;
     for (const follower of this.#followers) {
+      consider(follower.pace.excludedUntilMs);
       const sinceMs = follower.lagsSinceMs(this.#logEndOffset);
       if (sinceMs === Infinity) continue;
+      consider(follower.pace.slowAfterMs(follower.markedMs(this.#logEndOffset), maxMs) + 1);
       if (this.#isr.isCommitted(follower.id)) consider(sinceMs + maxMs + 1);
       else consider(sinceMs + Math.floor(maxMs / JOINING_LAG_DIVISOR) + 1);
     }
@@ -442,7 +444,9 @@ export class PartitionLeader {
     for (const follower of this.#followers) {
       const { id, registeredEpoch } = follower;
       const isMember = this.#isr.isCommitted(id);
-      const isLagging = this.#isLagging(follower, nowMs);
+      const isSlow = isMember ? this.#isOutpaced(follower, nowMs) : this.#isExcluded(follower, nowMs);
+      if (isMember && isSlow) follower.pace.exclude(nowMs + this.#settings.replicaLagTimeMaxMs);
+      const isLagging = isSlow || this.#isLagging(follower, nowMs);
       const stays = isMember ? !isLagging : !isLagging && this.#mayJoin(follower);
       if (stays !== isMember) isChanged = true;
       if (!stays) continue;
@@ -458,6 +462,23 @@ export class PartitionLeader {
     const sinceMs = follower.lagsSinceMs(this.#logEndOffset);
     if (sinceMs === Infinity) return false;
     return nowMs - sinceMs > this.#settings.replicaLagTimeMaxMs || this.#isLinkCut?.(follower.id) === true;
+  }
+
+  /** Whether the follower is slow, and enough faster ones are in sync to commit records without it. */
+  #isOutpaced(follower: FollowerProgress, nowMs: number): boolean {
+    const { replicaLagTimeMaxMs: maxMs, minInsyncReplicas } = this.#settings;
+    const markedMs = follower.markedMs(this.#logEndOffset);
+    if (nowMs <= follower.pace.slowAfterMs(markedMs, maxMs)) return false;
+    const faster = this.#followers.filter(
+      (other) =>
+        this.#isr.isCommitted(other.id) &&
+        other.pace.outpaces(nowMs - markedMs, other.markedMs(this.#logEndOffset), maxMs, nowMs),
+    );
+    return faster.length >= Math.max(1, minInsyncReplicas - 1);
+  }
+
+  #isExcluded({ pace }: FollowerProgress, nowMs: number): boolean {
+    return nowMs < pace.excludedUntilMs && this.#hasEnough();
   }
 
   /**
@@ -501,6 +522,7 @@ export class PartitionLeader {
    * join the ISR.
    */
   #isWaitedFor(follower: FollowerProgress, nowMs: number): boolean {
+    if (this.#isExcluded(follower, nowMs)) return false;
     const limitMs = this.#settings.replicaLagTimeMaxMs / JOINING_LAG_DIVISOR;
     return follower.isEligible && nowMs - follower.lagsSinceMs(this.#logEndOffset) <= limitMs;
   }

@@ -24,4 +24,11 @@ export const slowLinkMutants: readonly Mutant[] = [
     replace: 'pieces.push(part)',
     expected: ['slow-link', 'node-failed', 'liveness'],
   },
+  {
+    name: 'slow link: a follower that sets the pace of producers stays in the ISR',
+    file: 'replication/dist/follower-pace.js',
+    find: 'this.#lateForMs += nowMs - markedMs;',
+    replace: '',
+    expected: ['slow-link'],
+  },
 ];

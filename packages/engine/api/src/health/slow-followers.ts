@@ -69,7 +69,7 @@ export function slowFollowerReasons({ reports = [] }: HealthInputs): HealthReaso
       severity: 'warning',
       what: 'slow-followers',
       detail: `broker ${brokerId} is a slow follower, and writes with acks=all wait for it. It is ${named(lags)}`,
-      remedy: `check the network, disk and CPU of broker ${brokerId}, and the network of the leader; to continue without a slow broker, stop it`,
+      remedy: `check the network, disk and CPU of broker ${brokerId}, and the network of the leader; a leader removes a follower that keeps delaying writes by over a second if enough others are much faster; to continue without a slow broker at once, stop it`,
       command: `tidemark cluster can-restart ${brokerId}`,
     };
   });

@@ -313,7 +313,7 @@ const replicationSpecs = {
   'replica.lag.time.max.ms': long(30_000, {
     min: 100,
     unit: 'ms',
-    doc: 'A follower that has not caught up with the leader for this time is removed from the in-sync replicas.',
+    doc: 'A follower that has not caught up with the leader for this time is removed from the in-sync replicas. So is one that has delayed all writes by over a second for half of this time, if enough other followers are much faster.',
   }),
   'replica.fetch.max.bytes': int(MIB, {
     min: 1024,

@@ -1,6 +1,7 @@
 // Ends some runs, after everything has healed. The link to one follower becomes so slow that a batch takes
 // longer than the timeout of a fetch session. The follower gets one batch while it is in sync, and later a
-// backlog. Both must cross the link only once, and the backlog must not delay another partition.
+// backlog. Both must cross the link only once, and the backlog must not delay another partition. Finally,
+// the follower sets the pace of a producer, and must leave the ISR.
 
 import type { PartitionIndex, TopicName } from '@tidemark/core';
 import type { ReplicationSettings } from '@tidemark/replica';
@@ -18,6 +19,9 @@ const BACKLOG_BATCHES = 4;
 const MAX_OVERHEAD = 1.2;
 /** A batch takes longer than this on every link of the trial. */
 const MAX_WRITE_MS = 600;
+/** At this speed, a batch takes 1.3 s. Three of them take longer than every `replica.lag.time.max.ms`. */
+const PACING_BYTES_PER_MS = 45;
+const PACED_BATCHES = 3;
 const STEP_TIMEOUT_MS = 15_000;
 const SLICE_MS = 100;
 
@@ -61,7 +65,16 @@ class SlowLinkTrial {
     for (let count = 0; count < BACKLOG_BATCHES; count++) void this.#write(LARGE, BATCH_BYTES);
     await this.#until('the follower to fall behind', () => !this.#isInSync);
     await this.#transfer(BACKLOG_BATCHES, maxWriteMs);
+    await this.#setPace();
     network.heal();
+  }
+
+  async #setPace(): Promise<void> {
+    const { clock, network, violations } = this.#world;
+    network.setLink(this.#leader.id, this.#follower.id, { bytesPerMs: PACING_BYTES_PER_MS });
+    for (let count = 0; count < PACED_BATCHES && this.#isInSync; count++)
+      await clock.settle(this.#write(LARGE, BATCH_BYTES));
+    if (this.#isInSync) violations.report('slow-link', 'a follower that delays every write stays in sync');
   }
 
   /** Lets the follower get the batches that it lacks over the slow link. */
