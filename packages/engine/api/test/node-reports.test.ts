@@ -168,7 +168,10 @@ describe('the health that nodes report', () => {
   });
 
   it('reports a full disk and a listener at its limit', () => {
-    expect(health((id) => (id === 2 ? { freeDiskBytes: 0 } : {}))).to.match(/^critical: .*disk.*node 2$/);
+    expect(health((id) => (id === 2 ? { freeDiskBytes: 0 } : {}))).to.match(
+      /^warning: the disk is full on node 2: brokers with room/,
+    );
+    expect(health(() => ({ freeDiskBytes: 0 }))).to.match(/^critical: .*nodes 1, 2, 3: .*refuse producers/);
     expect(health((id) => listener({ connectionCount: 97 + id }))).to.match(
       /max.connections is reached: KAFKA of node 3 has 100$/,
     );

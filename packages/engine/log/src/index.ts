@@ -18,6 +18,7 @@ export {
   isCausedByFullDisk,
   isCausedByOpenFailure,
 } from './disk/disk-failure.ts';
+export type { SpaceLevel, SpaceStatus } from './disk/disk-space.ts';
 export type { LogDamage } from './log-state.ts';
 export { LogManager, type LogManagerOptions } from './log-manager.ts';
 export type { HostedPartition } from './partition-directories.ts';

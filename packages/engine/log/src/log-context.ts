@@ -41,10 +41,7 @@ export interface LogContext {
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
   readonly space: DiskSpace;
-  /**
-   * Name of the only log that accepts appends while the disk reserve is freed for the start of a node
-   * (`LogManager.lendReserve`).
-   */
+  /** Name of the only log that accepts appends while the space is exhausted. */
   readonly urgentPartition: string | undefined;
   readonly files: OpenFiles;
   readonly indexes: IndexCache;

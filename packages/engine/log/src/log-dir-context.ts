@@ -16,7 +16,7 @@ import {
 import type { Codecs } from '@tidemark/record';
 import { defaultCleanerSettings, type CleanerSettings } from './compaction/cleaner-settings.ts';
 import { isDiskFull, storageError } from './disk/disk-failure.ts';
-import { DiskSpace } from './disk/disk-space.ts';
+import { DiskSpace, NoSpareSpace } from './disk/disk-space.ts';
 import type { LogDirCheckpoints, OffsetCheckpoint } from './disk/log-dir-checkpoints.ts';
 import { OpenFiles } from './disk/open-files.ts';
 import { SegmentIndexCache } from './index/segment-index-cache.ts';
@@ -71,8 +71,8 @@ export interface LogDirSettings {
    */
   readonly checkpointBytes?: number | undefined;
   /**
-   * Size of the reserve file in bytes. On a full disk, the file is deleted to make room for the producer
-   * snapshot that must be written before segments are removed. Default: 0.
+   * Size of the reserve file in bytes, from which the limits of each `SpaceLevel` follow. The owner must then
+   * call `checkSpace` regularly. Default: 0, with which appends can use the whole disk.
    */
   readonly reserveBytes?: number | undefined;
   /** Maximum number of producer ids to remember per partition. Default: 100,000. */
@@ -94,6 +94,8 @@ export interface LogDirEvents {
    * Called whenever a write fails because the disk is full. `hasSpace` shows whether there is space again.
    */
   onDiskFull?: (() => void) | undefined;
+  /** Called when `space.level` has changed, possibly in the middle of an append. */
+  onSpaceLevel?: (() => void) | undefined;
 }
 
 export class LogDirContext implements LogContext {
@@ -138,7 +140,13 @@ export class LogDirContext implements LogContext {
     this.codecs = settings.codecs;
     this.batchWorker = settings.batchWorker;
     this.urgentPartition = settings.urgentPartition;
-    this.space = new DiskSpace(disk, settings.directory, settings.reserveBytes ?? 0);
+    this.space = new DiskSpace({
+      disk,
+      directory: settings.directory,
+      reserveBytes: settings.reserveBytes ?? 0,
+      pendingBytes: () => this.pendingBytes,
+      onLevel: () => events.onSpaceLevel?.(),
+    });
     this.files = new OpenFiles(disk, MAX_IDLE_FILES);
     this.buffers = settings.buffers ?? new BufferPool();
     this.tailBudget = new TailCacheBudget(
@@ -186,7 +194,9 @@ export class LogDirContext implements LogContext {
 
   handleDiskError(error: unknown): 'full' | 'offline' {
     if (this.#offline !== undefined) return 'offline';
+    if (error instanceof NoSpareSpace) return 'full';
     if (isDiskFull(error)) {
+      this.space.markFull();
       this.#events.onDiskFull?.();
       return 'full';
     }

@@ -23,8 +23,9 @@ import type { CleanableRange } from './compaction/cleanable-range.ts';
 import type { CleaningReport } from './compaction/log-compaction.ts';
 import { DescriptorCache } from './disk/descriptor-cache.ts';
 import { classifyDiskError, isCausedByFullDisk, storageError } from './disk/disk-failure.ts';
-import { removeReserve } from './disk/disk-space.ts';
+import type { SpaceStatus } from './disk/disk-space.ts';
 import { LogDirCheckpoints } from './disk/log-dir-checkpoints.ts';
+import { ReserveFile } from './disk/reserve-file.ts';
 import { isCompacted, type LogConfig } from './log-config.ts';
 import { LogDirContext, type LogDirEvents, type LogDirSettings } from './log-dir-context.ts';
 import { PartitionDirectories, type HostedPartition } from './partition-directories.ts';
@@ -101,22 +102,22 @@ export class LogManager {
   }
 
   /**
-   * Locks and opens the log folder. If the disk is full, retries after freeing the reserve (see
-   * `lendReserve`). Rejects with DiskError ELOCKED if another process uses the folder, or with any other disk
-   * error.
+   * Locks and opens the log folder, if need be with the space of the reserve. Rejects with DiskError ELOCKED
+   * if another process uses the folder, or with any other disk error.
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
-    try {
-      return await LogManager.#openFolder(options, false);
-    } catch (error) {
-      if (!isCausedByFullDisk(error) || (options.reserveBytes ?? 0) === 0) throw error;
-      // Delete the reserve file before locking the folder, because even the lock needs disk space.
-      await removeReserve(options.disk, options.directory);
-      return LogManager.#openFolder(options, true);
+    for (;;) {
+      try {
+        return await LogManager.#openFolder(options);
+      } catch (error) {
+        // The file is changed without the lock of the folder, because even the lock needs disk space.
+        const reserve = new ReserveFile(options.disk, options.directory);
+        if (!isCausedByFullDisk(error) || !(await reserve.halve())) throw error;
+      }
     }
   }
 
-  static async #openFolder(options: LogManagerOptions, isFull: boolean): Promise<LogManager> {
+  static async #openFolder(options: LogManagerOptions): Promise<LogManager> {
     const { directory, clock, urgentPartition, maxOpenFiles = DEFAULT_MAX_OPEN_FILES } = options;
     await options.disk.makeDirectory(directory);
     const lock = await options.disk.lockDirectory(directory);
@@ -149,11 +150,10 @@ export class LogManager {
         damaged.length > 0 ? undefined : marker,
         checkpoints,
       );
-      if (isFull) await logManager.lendReserve();
       await logManager.#directories.load();
       for (const { name } of logManager.listPartitions()) logManager.#untouched.add(name);
       checkpoints.noteUnknown(logManager.#untouched);
-      await logManager.#refillReserve();
+      await logManager.checkSpace();
       if (logManager.offline !== undefined) throw TidemarkError.from(logManager.offline);
       return logManager;
     } catch (error) {
@@ -167,39 +167,31 @@ export class LogManager {
     return this.#context.offline;
   }
 
-  /**
-   * Deletes the reserve file, so that a node can start on a full disk. Until `reclaimReserve`, only
-   * `urgentPartition` accepts appends. Never rejects.
-   */
-  async lendReserve(): Promise<void> {
-    await this.#context.attempt('The reserve', () => this.#context.space.lend());
+  get space(): SpaceStatus {
+    return this.#context.space;
+  }
+
+  /** Updates `space` and the reserve file. A disk error takes the folder offline. */
+  async checkSpace(): Promise<void> {
+    if (!this.#isClosed) await this.#context.attempt('The reserve', () => this.#context.space.check());
+  }
+
+  /** Frees a part of the reserve for a write that has failed. A disk error takes the folder offline. */
+  async releaseReserve(): Promise<void> {
+    if (this.#isClosed) return;
+    await this.#context.attempt('The reserve', async () => {
+      await this.#context.space.release();
+    });
+  }
+
+  /** Runs `step`, and repeats it with more of the reserve for as long as the disk is full. */
+  withReserve<T>(step: () => Promise<T>): Promise<T> {
+    return this.#context.space.withReserve(step);
   }
 
   /**
-   * Recreates the reserve file after `lendReserve`, and lets all partitions accept appends again. Never
-   * rejects.
-   */
-  async reclaimReserve(): Promise<void> {
-    const { space } = this.#context;
-    if (space.isReserveLent) await this.#context.attempt('The reserve', () => space.reclaim());
-  }
-
-  /**
-   * Runs `step`. If it fails because the disk is full, frees the reserve with `lendReserve` and retries once.
-   */
-  async withLentReserve<T>(step: () => Promise<T>): Promise<T> {
-    try {
-      return await step();
-    } catch (error) {
-      if (!isCausedByFullDisk(error)) throw error;
-      await this.lendReserve();
-      return step();
-    }
-  }
-
-  /**
-   * Whether 1 MiB can be written. Tests this with a temporary file. Any error other than a full disk takes
-   * the folder offline.
+   * Whether 1 MiB can be written, if need be in the reserve. Tests this with a temporary file. Any error
+   * other than a full disk takes the folder offline.
    */
   hasSpace(): Promise<boolean> {
     this.#probe ??= this.#probeFreeSpace().finally(() => {
@@ -359,7 +351,6 @@ export class LogManager {
       await log.checkpoint();
     }
     await this.#saveCheckpoints();
-    await this.#refillReserve();
   }
 
   /**
@@ -526,10 +517,6 @@ export class LogManager {
 
   async #saveCheckpoints(): Promise<void> {
     await this.#context.attempt('The checkpoints', () => this.#context.checkpoints.save());
-  }
-
-  async #refillReserve(): Promise<void> {
-    await this.#context.attempt('The reserve', () => this.#context.space.refill());
   }
 
   #deletionId(): string {

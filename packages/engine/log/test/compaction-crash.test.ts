@@ -134,6 +134,7 @@ const passing = (disk: Disk): Disk => ({
   stat: (path) => disk.stat(path),
   setModified: (path, modifiedMs) => disk.setModified(path, modifiedMs),
   syncDirectory: (path) => disk.syncDirectory(path),
+  space: () => disk.space(),
   lockDirectory: (path) => disk.lockDirectory(path),
 });
 

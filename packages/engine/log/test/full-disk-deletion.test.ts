@@ -74,35 +74,38 @@ describe('deleting records on a full disk', () => {
     expect(log.logStartOffset).to.equal(0);
   });
 
-  it('lets no append take the reserve, and refills it before it reports free space', async () => {
+  it('lets no append take the last part of the reserve, and refills it before it reports free space', async () => {
     const { world, log } = await fullLog(32 * 1024, []);
     const reserved = (): number | undefined => world.disk.contents().get('data/.reserve')?.length;
+    world.disk.capacityBytes -= 16 * 1024;
     const admitted: boolean[] = [];
     const stop = world.disk.observe(() => {
-      if (reserved() === undefined) admitted.push(append(log, batchOf()).ok);
+      if (reserved()! < 16 * 1024) admitted.push(append(log, batchOf()).ok);
     });
     await world.logManager.runRetention(LATER_MS);
     stop();
     expect([...new Set(admitted)]).to.deep.equal([false]);
     expect(reserved()).to.be.below(32 * 1024);
     world.disk.capacityBytes = Infinity;
-    expect([await world.logManager.hasSpace(), reserved()]).to.deep.equal([true, 32 * 1024]);
+    await world.logManager.checkSpace();
+    expect([world.logManager.space.level, reserved()]).to.deep.equal(['free', 32 * 1024]);
   });
 });
 
 describe('a log folder that cannot be locked because the disk is full', () => {
-  it('lends its reserve, only to the urgent log, and takes it back', async () => {
+  it('frees a part of its reserve, and keeps the last space for the urgent log', async () => {
     const disk = new SimDisk();
-    const options = { reserveBytes: 32 * 1024, urgentPartition: 'urgent-0' };
+    const options = { reserveBytes: 1024 * 1024, urgentPartition: 'urgent-0' };
     await (await openLogManager(disk, options)).logManager.close();
-    const reserved = (): number | undefined => disk.contents().get('data/.reserve')?.length;
+    disk.capacityBytes = disk.usedBytes - 420 * 1024;
     disk.inject({ operation: 'lock', error: 'ENOSPC' });
     const world = await openLogManager(disk, options);
     const [urgent, other] = [await openLog(world, config, 'urgent-0'), await openLog(world, config)];
-    expect([await world.logManager.hasSpace(), reserved()]).to.deep.equal([true, undefined]);
+    expect(disk.contents().get('data/.reserve')).to.have.length(512 * 1024);
     await appended(urgent, batchOptions(1));
     expect(append(other, batchOf()).ok).to.equal(false);
-    await world.logManager.reclaimReserve();
-    expect([append(other, batchOf()).ok, reserved()]).to.deep.equal([true, 32 * 1024]);
+    disk.capacityBytes = Infinity;
+    await world.logManager.checkSpace();
+    expect(append(other, batchOf()).ok).to.equal(true);
   });
 });

@@ -7,7 +7,6 @@ import { TidemarkError, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import type { LogManager } from '@tidemark/log';
 import { BrokerLifecycle, ProducerIdManager, type MetadataNode, peerChannels } from '@tidemark/quorum';
 import { InternalProducer, ReplicaManager, type ProducePath } from '@tidemark/replica';
-import { FullDiskHandler } from './disk/full-disk-handler.ts';
 import type { FeatureServices } from './features/broker-features.ts';
 import { featureErrorLogger } from './features/feature-errors.ts';
 import type { FeatureContext } from './features/feature.ts';
@@ -51,6 +50,7 @@ export function createBrokerLifecycle(
     wantsFence,
     partitionStateBytes,
     withdrawnUntilMs,
+    diskSpace: () => logManager.space.room,
     identity: {
       clusterId,
       brokerId: nodeId as BrokerId,
@@ -84,38 +84,6 @@ export async function waitForRegistration(lifecycle: BrokerLifecycle): Promise<B
       cause,
     });
   }
-}
-
-export function createFullDiskHandler(
-  { clock, log, failure }: NodePorts,
-  {
-    self,
-    metadata,
-    logManager,
-    lifecycle,
-    onSpaceAvailable,
-  }: Pick<BrokerParts, 'self' | 'metadata' | 'logManager' | 'lifecycle'> & {
-    readonly onSpaceAvailable: () => void;
-  },
-): FullDiskHandler {
-  return new FullDiskHandler({
-    self,
-    clock,
-    onSpaceAvailable,
-    image: () => metadata.image,
-    hasSpace: () => logManager.hasSpace(),
-    onChange: () => lifecycle.onWantsFenceChanged(),
-    onFullChanged: (isFull) => {
-      if (isFull)
-        log.error(
-          {},
-          'the disk is full: the broker asks the controller to fence it, unless it is the only possible leader of a partition',
-        );
-      else log.info({}, 'the disk has free space again');
-    },
-    onFatal: (cause) =>
-      failure.raise(cause, 'the check for free disk space failed because of a bug; the process exits'),
-  });
 }
 
 export function createReplicaManager(

@@ -1,8 +1,9 @@
-// Connects the parts that deal with a hanging disk, and reports their state to the process.
+// Connects the parts that deal with a disk that cannot write, and reports their state to the process.
 
 import { TidemarkError, type Disk, type KeyValueStore, type NodeId } from '@tidemark/core';
+import type { SpaceStatus } from '@tidemark/log';
 import type { MetadataNode } from '@tidemark/quorum';
-import { DiskFailover, type DiskFailoverOptions } from './disk/disk-failover.ts';
+import { DiskFailover } from './disk/disk-failover.ts';
 import { DiskProbe } from './disk/disk-probe.ts';
 import { DiskWatchdog, type DiskOperation } from './disk/disk-watchdog.ts';
 import { watchedDisk, watchedStore } from './disk/watched-storage.ts';
@@ -25,6 +26,7 @@ export class DiskHealth implements DiskStatus {
   readonly #watchdog: DiskWatchdog;
   #probe: DiskProbe | undefined;
   #failover: DiskFailover | undefined;
+  #space: SpaceStatus | undefined;
   #loggedHang: DiskOperation | undefined;
 
   /** `timeoutMs` is `disk.hang.timeout.ms`. */
@@ -65,18 +67,28 @@ export class DiskHealth implements DiskStatus {
     return this.#failover?.hangingNodes ?? [];
   }
 
+  get freeBytes(): number | undefined {
+    return this.#space?.room?.freeBytes;
+  }
+
+  get wantsFence(): boolean {
+    return this.#failover?.wantsFence === true;
+  }
+
+  spaceMeasured(): void {
+    this.#failover?.compareSpace();
+  }
+
   async openStore(): Promise<KeyValueStore> {
     const store = await this.#watchdog.watch('open', METADATA_STORE_NAME, this.#ports.openStore());
     return watchedStore(store, METADATA_STORE_NAME, this.#watchdog);
   }
 
   /**
-   * Starts probes and failover once the node is in the quorum. See `DiskFailoverOptions` for the callbacks.
+   * Starts probes and failover once the node is in the quorum. Calls `onChange` when `wantsFence` changes.
    */
-  start(
-    metadata: MetadataNode,
-    { isFull, onChange }: Pick<DiskFailoverOptions, 'isFull' | 'onChange'>,
-  ): void {
+  start(metadata: MetadataNode, space: SpaceStatus, onChange: () => void): void {
+    this.#space = space;
     const { clock, log, failure, observer, directory } = this.#ports;
     this.#watchdog.onReturn(() => metadata.reachability.madeProgress());
     this.#probe = new DiskProbe({
@@ -89,7 +101,12 @@ export class DiskHealth implements DiskStatus {
       clock,
       watchdog: this.#watchdog,
       metadata,
-      isFull,
+      isExhausted: () => space.level === 'exhausted' || metadata.isDiskFull,
+      onYield: (isYielding) => {
+        if (isYielding)
+          log.error({ directory }, 'this broker has no space left and others have: it asks to be fenced');
+        onChange();
+      },
       onChange: () => {
         if (this.isWithdrawn) {
           log.error(

@@ -1,4 +1,3 @@
-export * from './disk/full-disk-handler.ts';
 export { CatchUpTracker, type CatchUpStep } from './catch-up-tracker.ts';
 export { ClusterClock } from './clock/cluster-clock.ts';
 export * from './node-ports.ts';

@@ -89,7 +89,7 @@ function checkHostDirectories(config: BrokerConfig, directory: string, names: re
 export function openLogManager(
   ports: NodePorts,
   { folder }: NodeSettings,
-  { onOffline, onDiskFull }: Pick<LogDirEvents, 'onOffline' | 'onDiskFull'>,
+  { onOffline, onDiskFull, onSpaceLevel }: Omit<LogDirEvents, 'onWarning'>,
 ): Promise<LogManager> {
   const { disk, clock, prng, codecs, batchWorker, log, failure } = ports;
   return LogManager.open({
@@ -100,6 +100,7 @@ export function openLogManager(
     codecs,
     batchWorker,
     onDiskFull,
+    onSpaceLevel,
     directory: ROOT,
     buffers: ports.buffers,
     maxOpenFiles: ports.maxOpenFiles,

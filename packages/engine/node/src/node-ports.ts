@@ -99,6 +99,8 @@ export interface DiskStatus {
    * The nodes, possibly including this one, whose disk has a `problem`. The list is complete only on voters.
    */
   readonly hangingNodes: readonly NodeId[];
+  /** What producers can still fill, in bytes. It is 0 while they are refused, and undefined if unknown. */
+  readonly freeBytes: number | undefined;
 }
 
 /** Optional callbacks for metrics, readiness and checkers. */

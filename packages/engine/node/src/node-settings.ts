@@ -50,11 +50,10 @@ export interface NodeSettings extends FeatureSettings {
 /** Number of leader heartbeats in one election timeout. */
 const HEARTBEATS = 5;
 /**
- * Disk space held in reserve so that a node can start on a full disk. Startup writes up to 4 MiB to the
- * metadata store, and the disk counts as full unless another 1 MiB is free. Producer snapshots need less than
- * that.
+ * Disk space that other programs cannot take. Half of it is for commits on a full disk. The other half lets
+ * the node start, which writes up to 4 MiB to the metadata store and needs another 1 MiB to be free.
  */
-const RESERVE_BYTES = 8 * 1024 * 1024;
+const RESERVE_BYTES = 12 * 1024 * 1024;
 
 export function nodeSettings(config: BrokerConfig): NodeSettings {
   const electionTimeoutMs = config.get('controller.quorum.election.timeout.ms');

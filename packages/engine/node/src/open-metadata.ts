@@ -60,7 +60,7 @@ export async function openMetadata(
         }));
   const directory = new PeerDirectory(configuredVoters);
   const isLogNew = !logManager.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
-  const partition = await logManager.withLentReserve(() =>
+  const partition = await logManager.withReserve(() =>
     openMetadataLog(logManager, metadataLog, role.isController, log),
   );
   const passedMs = (await partition.maxTimestamp())?.timestampMs ?? 0;

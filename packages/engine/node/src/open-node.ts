@@ -24,7 +24,6 @@ import {
 import {
   createBrokerLifecycle,
   createFeatureContext,
-  createFullDiskHandler,
   createProducePath,
   waitForRegistration,
   createReplicaManager,
@@ -33,7 +32,7 @@ import { CatchUpTracker } from './catch-up-tracker.ts';
 import { ClockExchange } from './clock/clock-exchange.ts';
 import { ClusterClock } from './clock/cluster-clock.ts';
 import { DiskHealth } from './disk-health.ts';
-import type { FullDiskHandler } from './disk/full-disk-handler.ts';
+import { SpaceMonitor } from './disk/space-monitor.ts';
 import { openFeatures, type FeatureServices } from './features/broker-features.ts';
 import type { Feature } from './features/feature.ts';
 import { checkDirectory, ensureNodeIdentity, openLogManager, startupFailure } from './log-directory.ts';
@@ -89,7 +88,6 @@ export async function openNode(ports: NodePorts, settings: NodeSettings): Promis
     const watched = { ...ports, disk: diskHealth.disk, openStore: () => diskHealth.openStore() };
     const node = await start({ ...watched, clock: new ClusterClock(ports.clock) }, settings, parts);
     parts.hasStarted = true;
-    await parts.logManager!.reclaimReserve();
     return { ...node, close: (clients) => diskHealth.unlessHanging(node.close(clients)) };
   } catch (cause) {
     await parts.close();
@@ -105,35 +103,39 @@ async function start(
   const { clock, codecs, log, observer } = ports;
   const { config } = settings;
   const known = await checkDirectory(ports, config);
-  const onDiskFull = (): void => {
-    // If the disk fills up during startup, release the reserved space, because retention cannot free any
-    // space until the node has started.
-    if (!parts.hasStarted) void parts.logManager?.lendReserve();
-    parts.fullDisk?.onDiskFull();
-  };
+  const { diskHealth } = parts;
   const logManager = await openLogManager(ports, settings, {
     onOffline: () => parts.replicas?.storageFailed(),
-    onDiskFull,
+    // The start may use the reserve, because retention cannot free any space until the logs are open.
+    onDiskFull: () => {
+      if (!parts.hasStarted) void parts.logManager?.releaseReserve();
+    },
+    onSpaceLevel: () => parts.space?.levelChanged(),
   });
   parts.logManager = logManager;
+  parts.space = new SpaceMonitor(ports, logManager, {
+    onLevel: () => parts.lifecycle?.onDiskChanged(),
+    onMeasured: (level) => {
+      diskHealth.spaceMeasured();
+      if (level !== 'exhausted' || !parts.hasStarted) parts.replicas?.onDiskSpaceAvailable();
+    },
+  });
   const identity = await ensureNodeIdentity(ports, config, known, logManager);
   const { clusterId } = identity;
   const self = identity.nodeId as BrokerId;
   observer.onStage?.('joining the quorum: the first start needs all voters, later starts need a leader');
-  parts.store = await logManager.withLentReserve(() => ports.openStore());
+  parts.store = await logManager.withReserve(() => ports.openStore());
   const { metadata, passedMs } = await openMetadata(ports, settings, {
     identity,
     logManager,
-    onDiskFull,
+    onDiskFull: () => void logManager.releaseReserve(),
     store: parts.store,
     openNetwork: (peers) => (parts.network = ports.openNetwork(peers)),
   });
   parts.metadata = metadata;
   parts.clocks = new ClockExchange({ clock, metadata, log, passedMs });
   parts.directoryLevel = new MetadataVersionRecorder(ports, identity, metadata);
-  const { diskHealth } = parts;
-  const isFull = (): boolean => parts.fullDisk?.wantsFence === true;
-  diskHealth.start(metadata, { isFull, onChange: () => parts.lifecycle?.onWantsFenceChanged() });
+  diskHealth.start(metadata, logManager.space, () => parts.lifecycle?.onDiskChanged());
   observer.onMetadata?.(metadata);
   parts.catchUp = catchUpOf(ports, settings, metadata, parts);
   const node = { self, clusterId, clock, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
@@ -144,18 +146,11 @@ async function start(
     metadata,
     logManager,
     identity,
-    wantsFence: () => diskHealth.isWithdrawn || isFull(),
+    wantsFence: () => diskHealth.wantsFence,
     partitionStateBytes: () => parts.features?.services.stateMemory.partitionStateBytes ?? 0,
     withdrawnUntilMs: () => diskHealth.withdrawnUntilMs,
   });
   parts.lifecycle = lifecycle;
-  parts.fullDisk = createFullDiskHandler(ports, {
-    self,
-    metadata,
-    logManager,
-    lifecycle,
-    onSpaceAvailable: () => parts.replicas?.onDiskSpaceAvailable(),
-  });
   observer.onStage?.('waiting to be registered with the controller');
   const epoch = await waitForRegistration(lifecycle);
   await parts.clocks.synchronize();
@@ -250,7 +245,7 @@ class NodeParts {
   clocks: ClockExchange | undefined;
   directoryLevel: MetadataVersionRecorder | undefined;
   catchUp: CatchUpTracker | undefined;
-  fullDisk: FullDiskHandler | undefined;
+  space: SpaceMonitor | undefined;
   lifecycle: BrokerLifecycle | undefined;
   replicas: ReplicaManager | undefined;
   features: Feature<FeatureServices> | undefined;
@@ -279,10 +274,10 @@ class NodeParts {
 
   async #closeInOrder(brokerEpoch: BrokerEpoch | undefined): Promise<void> {
     this.catchUp?.close();
-    this.fullDisk?.close();
     this.lifecycle?.close();
     await this.closeFeatures();
     await this.replicas?.close();
+    await this.space?.close();
     await this.diskHealth.stop();
     this.clocks?.close();
     await this.metadata?.close();

@@ -92,7 +92,10 @@ export async function startCluster(
       return start(id, [full, store.fork('all', new SimPrng(id), { clock })]);
     };
     const startAgain = (): Promise<Machine> =>
-      start(id, [disk.passOn({ clock }), store.fork('all', new SimPrng(id), { clock })]);
+      start(id, [
+        disk.passOn({ clock, capacityBytes: disk.capacityBytes }),
+        store.fork('all', new SimPrng(id), { clock }),
+      ]);
     return { node, hang, setFull, errors, restartFull, startAgain, disk };
   };
   const machines = await clock.settle(Promise.all(ids.map((id) => start(id))));

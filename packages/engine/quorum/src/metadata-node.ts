@@ -256,6 +256,11 @@ export class MetadataNode {
     return this.#active.isActive;
   }
 
+  /** Whether a write of metadata waits for disk space. */
+  get isDiskFull(): boolean {
+    return this.#diskSpace.isFull;
+  }
+
   /** Broker sessions of the active controller. Meaningless on other nodes. */
   get sessions(): ActiveController['sessions'] {
     return this.#active.sessions;

@@ -333,11 +333,11 @@ describe('broker heartbeats', () => {
       fenced: command.wantFence,
     });
     requested.fence = true;
-    broker.onWantsFenceChanged();
+    broker.onDiskChanged();
     await clock.advance(HEARTBEAT_MS);
     expect(broker.isIsolated).to.equal(true);
     requested.fence = false;
-    broker.onWantsFenceChanged();
+    broker.onDiskChanged();
     await clock.advance(HEARTBEAT_MS);
     expect(broker.isIsolated).to.equal(false);
   });
@@ -346,7 +346,7 @@ describe('broker heartbeats', () => {
     const { clock, controller, broker, requested } = await running();
     const notify = async (fence: boolean): Promise<void> => {
       requested.fence = fence;
-      broker.onWantsFenceChanged();
+      broker.onDiskChanged();
       await clock.advance(20);
     };
     const atMs = clock.monotonicMs();

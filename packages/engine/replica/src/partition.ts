@@ -38,6 +38,7 @@ import { FollowingReplica } from './replication/following-replica.ts';
 import { LeadingReplica } from './replication/leading-replica.ts';
 import type { ReplicaContext } from './replication/replica-context.ts';
 import { ReplicaRepair } from './replication/replica-repair.ts';
+import { checkRoomToCopy, checkRoomToProduce } from './replication/replica-space.ts';
 import type { AcksLevel, LeaderHint, ReplicaDescription } from './requests.ts';
 import type { TopicSettings } from './topic-settings.ts';
 import { UnifiedLog } from './unified-log.ts';
@@ -282,6 +283,11 @@ export class Partition implements WatchablePartition {
   checkAppend(acks: AcksLevel): Failure | undefined {
     const error = this.leading?.checkAppend(acks);
     return error === undefined ? undefined : this.#withName(error);
+  }
+
+  /** Returns KAFKA_STORAGE_ERROR if full disks keep the partition from accepting new records. */
+  checkRoom(): Failure | undefined {
+    return checkRoomToProduce(this.#context, this.#image, this.#settings);
   }
 
   /**
@@ -570,6 +576,7 @@ export class Partition implements WatchablePartition {
         isThrottled: () =>
           isThrottledReplica(this.#settings.followerThrottled, index, self) &&
           !this.#image.isr.includes(self),
+        checkRoom: () => checkRoomToCopy(this.#context, this.#image, this.#settings, this.topic),
         onLogStart,
         onInterrupted: () => this.#invalidate(),
         onAppendForConsumers: (endOffset, bytes, written) =>

@@ -173,6 +173,7 @@ export class ReplicaManager implements TransactionPartitions {
       ticker: this.#ticker,
       verifier,
       quotas: this.#quotas,
+      space: options.logManager.space,
       isIsolated: () => this.#isolation.sample(),
       isLinkCut: options.isLinkCut,
       observer: options.observer,
@@ -488,7 +489,7 @@ export class ReplicaManager implements TransactionPartitions {
     return [...this.#hosted.unopened()].filter(({ topic }) => topics === undefined || topics.has(topic));
   }
 
-  /** Called when a full disk has free space again. Retries logs that could not be opened because of it. */
+  /** Called when the disk may have space again. Retries logs that could not be opened for lack of it. */
   onDiskSpaceAvailable(): void {
     this.#hosted.openAgain('space-available');
   }

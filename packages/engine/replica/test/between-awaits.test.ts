@@ -201,6 +201,7 @@ describe('a follower that cannot record its truncation because the disk is full'
       onHighWatermark: () => undefined,
       onInterrupted: () => undefined,
       onAppendForConsumers: () => undefined,
+      checkRoom: () => undefined,
       onLogStart: () => undefined,
     });
     replica.begin();

@@ -73,6 +73,7 @@ export class FollowingFixture {
       exchange: { followerSession: () => this.#end },
       quotas: { follower: this.quota },
       onError: (cause: unknown) => this.errors.push(String(cause)),
+      space: { level: 'free' },
     } as unknown as ReplicaContext;
     return new FollowingReplica({
       context,
@@ -84,6 +85,7 @@ export class FollowingFixture {
       leaderEpoch: EPOCH,
       highWatermark: at(0),
       isThrottled: () => true,
+      checkRoom: () => undefined,
       onLogStart: () => undefined,
       onHighWatermark: () => undefined,
       onInterrupted: () => undefined,

@@ -21,8 +21,10 @@ describe('the disk of a tiered partition', () => {
   it('is freed after an outage has filled it @extended', async () => {
     const cluster = await withRemoteRecords(2, {}, [2]);
     cluster.store.inject({ state: 'down' });
-    await cluster.produce(range(2, 200));
+    // These records must take more space than the headroom of the disk.
+    await cluster.produce(range(2, 200), { valueBytes: 400 });
     cluster.diskOf(2).capacityBytes = cluster.diskOf(2).usedBytes;
+    cluster.diskOf(2).totalBytes = cluster.diskOf(2).usedBytes;
     expect(await cluster.produce(range(200, 400)).catch(() => 'full')).to.equal('full');
     cluster.store.clearFaults();
     await cluster.clock.advance(10_000);

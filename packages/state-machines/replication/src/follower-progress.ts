@@ -22,6 +22,8 @@ export class FollowerProgress {
   registeredEpoch = UNKNOWN;
   /** Whether the broker is neither fenced nor shutting down, according to the metadata. */
   isActive = false;
+  /** Whether its disk is full and the partition goes on without it. See `full-replicas.ts`. */
+  isLeftBehind = false;
   /** The offset in the follower's last fetch request, or in a later acknowledgement; -1 if unknown. */
   logEndOffset = UNKNOWN;
   /** The follower has durably replicated everything below this offset; -1 if unknown. */

@@ -1,4 +1,5 @@
 export * from './fetch-decision.ts';
+export * from './full-replicas.ts';
 export {
   PROPOSAL_BACKOFF_MS,
   type AlteredIsr,

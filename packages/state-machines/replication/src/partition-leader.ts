@@ -23,6 +23,7 @@ import {
   type FetchDecision,
 } from './fetch-decision.ts';
 import { FollowerProgress } from './follower-progress.ts';
+import { hasFullDisk, needsFullReplicas } from './full-replicas.ts';
 import { IsrState, type IsrProposal, type ProposalOutcome, type ProposedMember } from './isr-state.ts';
 import type { BrokerLookup, LeaderLog, LeaderSettings, PartitionView } from './partition-view.ts';
 
@@ -433,7 +434,12 @@ export class PartitionLeader {
           new FollowerProgress(id, isr.includes(id), this.#logEndOffset, nowMs),
       );
     }
-    for (const follower of this.#followers) follower.registered(brokers(follower.id));
+    for (const follower of this.#followers) {
+      const broker = brokers(follower.id);
+      follower.registered(broker);
+      follower.isLeftBehind =
+        hasFullDisk(broker) && !needsFullReplicas(isr, brokers, this.#settings.minInsyncReplicas);
+    }
   }
 
   /** Creates a proposal if the ISR should change or the controller waits for a confirmation. */
@@ -461,6 +467,7 @@ export class PartitionLeader {
   #isLagging(follower: FollowerProgress, nowMs: number): boolean {
     const sinceMs = follower.lagsSinceMs(this.#logEndOffset);
     if (sinceMs === Infinity) return false;
+    if (follower.isLeftBehind) return true;
     return nowMs - sinceMs > this.#settings.replicaLagTimeMaxMs || this.#isLinkCut?.(follower.id) === true;
   }
 
@@ -522,7 +529,7 @@ export class PartitionLeader {
    * join the ISR.
    */
   #isWaitedFor(follower: FollowerProgress, nowMs: number): boolean {
-    if (this.#isExcluded(follower, nowMs)) return false;
+    if (follower.isLeftBehind || this.#isExcluded(follower, nowMs)) return false;
     const limitMs = this.#settings.replicaLagTimeMaxMs / JOINING_LAG_DIVISOR;
     return follower.isEligible && nowMs - follower.lagsSinceMs(this.#logEndOffset) <= limitMs;
   }

@@ -19,6 +19,7 @@ export interface BrokerView {
   readonly epoch: BrokerEpoch;
   readonly fenced: boolean;
   readonly inControlledShutdown: boolean;
+  readonly impairments?: readonly { readonly kind: string }[] | undefined;
 }
 
 export type BrokerLookup = (id: BrokerId) => BrokerView | undefined;

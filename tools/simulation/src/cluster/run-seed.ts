@@ -14,6 +14,7 @@ import type { Violation } from './checkers/violations.ts';
 import { runBacklogTrial } from './faults/backlog-trial.ts';
 import { runCutLinkTrial } from './faults/cut-link-trial.ts';
 import type { FaultSchedule } from './faults/faults.ts';
+import { FullDiskTrial } from './faults/full-disk-trial.ts';
 import { runFullStateTrial } from './faults/full-state-trial.ts';
 import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
 import { acceptLosses } from './faults/disk-replacements.ts';
@@ -286,8 +287,10 @@ class SeedRun {
     const trial = this.#trial;
     if (trial === undefined || this.#world.violations.first !== undefined) return;
     if (!this.#nodes().every(({ node }) => node.holdsRecords)) return;
-    if (trial === 'hanging-disk') await new HangingDiskTrial(this.#world, records, prng.fork('trial')).run();
-    else if (trial === 'wrong-clock') await new WrongClockTrial(this.#world, prng.fork('trial')).run();
+    if (trial === 'hanging-disk') {
+      await new HangingDiskTrial(this.#world, records, prng.fork('trial')).run();
+      if (this.#options.seed % (2 * TRIAL_ONE_IN) === 2) await new FullDiskTrial(this.#world).run();
+    } else if (trial === 'wrong-clock') await new WrongClockTrial(this.#world, prng.fork('trial')).run();
     else if (trial === 'slow-link') {
       const { replication, unreachableMs } = clusterVariantOf(this.#options.seed, loads);
       await runSlowLinkTrial(this.#world, prng.fork('trial'), replication);

@@ -16,6 +16,7 @@ import { fileMutants } from './file-mutants.ts';
 import { followerReadMutants } from './follower-read-mutants.ts';
 import { gatewayReadMutants } from './gateway-read-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
+import { fullDiskMutants } from './full-disk-mutants.ts';
 import { hangingDiskMutants } from './hanging-disk-mutants.ts';
 import { invariantMutants } from './invariant-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
@@ -154,6 +155,7 @@ export const mutants: readonly Mutant[] = [
   ...reachabilityMutants,
   ...slowLinkMutants,
   ...hangingDiskMutants,
+  ...fullDiskMutants,
   ...cleanupMutants,
   ...outageMutants,
   ...fileMutants,

@@ -35,6 +35,7 @@ export function lyingDisk(
     setModified: (path, modifiedMs) => disk.setModified(path, modifiedMs),
     syncDirectory: (path) =>
       lie === 'directory-sync-does-nothing' ? Promise.resolve() : disk.syncDirectory(path),
+    space: () => disk.space(),
     lockDirectory: (path) => disk.lockDirectory(path),
   };
 }

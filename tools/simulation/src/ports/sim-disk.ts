@@ -10,6 +10,7 @@ import {
   type Disk,
   type DiskFile,
   type FileStat,
+  type FileSystemSpace,
 } from '@tidemark/core';
 import { ByteSlab } from './byte-slab.ts';
 import type { DiskHang } from './disk-hang.ts';
@@ -62,6 +63,8 @@ const MAX_REMEMBERED_PATHS = 1_000;
 
 export class SimDisk implements Disk {
   capacityBytes: number;
+  /** The size that `space` reports. Other programs use the part beyond `capacityBytes`. */
+  totalBytes = 2 ** 40;
   shortWriteOneIn: number;
   readonly #options: SimDiskOptions;
   readonly #prng: SimPrng;
@@ -316,6 +319,13 @@ export class SimDisk implements Disk {
     return this.#step('syncDirectory', path, 0, () =>
       this.#commitNames(this.#directory(path, 'syncDirectory'), order),
     );
+  }
+
+  /** This is not a step: it takes no time, and never hangs or fails. */
+  space(): Promise<FileSystemSpace | undefined> {
+    const { totalBytes, capacityBytes } = this;
+    const usableBytes = Math.max(0, Math.min(totalBytes, capacityBytes) - this.#usedBytes);
+    return Promise.resolve({ totalBytes, usableBytes });
   }
 
   async lockDirectory(path: string): Promise<DirectoryLock> {

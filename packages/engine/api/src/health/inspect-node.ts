@@ -17,11 +17,10 @@ const NO_RESPONSE: ProbeResult = { outcome: 'failed', cause: 'no response', remo
 export async function inspectNode(context: NodeContext, request: ReportRequest): Promise<NodeReport> {
   const { self, clock, metadata, listenerInspector, memory } = context;
   const others = [...request.running, ...request.suspected].filter((id) => id !== self);
-  const [pongs, probes, slowFollowers, freeDiskBytes] = await Promise.all([
+  const [pongs, probes, slowFollowers] = await Promise.all([
     Promise.all(others.map((id) => ping(context, id, waitMsFor(id, request)))),
     probeAddresses(context, request),
     findSlowFollowers(context, request),
-    readFreeDiskBytes(context, request),
   ]);
   const { image } = metadata;
   const config = brokerConfigWith(context.config, image.brokerConfigs(''), image.brokerConfigs(self));
@@ -38,7 +37,7 @@ export async function inspectNode(context: NodeContext, request: ReportRequest):
     overload: overloadOf(context.scheduler.recentLoad),
     hasRefusedCallers: clock.monotonicMs() - memory.lastShortageMs < SHORTAGE_REPORTED_MS,
     oversizedLogs: context.replicas?.thinning.oversized ?? [],
-    freeDiskBytes,
+    freeDiskBytes: context.disk?.freeBytes,
     state: isBrokerContext(context) ? context.stateMemory.usage : undefined,
   };
 }
@@ -78,22 +77,4 @@ async function probeAddresses(
         })),
     );
   return Promise.all(probes);
-}
-
-/**
- * Returns the free disk space, or undefined if it is unknown. A disk that hangs or fails is not queried: it
- * is already reported elsewhere, and each query would block another thread.
- */
-async function readFreeDiskBytes(
-  { clock, disk, logDirSpace }: NodeContext,
-  { waitMs }: ReportRequest,
-): Promise<number | undefined> {
-  if (logDirSpace === undefined || disk?.problem !== undefined) return undefined;
-  const space = await withTimeout(
-    clock,
-    waitMs,
-    () => logDirSpace().catch(() => undefined),
-    () => undefined,
-  );
-  return space && Math.min(space.usableBytes, Number.MAX_SAFE_INTEGER);
 }

@@ -79,6 +79,7 @@ export const nodeReportCodec = struct({
    * The largest logs that are kept beyond their retention limits, among the partitions that the node leads.
    */
   oversizedLogs: listOf(struct({ name: text, holder: text, heldBytes: wholeNumber })),
+  /** See `DiskStatus.freeBytes`. */
   freeDiskBytes: optional(wholeNumber),
   /** See `StateUsage`. Only brokers have it. */
   state: optional(

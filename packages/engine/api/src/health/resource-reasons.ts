@@ -1,13 +1,8 @@
 // Reports nodes whose disk, memory or connection limit keeps them from serving clients.
 
+import { brokerConfigWith, minInsyncReplicas, topicConfigOf } from '@tidemark/config';
 import { groupBy, type NodeId } from '@tidemark/core';
 import { counted, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
-
-/**
- * A disk with less free space than this counts as full. The threshold is above zero, because writes start to
- * fail before the last byte is used.
- */
-const FULL_DISK_MIB = 4;
 
 export function resourceReasons(inputs: HealthInputs): HealthReason[] {
   return [
@@ -69,20 +64,38 @@ function memoryReasons({ reports = [] }: HealthInputs): HealthReason[] {
   ];
 }
 
-function spaceReasons({ image, reports = [] }: HealthInputs): HealthReason[] {
-  const full = reports
-    .filter(({ freeDiskBytes = Infinity }) => freeDiskBytes < FULL_DISK_MIB * 2 ** 20)
-    .map(({ nodeId }) => nodeId);
+function spaceReasons(inputs: HealthInputs): HealthReason[] {
+  const { reports = [] } = inputs;
+  const full = reports.filter(({ freeDiskBytes }) => freeDiskBytes === 0).map(({ nodeId }) => nodeId);
   if (full.length === 0) return [];
+  const isRefusing = full.length === reports.length || needsFullNodes(inputs, full);
+  const effect = isRefusing
+    ? 'partitions without enough other replicas refuse producers, so that reads, commits and deletions can go on'
+    : 'brokers with room lead all partitions and accept writes';
   return [
     {
-      severity: full.some((id) => image.broker(id)?.fenced === false) ? 'critical' : 'warning',
+      severity: isRefusing ? 'critical' : 'warning',
       what: 'full-disks',
-      detail: `less than ${FULL_DISK_MIB} MiB of disk space are free on ${listed('node', full)}`,
-      remedy: 'free space or enlarge the disk; no restart is needed (docs/operations/disk-failures.md)',
+      detail: `the disk is full on ${listed('node', full)}: ${effect}`,
+      remedy:
+        'delete records or topics, lower their retention, or enlarge the disk; writes resume without a restart (docs/operations/disk-failures.md)',
       command: 'tidemark disk',
     },
   ];
+}
+
+/** Whether a partition cannot do without its replicas on the `full` nodes. */
+function needsFullNodes({ image, config }: HealthInputs, full: readonly number[]): boolean {
+  const common = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+  for (const { partitions, configs } of image.topics()) {
+    const topic = topicConfigOf(common, configs);
+    for (const { leader, isr, replicas } of partitions) {
+      const withRoom = isr.filter((id) => !full.includes(id)).length;
+      if (full.includes(leader) || withRoom < Math.min(isr.length, minInsyncReplicas(topic, replicas.length)))
+        return true;
+    }
+  }
+  return false;
 }
 
 function retentionReasons({ reports = [] }: HealthInputs): HealthReason[] {

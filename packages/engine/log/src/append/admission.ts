@@ -33,8 +33,7 @@ export class AppendAdmission {
     if (this.isTruncating) {
       return failure('REPLICA_NOT_AVAILABLE', `The log ${this.#name} is being truncated.`);
     }
-    const isReserveAtRisk =
-      space.isReserveReleased || (space.isReserveLent && this.#name !== urgentPartition);
+    const isReserveAtRisk = space.level === 'exhausted' && this.#name !== urgentPartition;
     if ((this.#disk !== 'writable' && this.#disk !== 'full') || isReserveAtRisk) {
       return failure('KAFKA_STORAGE_ERROR', DISK_FULL_MESSAGE);
     }

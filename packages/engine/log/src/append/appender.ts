@@ -207,6 +207,7 @@ export class Appender {
       isCached: options.skipCache !== true,
     });
     this.#context.pendingBytes += bytes.length;
+    this.#context.space.charge(bytes.length);
     this.#admission.admitted();
     this.#onQueued();
     return {

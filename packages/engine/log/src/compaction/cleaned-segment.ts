@@ -80,6 +80,7 @@ export class CleanedSegment {
     if (batch !== undefined) parts.push(batch);
     const bytes = parts.reduce((sum, part) => sum + part.length, 0);
     if (bytes === 0) return;
+    this.#context.space.chargeSpare(this.#file.path, this.#position, bytes);
     await writeFully(
       this.#file,
       parts.filter((part) => part.length > 0),
@@ -100,6 +101,7 @@ export class CleanedSegment {
   }
 
   async abandon(): Promise<void> {
+    this.#context.space.refund(this.#position);
     await this.#file.close();
     await removeIfExists(this.#context.disk, this.segment.path + CLEANED_SUFFIX);
   }

@@ -130,6 +130,7 @@ export class HashSpill {
     const file = this.#file;
     if (file === undefined) return;
     this.#file = undefined;
+    this.#context.space.refund(this.#writtenBytes);
     await file.close().finally(() => removeIfExists(this.#context.disk, this.#path));
   }
 
@@ -138,14 +139,15 @@ export class HashSpill {
   }
 
   async #write(blocks: readonly Int32Array[]): Promise<void> {
+    const bytes = blocks.length * blocks[0]!.byteLength;
     try {
+      this.#context.space.chargeSpare(this.#path, this.#writtenBytes, bytes);
       this.#file ??= await this.#context.disk.open(this.#path, 'create');
       await writeFully(this.#file, blocks.map(bytesOf), this.#writtenBytes);
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       return this.#lose('does not fit on the disk');
     }
-    const bytes = blocks.length * blocks[0]!.byteLength;
     this.#writtenBytes += bytes;
     for (const block of blocks) this.#unused.push(block);
     await this.#rewriter.throttle(bytes);

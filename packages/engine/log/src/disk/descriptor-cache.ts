@@ -13,6 +13,7 @@ import {
   type Disk,
   type DiskFile,
   type FileStat,
+  type FileSystemSpace,
 } from '@tidemark/core';
 import { CachedFile, type DescriptorSource } from './cached-file.ts';
 
@@ -143,6 +144,10 @@ export class DescriptorCache implements Disk {
     // Retrying on EMFILE is safe: that error comes from opening the directory, so a failed fsync is never
     // repeated.
     return this.#run(path, () => this.#withDescriptor(() => this.#disk.syncDirectory(path)));
+  }
+
+  space(): Promise<FileSystemSpace | undefined> {
+    return this.#disk.space();
   }
 
   lockDirectory(path: string): Promise<DirectoryLock> {

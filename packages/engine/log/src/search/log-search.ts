@@ -180,10 +180,11 @@ export class LogSearch {
    * folder offline.
    */
   async #save(segment: Segment, bytes: Uint8Array): Promise<boolean> {
-    const { disk } = this.#context;
+    const { disk, space } = this.#context;
     const path = pathOf(segment);
     segment.searchIndexFile = 'invalid';
     try {
+      space.chargeSpare(path, 0, bytes.length);
       await replaceOrRemove(disk, path, bytes);
       segment.searchIndexFile = 'valid';
       return true;

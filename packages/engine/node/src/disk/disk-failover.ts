@@ -1,9 +1,10 @@
 // Withdraws a node whose disk hangs: it relinquishes its partitions and the controller role until the disk
 // works again. Contract: a node withdraws only if other nodes with working disks can take over, so a single
 // node and a cluster whose disks are all slow carry on. A wrong decision moves leaders but loses no data,
-// because epochs and terms fence the node as usual. The reports also fence a broker whose disk is full.
+// because epochs and terms fence the node as usual. A broker whose space is exhausted *yields* under the
+// same condition: it asks to be fenced, but keeps its clients.
 
-import { isWitness } from '@tidemark/controller';
+import { isWitness, NO_LEADER, type MetadataImage } from '@tidemark/controller';
 import type { BrokerId, Clock, NodeId } from '@tidemark/core';
 import type { MetadataNode } from '@tidemark/quorum';
 import { majorityOf } from '@tidemark/raft';
@@ -17,8 +18,10 @@ export interface DiskFailoverOptions {
     MetadataNode,
     'self' | 'image' | 'quorum' | 'peerRequests' | 'diskHangs' | 'brokerWithdrew'
   >;
-  /** Whether the broker wants to be fenced because its disk is full. */
-  readonly isFull: () => boolean;
+  /** See `DiskState.isExhausted`. */
+  readonly isExhausted: () => boolean;
+  /** Called when the broker begins or ceases to yield. */
+  readonly onYield: (isYielding: boolean) => void;
   /** Called when `isWithdrawn` has changed. */
   readonly onChange: () => void;
 }
@@ -50,6 +53,9 @@ export class DiskFailover {
   #withdrawnUntilMs = -Infinity;
   #lastHangMs = -Infinity;
   #holdMs = 0;
+  #isYielding = false;
+  /** The result of `isOnlyLeader` for one image, because it scans all partitions. */
+  #checked: { readonly image: MetadataImage; readonly isNeeded: boolean } | undefined;
   #isClosed = false;
 
   constructor(options: DiskFailoverOptions) {
@@ -64,17 +70,25 @@ export class DiskFailover {
       ownState: () => ({
         stallMs: watchdog.recentStallMs,
         isWithdrawn: this.isWithdrawn,
-        isFull: options.isFull(),
+        isYielding: this.#isYielding,
+        isExhausted: options.isExhausted(),
       }),
       // Treat the report as the sender's request to be fenced. The sender's heartbeat may not reach this
       // controller, because a node learns of a new controller only after persisting the new term, which needs
       // a working disk.
-      onReport: (from, { isWithdrawn, isFull }) => {
-        if (isWithdrawn || isFull) metadata.brokerWithdrew(from as number as BrokerId, validMs);
+      onReport: (from, { isWithdrawn, isYielding }) => {
+        if (isWithdrawn || isYielding) metadata.brokerWithdrew(from as number as BrokerId, validMs);
       },
-      onResponse: () => this.#withdrawIfReplaceable(),
+      onResponse: () => {
+        this.#withdrawIfReplaceable();
+        this.#yieldIfReplaceable();
+      },
     });
     this.#unsubscribe = watchdog.onTick(() => this.#tick());
+  }
+
+  get wantsFence(): boolean {
+    return this.isWithdrawn || this.#isYielding;
   }
 
   get isWithdrawn(): boolean {
@@ -102,17 +116,23 @@ export class DiskFailover {
     return [...own, ...others].sort((a, b) => a - b);
   }
 
+  /** Call this regularly while space is short, because a watchdog that is disabled has no ticks. */
+  compareSpace(): void {
+    this.#yieldIfReplaceable();
+    if (this.#options.isExhausted()) this.#report();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#unsubscribe();
   }
 
   #tick(): void {
-    const { clock, watchdog, isFull, onChange } = this.#options;
+    const { clock, watchdog, onChange } = this.#options;
     const nowMs = clock.monotonicMs();
     if (watchdog.isSuspect) this.#lastHangMs = nowMs;
     else if (!this.isWithdrawn) {
-      if (isFull()) this.#reports.report(this.#otherVoters());
+      this.compareSpace();
       return;
     }
     // Rejoin after the hold time, but not while an operation is stalled, because that stall may turn into
@@ -125,6 +145,10 @@ export class DiskFailover {
 
   #announce(): void {
     this.#options.metadata.diskHangs(this.isWithdrawn ? this.#successor() : undefined);
+    this.#report();
+  }
+
+  #report(): void {
     this.#reports.report(new Set([...this.#otherVoters(), ...this.#witnesses()]));
   }
 
@@ -139,6 +163,24 @@ export class DiskFailover {
     this.#withdrawnUntilMs = Infinity;
     onChange();
     this.#announce();
+  }
+
+  #yieldIfReplaceable(): void {
+    const { isExhausted, onYield } = this.#options;
+    const isYielding = isExhausted() && this.#isReplaceable() && this.#canOthersLead();
+    if (this.#isClosed || isYielding === this.#isYielding) return;
+    this.#isYielding = isYielding;
+    onYield(isYielding);
+    this.#report();
+  }
+
+  /** A full disk can still be read, so its broker never leaves a partition without a leader. */
+  #canOthersLead(): boolean {
+    const { image } = this.#options.metadata;
+    const self = image.broker(this.#self);
+    if (self === undefined) return false;
+    if (this.#checked?.image !== image) this.#checked = { image, isNeeded: isOnlyLeader(self.id, image) };
+    return !this.#checked.isNeeded && this.#witnesses().some((node) => this.#hasWorkingDisk(node));
   }
 
   #isReplaceable(): boolean {
@@ -168,9 +210,12 @@ export class DiskFailover {
   }
 
   #hasWorkingDisk(node: NodeId): boolean {
-    const { stalledMs, suspectMs } = this.#options.watchdog;
+    const { isSuspect, stalledMs, suspectMs } = this.#options.watchdog;
     const state = this.#reports.stateOf(node);
-    return state?.isWithdrawn === false && state.stallMs * WORKING_FACTOR < Math.max(stalledMs, suspectMs);
+    if (state === undefined || state.isWithdrawn) return false;
+    // A disk without space can still be read, so it is better than one that hangs.
+    if (!isSuspect && !this.isWithdrawn) return !state.isExhausted;
+    return state.stallMs * WORKING_FACTOR < Math.max(stalledMs, suspectMs);
   }
 
   #otherVoters(): readonly NodeId[] {
@@ -189,4 +234,15 @@ export class DiskFailover {
     const unfenced = image.brokers().filter(({ fenced }) => !fenced);
     return unfenced.filter((each) => isWitness(each, self, unfenced)).map(({ id }) => id as number as NodeId);
   }
+}
+
+/** Whether there is a partition that this broker can lead, and no other active broker. */
+function isOnlyLeader(self: BrokerId, image: MetadataImage): boolean {
+  const mayLead = (id: BrokerId): boolean => id !== self && image.isActive(id);
+  for (const { partitions } of image.topics()) {
+    for (const { leader, isr, replicas } of partitions) {
+      if (leader === NO_LEADER ? replicas.includes(self) : leader === self && !isr.some(mayLead)) return true;
+    }
+  }
+  return false;
 }

@@ -1,6 +1,6 @@
-// A node whose disk is suspect or full reports that to other nodes, which respond with the state of their own
-// disks. Contract: nothing is sent while the disk works. Reports and responses are soft state that expires
-// unless it is repeated. Neither side touches its disk.
+// A node whose disk is suspect or exhausted reports that to other nodes, which respond with the state of
+// their own disks. Contract: nothing is sent while the disk works. Reports and responses are soft state that
+// expires unless it is repeated. Neither side touches its disk.
 
 import { FieldReader, FieldWriter, flag, integer, MalformedRecord, struct } from '@tidemark/codec';
 import { type Clock, type NodeId, TidemarkError } from '@tidemark/core';
@@ -11,8 +11,10 @@ export interface DiskState {
   readonly stallMs: number;
   /** The node relinquishes its partitions and the controller role because of its disk. */
   readonly isWithdrawn: boolean;
-  /** The broker wants to be fenced because its disk is full. */
-  readonly isFull: boolean;
+  /** The broker wants to be fenced because its space is exhausted. */
+  readonly isYielding: boolean;
+  /** The node has no space even for commits, or for metadata. */
+  readonly isExhausted: boolean;
 }
 
 export interface DiskReportsOptions {
@@ -29,7 +31,8 @@ const MAX_STALL_MS = 2 ** 31 - 1;
 const diskState = struct<DiskState>({
   stallMs: integer<number>(MAX_STALL_MS),
   isWithdrawn: flag,
-  isFull: flag,
+  isYielding: flag,
+  isExhausted: flag,
 });
 
 export class DiskReports {

@@ -19,6 +19,8 @@ export function watchedDisk(disk: Disk, watchdog: Watchdog): Disk {
     stat: (path) => watchdog.watch('stat', path, disk.stat(path)),
     setModified: (path, ms) => watchdog.watch('setModified', path, disk.setModified(path, ms)),
     syncDirectory: (path) => watchdog.watch('syncDirectory', path, disk.syncDirectory(path)),
+    // Not watched, because a local file system responds from memory.
+    space: () => disk.space(),
     lockDirectory: (path) => watchdog.watch('lockDirectory', path, disk.lockDirectory(path)),
   };
 }

@@ -4,7 +4,7 @@
 // considers it dead.
 
 import { Backoff, jitterFrom, type ListeningClock } from '@tidemark/async';
-import type { HeartbeatResponse, MetadataImage } from '@tidemark/controller';
+import type { DiskSpace, HeartbeatResponse, MetadataImage } from '@tidemark/controller';
 import {
   type BrokerEpoch,
   failure,
@@ -28,10 +28,12 @@ export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRet
   /** `broker.heartbeat.interval.ms`; must be below the session timeout. */
   readonly heartbeatIntervalMs: number;
   /**
-   * Whether the broker wants to be fenced for a local reason, such as a full disk. If the callback is
+   * Whether the broker wants to be fenced for a local reason, such as a hanging disk. If the callback is
    * omitted, the answer is false.
    */
   readonly wantsFence?: (() => boolean) | undefined;
+  /** See `SessionsView.diskSpace`. */
+  readonly diskSpace?: (() => DiskSpace | undefined) | undefined;
   /** See `SessionsView.partitionStateBytes`. */
   readonly partitionStateBytes?: (() => number) | undefined;
   /**
@@ -148,8 +150,8 @@ export class BrokerLifecycle {
     this.#prompt(0);
   }
 
-  /** Called when the result of `wantsFence` may have changed. */
-  onWantsFenceChanged(): void {
+  /** Called when the result of `wantsFence` may have changed, or the disk has become full or free. */
+  onDiskChanged(): void {
     this.#prompt(0);
   }
 
@@ -307,6 +309,7 @@ export class BrokerLifecycle {
         brokerEpoch: this.#registration!.epoch,
         wantFence: !this.#isReady || this.#options.wantsFence?.() === true,
         wantShutDown: this.#shutdown !== undefined,
+        diskSpace: this.#options.diskSpace?.(),
         appliedOffset: (metadata.image.offset + 1) as Offset,
         partitionStateBytes: this.#options.partitionStateBytes?.(),
       },

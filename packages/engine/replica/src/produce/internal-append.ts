@@ -29,6 +29,9 @@ export function appendInternal(
   // because all deliveries with later sequence numbers would wait for it. A rejected dead letter blocks no
   // other write.
   const isAccepted = batch.producerId >= 0;
+  // A delivery can wait for disk space, but a job is not finished until its dead letter is stored.
+  const full = isAccepted && !partition.log.producers.isDuplicate(batch) ? partition.checkRoom() : undefined;
+  if (full !== undefined) return full;
   const forwarding =
     checkWritable(partition, sent.batches) ?? unroutable.decide(partition, sent, checkForwarding, isAccepted);
   if (isFailure(forwarding)) return forwarding;

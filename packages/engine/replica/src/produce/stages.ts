@@ -5,6 +5,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import type { Clock } from '@tidemark/core';
 import { accessModeCheck } from './checks/access-mode.ts';
 import { backlogLimitCheck, type BacklogAdmission } from './checks/backlog-limit.ts';
+import { diskSpaceCheck } from './checks/disk-space.ts';
 import { firstSequenceCheck } from './checks/first-sequence.ts';
 import { leaderCheck } from './checks/leader.ts';
 import { producerLimitCheck } from './checks/producer-limit.ts';
@@ -59,6 +60,7 @@ export function createStages(options: StageOptions): readonly AppendStage[] {
     // From here on, `sent` has valid batches.
     accessModeCheck,
     storageLimitCheck(options),
+    diskSpaceCheck,
     producerLimitCheck,
     checkRecordIds(options),
     claimJobIds(options),

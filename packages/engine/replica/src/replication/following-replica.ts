@@ -41,6 +41,8 @@ export interface FollowingReplicaOptions {
   readonly codecs: Codecs;
   /** Whether `follower.replication.throttled.replicas` contains this replica and it is not in sync. */
   readonly isThrottled: () => boolean;
+  /** Returns an error while this replica must not use up more disk space. */
+  readonly checkRoom: () => Failure | undefined;
   readonly onLogStart: () => void;
   readonly onHighWatermark: () => void;
   /** Called when `isInterrupted` becomes true. */
@@ -354,17 +356,20 @@ export class FollowingReplica {
   #append(bytes: Uint8Array, { batches }: ValidatedBatches, done: () => void): void {
     const { log, context } = this.#options;
     const startedMs = context.clock.monotonicMs();
-    const appended = log.append(bytes, batches, {
-      leaderEpoch: this.#machine.leaderEpoch,
-      origin: 'follower',
-      skipCache: !this.#hasConsumers,
-    });
+    const full = this.#options.checkRoom();
+    const appended =
+      full ??
+      log.append(bytes, batches, {
+        leaderEpoch: this.#machine.leaderEpoch,
+        origin: 'follower',
+        skipCache: !this.#hasConsumers,
+      });
     if (!appended.ok) {
       done();
       this.#error = appended;
-      if (appended.error !== 'THROTTLING_QUOTA_EXCEEDED' && appended.error !== 'REPLICA_NOT_AVAILABLE') {
-        this.#report(appended);
-      }
+      const isBusy =
+        appended.error === 'THROTTLING_QUOTA_EXCEEDED' || appended.error === 'REPLICA_NOT_AVAILABLE';
+      if (!isBusy && context.space.level === 'free') this.#report(appended);
       this.#do(this.#machine.appendFailed(context.clock.monotonicMs()));
       return;
     }

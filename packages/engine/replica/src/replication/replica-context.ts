@@ -4,6 +4,7 @@
 import type { TokenBucket, ListeningClock } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock } from '@tidemark/core';
+import type { SpaceStatus } from '@tidemark/log';
 import type { BrokerLookup } from '@tidemark/replication';
 import type { RemoteTier } from '../remote-tier.ts';
 import type { ReplicaObserver } from '../replica-observer.ts';
@@ -39,6 +40,7 @@ export interface ReplicaContext {
   readonly ticker: ReplicaTicker;
   readonly verifier: ReplicaVerifier;
   readonly quotas: ReplicationQuotas;
+  readonly space: SpaceStatus;
   /** Whether the controller has not responded for a whole session timeout. */
   readonly isIsolated: () => boolean;
   readonly isLinkCut?: ((broker: BrokerId) => boolean) | undefined;

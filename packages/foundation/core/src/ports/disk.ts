@@ -75,6 +75,12 @@ export interface FileStat {
   readonly modifiedMs: number;
 }
 
+export interface FileSystemSpace {
+  readonly totalBytes: number;
+  /** What this process may still write. A quota or a lack of inodes can make a write fail earlier. */
+  readonly usableBytes: number;
+}
+
 export interface DirectoryLock {
   release(): Promise<void>;
 }
@@ -100,6 +106,8 @@ export interface Disk {
   /** Sets `FileStat.modifiedMs` of a file, so that a copy can keep the time of its original. */
   setModified(path: string, modifiedMs: number): Promise<void>;
   syncDirectory(path: string): Promise<void>;
+  /** The space of the file system that has the root. `undefined` if the file system does not tell. */
+  space(): Promise<FileSystemSpace | undefined>;
   /**
    * Locks the directory against other processes and other callers in this process. `ELOCKED` if it is already
    * locked.

@@ -13,6 +13,7 @@ import {
   type Disk,
   type DiskFile,
   type FileStat,
+  type FileSystemSpace,
 } from '@tidemark/core';
 import { diskError, errnoOf, withDiskErrors } from './node-disk-errors.ts';
 import { NodeDiskFile, type SyncObserver } from './node-disk-file.ts';
@@ -120,6 +121,12 @@ export class NodeDisk implements Disk {
 
   async syncDirectory(path: string): Promise<void> {
     await withDiskErrors(syncNames(this.#absolute(path, 'syncDirectory')), path, 'syncDirectory');
+  }
+
+  async space(): Promise<FileSystemSpace | undefined> {
+    // Some file systems do not implement statfs, or report zeros. Reads and writes detect a broken disk.
+    const space = await logDirSpace(this.root).catch(() => undefined);
+    return space?.totalBytes === 0 ? undefined : space;
   }
 
   async lockDirectory(path: string): Promise<DirectoryLock> {

@@ -26,6 +26,8 @@ export interface SessionsView {
   silentMs(id: BrokerId, nowMs: number): number;
   /** Undefined until the broker has reported it to the current controller. */
   diskSpace(id: BrokerId): DiskSpace | undefined;
+  /** Whether the current controller has had a heartbeat of the broker, with or without `diskSpace`. */
+  hasReportedDisk(id: BrokerId): boolean;
   /** When the broker's session expires. Undefined if it has none. */
   deadlineMs(id: BrokerId): number | undefined;
   /**
@@ -117,6 +119,10 @@ export class BrokerSessions implements SessionsView {
 
   reportDiskSpace(id: BrokerId, space: DiskSpace | undefined): void {
     this.#diskSpaces.set(id, space);
+  }
+
+  hasReportedDisk(id: BrokerId): boolean {
+    return this.#diskSpaces.has(id);
   }
 
   diskSpace(id: BrokerId): DiskSpace | undefined {
@@ -322,6 +328,7 @@ export const NO_SESSIONS: SessionsView = {
   links: { confirmed: [], sinceMs: Infinity },
   isAlive: () => false,
   silentMs: () => Infinity,
+  hasReportedDisk: () => false,
   diskSpace: () => undefined,
   deadlineMs: () => undefined,
   appliedOffset: () => undefined,

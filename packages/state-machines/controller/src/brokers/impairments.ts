@@ -13,6 +13,7 @@ import type { MetadataImage } from '../image/metadata-image.ts';
 import type { SessionsView } from './broker-sessions.ts';
 import { wrongClocks } from './clock-comparison.ts';
 import { brokersWithCutLinks } from './cut-links.ts';
+import { fullDisks } from './full-disks.ts';
 
 export interface ImpairmentEvidence {
   readonly image: MetadataImage;
@@ -32,13 +33,9 @@ export type ImpairmentRule = (
   stored: ReadonlyMap<BrokerId, string>,
 ) => ReadonlyMap<BrokerId, string>;
 
-const keepStored: ImpairmentRule = (_, stored) => stored;
-
 const IMPAIRMENT_RULES: Readonly<Record<ImpairmentKind, ImpairmentRule>> = {
   clock: ({ sessions }, stored) => wrongClocks(sessions.clocks, stored),
-
-  disk: keepStored,
-
+  disk: fullDisks,
   link: brokersWithCutLinks,
 };
 

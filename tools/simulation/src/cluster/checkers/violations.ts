@@ -73,6 +73,8 @@ export const checkerNames = [
    * A node whose disk hangs kept a role or stopped the others, or did not return when its disk worked again.
    */
   'hanging-disk',
+  /** Full disks did not stop producers, or stopped more than they must, or writes did not resume. */
+  'full-disk',
   /**
    * A follower on a slow link got the same bytes repeatedly, did not catch up, or delayed a partition that
    * was in sync.

@@ -343,6 +343,12 @@ export class SimHost {
     this.#store.capacityBytes = 0;
   }
 
+  /** Leaves `bytes` of free space on the disk. They must be enough that no write fails. */
+  leaveSpace(bytes: number): void {
+    this.#world.clock.trace.note('space', this.id, bytes);
+    this.#disk.capacityBytes = this.#disk.usedBytes + bytes;
+  }
+
   shortWrites(oneIn: number): void {
     this.#disk.shortWriteOneIn = oneIn;
   }
