@@ -47,6 +47,10 @@ export class DiskHealth implements DiskStatus {
     return this.isWithdrawn ? `${disk} did not respond, and has not worked for long enough yet` : undefined;
   }
 
+  get isProblemShared(): boolean {
+    return this.problem !== undefined && !this.isWithdrawn && this.hangingNodes.length > 1;
+  }
+
   get stalledMs(): number {
     return this.#watchdog.stalledMs;
   }

@@ -83,8 +83,13 @@ export interface FatalErrorHandler {
 
 /** The current state of the node's disk. */
 export interface DiskStatus {
-  /** Why the node is not alive: its disk hangs, or it is withdrawn. Undefined if neither is the case. */
+  /** Says that the disk hangs, or that the node is withdrawn. Undefined if neither is the case. */
   readonly problem: string | undefined;
+  /**
+   * Whether the node keeps its roles because the disks of other nodes hang, too. Its probes must pass then,
+   * or a supervisor would take all nodes out of service at once.
+   */
+  readonly isProblemShared: boolean;
   /**
    * How long the disk has made no progress with its oldest operation, in ms. The resolution is one twentieth
    * of `disk.hang.timeout.ms`.

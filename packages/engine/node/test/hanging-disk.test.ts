@@ -75,6 +75,7 @@ describe('a node whose disk hangs', () => {
       expect(fenced()).to.deep.equal([]);
       for (const { node } of hanging) {
         expect(node.disk.problem).to.contain('hangs');
+        expect(node.disk.isProblemShared).to.equal(hanging.length > 1);
         expect(node.broker!.lifecycle.isIsolated).to.equal(false);
       }
     });

@@ -113,7 +113,7 @@ function readinessObserver(
   return {
     onStage: (stage) => readiness.block('starting', stage),
     onDisk: (status) => {
-      if (status.problem === undefined) readiness.clear('disk');
+      if (status.problem === undefined || status.isProblemShared) readiness.clear('disk');
       else readiness.block('disk', status.problem);
       if (status.isWithdrawn && !wasWithdrawn) listeners.disconnectClients();
       wasWithdrawn = status.isWithdrawn;
