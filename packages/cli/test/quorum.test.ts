@@ -172,7 +172,7 @@ describe('cluster info and cluster health', () => {
         },
       ],
     };
-    const sections = healthView(health);
+    const sections = healthView(health, 0);
     expect(widest(sections)).to.be.at.most(80);
     expect(sections[0]).to.equal(
       `HEALTH      UNHEALTHY
@@ -187,7 +187,7 @@ SOURCE      node 2, which is not the controller
     expect(sections[2]).not.to.contain('\u001b');
   });
 
-  it('take two lines for a healthy cluster', () => {
+  it('show drained brokers and the summary of a cluster without problems', () => {
     const health = {
       healthy: true,
       complete: true,
@@ -197,12 +197,26 @@ SOURCE      node 2, which is not the controller
       notes: [],
       reasons: [],
     };
-    expect(healthView(health).join('')).to.equal('HEALTH      ok\nCONTROLLER  2\n');
-    const [fields, note] = healthView({ ...health, drainedBrokers: [3] });
+    expect(healthView(health, 0).join('')).to.equal('HEALTH      ok\nCONTROLLER  2\n');
+    const [fields, note] = healthView({ ...health, drainedBrokers: [3] }, 0);
     expect(fields).to.equal('HEALTH      ok\nCONTROLLER  2\n');
     expect(note)
       .to.match(/^NOTE {6}broker 3 is drained/)
       .and.to.include('tidemark broker undrain 3');
+    const summary = {
+      brokerCount: 5,
+      unavailableBrokerIds: [3],
+      movingPartitionCount: 6,
+      sourceBrokerIds: [3],
+      targetBrokerIds: [4, 5],
+      hasBucket: true,
+      backupTimestampMs: 1_000,
+    };
+    expect(healthView({ ...health, summary }, 131_000)[0]).to.contain(`
+BROKERS     4 of 5 up; down: broker 3
+MOVES       6 partitions from broker 3 to brokers 4, 5
+BACKUP      2m 10s ago
+`);
   });
 });
 

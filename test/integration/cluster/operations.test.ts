@@ -64,7 +64,9 @@ describe('cluster operations @extended', () => {
       reasons: [],
     });
     expect(healthTable).to.include({ code: 0 });
-    expect(healthTable.stdout).to.match(/^HEALTH +ok\nCONTROLLER +\d\n$/);
+    expect(healthTable.stdout).to.match(
+      /^HEALTH +ok\nCONTROLLER +\d\nBROKERS +3 of 3 up\nMOVES +none\nBACKUP +none, .*\n$/,
+    );
     expect(quorum.leaderId).to.equal(leader.id);
     expect(quorum.voters.map(({ nodeId }) => nodeId)).to.deep.equal([1, 2, 3]);
     for (const { nodeId, peerAddress } of cluster.nodes.map(({ id, ...node }) => ({ nodeId: id, ...node }))) {

@@ -208,6 +208,7 @@ export class ClusterCalls {
     const own = await checkReachability(this.#context, reachableBrokerIds, timeoutMs);
     return {
       ...rest,
+      summary: rest.summary ?? undefined,
       healthy: rest.healthy && own.reasons.length === 0,
       notes: [...rest.notes, ...own.notes],
       reasons: reasons

@@ -47,6 +47,7 @@ export type { PartitionOutcome } from './partition-outcome.ts';
 export type { PartitionStatus, ReplicaResponse } from './partition-status.ts';
 export type {
   ClusterHealth,
+  ClusterSummary,
   MetadataUpgrade,
   NewVoter,
   NodeInfo,

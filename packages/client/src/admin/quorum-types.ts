@@ -120,6 +120,26 @@ export interface ClusterHealth {
   /** -1 if unknown. */
   readonly controllerId: number;
   readonly metadataOffset: number;
+  /** Undefined if the responding node runs a version that does not report it. */
+  readonly summary?: ClusterSummary | undefined;
+}
+
+/** The brokers, the running moves and the latest backup, as part of {@link ClusterHealth}. */
+export interface ClusterSummary {
+  /** The number of registered brokers. */
+  readonly brokerCount: number;
+  /** The brokers that are fenced or do not respond. */
+  readonly unavailableBrokerIds: readonly number[];
+  /** The number of partitions with a running reassignment. */
+  readonly movingPartitionCount: number;
+  /** The brokers from which these reassignments remove replicas. */
+  readonly sourceBrokerIds: readonly number[];
+  /** The brokers to which these reassignments add replicas. */
+  readonly targetBrokerIds: readonly number[];
+  /** Whether `remote.log.storage.url` is set, so that the cluster takes backups. */
+  readonly hasBucket: boolean;
+  /** When the latest complete backup began, in ms since the Unix epoch. -1 if there is none. */
+  readonly backupTimestampMs: number;
 }
 
 export interface PartitionMove extends TopicPartition {

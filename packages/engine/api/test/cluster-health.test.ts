@@ -31,6 +31,23 @@ describe('cluster health', () => {
     expect(reasons({ brokers: [{ id: 1 }], topics }, quorum)).to.deep.equal([]);
   });
 
+  it('summarizes the brokers, the running moves and the backup', () => {
+    const moving = { replicas: [1, 2, 3], isr: [1], leader: 1, adding: [2], removing: [3] };
+    const image = imageOf({
+      brokers: [{ id: 1 }, { id: 2 }, { id: 3, fenced: true }],
+      topics: { orders: [moving, moving, { replicas: [1], isr: [1], leader: 1 }] },
+    });
+    expect(clusterHealth({ self: replica(1), image, quorum: calm, config }).summary).to.deep.equal({
+      brokerCount: 3,
+      unavailableBrokerIds: [3],
+      movingPartitionCount: 2,
+      sourceBrokerIds: [3],
+      targetBrokerIds: [2],
+      hasBucket: false,
+      backupTimestampMs: -1,
+    });
+  });
+
   it('warns of voters on one host', () => {
     const brokers = [1, 2, 3, 4].map((id) => ({ id, hostId: id < 3 ? `h${id}` : 'a' }));
     expect(reasons({ brokers })).to.deep.equal([]);

@@ -44,6 +44,8 @@ export function testOverview(test: ConsoleTest): void {
 
     await ui.open('overview');
     await ui.see('The cluster is healthy');
+    await ui.see(/Running moves\s*none/);
+    await ui.see(/Latest backup\s*none/);
     await ui.see(`Consumer lag ${lag.toLocaleString('en-US')}`);
     await ui.see(/ of .*iB free/, ui.row('Broker 3'));
     await ui.see('leader', ui.row(`Node ${(await admin.cluster.describeQuorum()).leaderId}`));

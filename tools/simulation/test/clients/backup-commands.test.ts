@@ -79,6 +79,17 @@ describe('the commands for backups @extended', () => {
       expect(await cluster.health()).to.match(/records-not-backed-up: .*topic paused/);
     }));
 
+  it('leave the time of the latest backup in the health report, also while the store is down', () =>
+    BackedUpCluster.run(async (cluster) => {
+      const summary = async () => (await cluster.admin.cluster.health()).summary;
+      await withRecords(cluster);
+      expect(await summary()).to.include({ backupTimestampMs: -1 });
+      const { backup } = await cluster.admin.backups.create();
+      cluster.fixture.store.inject({ state: 'down' });
+      await failureOf(cluster.admin.backups.create());
+      expect(await summary()).to.include({ backupTimestampMs: Number.parseInt(backup, 10) });
+    }));
+
   it('continue on the next broker', () =>
     BackedUpCluster.run(async (cluster) => {
       const { admin, fixture } = cluster;

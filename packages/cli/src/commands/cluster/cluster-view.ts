@@ -1,6 +1,7 @@
 // Formats cluster descriptions and health reports as text, within 80 columns where possible. Pure functions.
-import type { ClusterDescription, ClusterHealth, NodeInfo } from '@tidemark/client/admin';
+import type { ClusterDescription, ClusterHealth, ClusterSummary, NodeInfo } from '@tidemark/client/admin';
 import { brokerState, nodeAddress } from '@tidemark/operations';
+import { formatAge } from '../../output/quantity.ts';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
 import { CONTROL_CHARACTERS } from '../../output/table.ts';
 import { hangingIndent } from '../../output/wrap.ts';
@@ -49,9 +50,28 @@ export function clusterView(cluster: ClusterDescription, wide: boolean): readonl
   ];
 }
 
+function summaryFields(summary: ClusterSummary, nowMs: number): readonly (readonly [string, string])[] {
+  const {
+    brokerCount,
+    unavailableBrokerIds: down,
+    movingPartitionCount: moving,
+    backupTimestampMs,
+  } = summary;
+  const brokers = (prefix: string, ids: readonly number[]): string =>
+    ids.length === 0 ? '' : `${prefix} ${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`;
+  const route = brokers(' from', summary.sourceBrokerIds) + brokers(' to', summary.targetBrokerIds);
+  const noBackup = summary.hasBucket ? 'none yet' : 'none, because the cluster has no bucket';
+  return [
+    ['brokers', `${brokerCount - down.length} of ${brokerCount} up${brokers('; down:', down)}`],
+    ['moves', moving === 0 ? 'none' : `${moving} ${moving === 1 ? 'partition' : 'partitions'}${route}`],
+    ['backup', backupTimestampMs < 0 ? noBackup : `${formatAge(Math.max(0, nowMs - backupTimestampMs))} ago`],
+  ];
+}
+
 /** A drained broker is listed, but is not a problem. */
 export function healthView(
   health: ClusterHealth & { readonly drainedBrokers?: readonly number[] },
+  nowMs: number,
 ): readonly string[] {
   const { healthy, complete, controllerId, nodeId, reasons, notes, drainedBrokers = [] } = health;
   const clean = (text: string): string => text.replace(CONTROL_CHARACTERS, '\ufffd');
@@ -59,6 +79,7 @@ export function healthView(
     renderFields([
       ['health', healthy ? 'ok' : 'UNHEALTHY'],
       ['controller', controllerId < 0 ? 'none' : controllerId],
+      ...(health.summary === undefined ? [] : summaryFields(health.summary, nowMs)),
       ...(complete ? [] : [['source', `node ${nodeId}, which is not the controller`] as const]),
     ]),
     ...reasons.map(

@@ -55,7 +55,7 @@ export async function clusterHealth(
   );
   await writeWithBackpressure(
     context.io.stdout,
-    renderDocument(context.output ?? 'table', health, () => healthView(health)),
+    renderDocument(context.output ?? 'table', health, () => healthView(health, Date.now())),
   );
   return health.healthy ? undefined : exitCodes.unhealthy;
 }

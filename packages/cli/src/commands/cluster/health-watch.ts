@@ -20,12 +20,12 @@ interface Observation {
 }
 
 function seen(health: HealthWithDrained): Observation {
-  const { healthy, controllerId, reasons, notes, drainedBrokers } = health;
+  const { healthy, controllerId, reasons, notes, drainedBrokers, summary } = health;
   return {
-    key: JSON.stringify([healthy, controllerId, reasons, notes, drainedBrokers]),
+    key: JSON.stringify([healthy, controllerId, reasons, notes, drainedBrokers, summary]),
     healthy,
     document: health,
-    view: () => healthView(health),
+    view: () => healthView(health, Date.now()),
   };
 }
 

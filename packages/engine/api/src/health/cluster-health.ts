@@ -1,9 +1,11 @@
 // Lists the reasons why a cluster is unhealthy, each with a suggested fix. It is a pure function of the
 // metadata, the quorum status and the reports of the nodes.
 
+import type { ClusterSummary } from '@tidemark/messages';
 import { addressFindings } from './advertised-addresses.ts';
 import { certificateReasons } from './certificate-reasons.ts';
 import { clockReasons } from './clock-reasons.ts';
+import { clusterSummary } from './cluster-summary.ts';
 import type { HealthInputs, HealthProblem, HealthReason } from './health-reason.ts';
 import { partitionHealth } from './partition-health.ts';
 import { partitionReasons } from './partition-reasons.ts';
@@ -28,6 +30,7 @@ export interface ClusterHealth {
    * The active brokers for which no connectivity problem was found, so clients should be able to reach them.
    */
   readonly reachableBrokerIds: readonly number[];
+  readonly summary: ClusterSummary;
 }
 
 /**
@@ -74,5 +77,6 @@ export function clusterHealth(inputs: HealthInputs): ClusterHealth {
       .brokers()
       .map(({ id }) => id)
       .filter((id) => image.isActive(id) && !explained.has(id)),
+    summary: clusterSummary(inputs, unavailable),
   };
 }

@@ -670,6 +670,26 @@ export interface ClusterNodeOutput {
   'hostId': (string);
 }
 
+export interface ClusterSummary {
+  'brokerCount'?: (number);
+  'unavailableBrokerIds'?: (number)[];
+  'movingPartitionCount'?: (number);
+  'sourceBrokerIds'?: (number)[];
+  'targetBrokerIds'?: (number)[];
+  'hasBucket'?: (boolean);
+  'backupTimestampMs'?: (number);
+}
+
+export interface ClusterSummaryOutput {
+  'brokerCount': (number);
+  'unavailableBrokerIds': (number)[];
+  'movingPartitionCount': (number);
+  'sourceBrokerIds': (number)[];
+  'targetBrokerIds': (number)[];
+  'hasBucket': (boolean);
+  'backupTimestampMs': (number);
+}
+
 export interface CommitOffsetsRequest {
   'groupId'?: (string);
   'generationId'?: (number);
@@ -1559,6 +1579,7 @@ export interface DescribeClusterHealthResponse {
   'metadataOffset'?: (number);
   'notes'?: (string)[];
   'reachableBrokerIds'?: (number)[];
+  'summary'?: (ClusterSummary | null);
 }
 
 export interface DescribeClusterHealthResponseOutput {
@@ -1571,6 +1592,7 @@ export interface DescribeClusterHealthResponseOutput {
   'metadataOffset': (number);
   'notes': (string)[];
   'reachableBrokerIds': (number)[];
+  'summary': (ClusterSummaryOutput | null);
 }
 
 export interface DescribeClusterRequest {

@@ -44,6 +44,14 @@ const quorumReplica = z.object({
   lastContactMs: z.number().describe('The time since the leader has heard from it; -1 if unknown.'),
 });
 
+const clusterSummary = z.object({
+  movingPartitionCount: z.int(),
+  sourceBrokerIds: z.array(z.int()).describe('The brokers from which running moves remove replicas.'),
+  targetBrokerIds: z.array(z.int()).describe('The brokers to which running moves add replicas.'),
+  hasBucket: z.boolean(),
+  backupTimestampMs: z.number().describe('When the latest backup began; -1 if there is none.'),
+});
+
 const series = z.array(z.number().nullable()).describe('One value for each timestamp; null if unknown.');
 
 export const clusterEndpoints = {
@@ -102,6 +110,7 @@ export const clusterEndpoints = {
       ),
       notes: z.array(z.string()).describe('What could not be checked.'),
       drainedBrokers: z.array(z.int()),
+      summary: clusterSummary.optional(),
     }),
     handle: (_input, { admin }) => healthWithDrained(admin, HEALTH_TIMEOUT_MS),
   }),

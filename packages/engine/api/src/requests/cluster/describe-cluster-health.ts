@@ -39,7 +39,7 @@ export const describeClusterHealth = defineRequest({
     const unopened = isQuorumLeader(context) ? metadata.sessions?.offlineReplicas(image) : undefined;
     const damaged = isQuorumLeader(context) ? metadata.sessions?.damagedReplicas(image) : undefined;
     const hanging = context.disk?.hangingNodes;
-    const { reasons, notes, reachableBrokerIds } = clusterHealth({
+    const { reasons, notes, reachableBrokerIds, summary } = clusterHealth({
       self,
       image,
       quorum,
@@ -59,6 +59,7 @@ export const describeClusterHealth = defineRequest({
       })),
       notes: [...notes],
       reachableBrokerIds: [...reachableBrokerIds],
+      summary,
       complete: isQuorumLeader(context),
       nodeId: self.nodeId,
       controllerId: quorum.leader?.nodeId ?? -1,

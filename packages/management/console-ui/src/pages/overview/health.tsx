@@ -5,6 +5,7 @@ import { Badge, ErrorNotice, Loaded, Notice } from '../../components/feedback.ts
 import { Command, Copyable } from '../../components/values.tsx';
 import { counted } from '../../format.ts';
 import { href } from '../../router.ts';
+import { Summary } from './summary.tsx';
 
 type Report = Output<'cluster/health'>;
 
@@ -35,6 +36,12 @@ export function Health() {
           <p>It gets no new leaders or replicas.</p>
         </Notice>
       ))}
+      {!health.error && health.data?.summary && (
+        // A screen reader would otherwise announce the age of the backup at each refresh.
+        <div aria-live="off">
+          <Summary {...health.data.summary} />
+        </div>
+      )}
     </section>
   );
 }
