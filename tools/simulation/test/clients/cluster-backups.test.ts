@@ -217,6 +217,19 @@ describe('a restore of a cluster @extended', () => {
     });
   });
 
+  it('uses the backup for which the cluster waits, if other clusters share the bucket', async () => {
+    const lost = await BackedUpCluster.run(withOffsets);
+    await lost.successor(async (cluster) => {
+      cluster.fixture.store.bucket.put('staging/backups=1/1-1/manifest', Uint8Array.of(1));
+      expect(await failureOf(cluster.restore())).to.contain('--from-cluster');
+      for (const { node } of cluster.fixture.hosts) {
+        const { broker, clusterId } = node!.serving!.node;
+        await broker!.backups.awaitedRestore.detect(clusterId);
+      }
+      expect((await cluster.restore()).result).to.equal('restored');
+    });
+  });
+
   it('changes nothing in a dry run, or if the backup is damaged', async () => {
     const lost = await BackedUpCluster.run(withOffsets);
     await lost.successor(async (cluster) => {

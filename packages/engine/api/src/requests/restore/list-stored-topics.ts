@@ -22,7 +22,10 @@ export const listStoredTopics = defineRequest({
     { sourceCluster, token }: ListStoredTopicsRequestOutput,
   ): Promise<ListStoredTopicsResponse> {
     if (!isBrokerContext(context)) return { error: failureDetail(NOT_A_BROKER) };
-    const page = await context.restores.listTopics(sourceCluster, token);
+    // A cluster that waits for the backup with its own ID needs no choice among the others in the bucket.
+    const awaited =
+      context.backups.awaitedRestore.cause === undefined ? '' : context.metadata.image.clusterId;
+    const page = await context.restores.listTopics(sourceCluster || awaited, token);
     if (isFailure(page)) return { error: failureDetail(page) };
     const copied = token === '' ? await context.backups.listTopics(page.sourceCluster) : [];
     return isFailure(copied) ? { error: failureDetail(copied) } : { ...page, backedUpTopics: [...copied] };
