@@ -15,9 +15,12 @@ import {
   describeProblems,
   isTls,
   listenerProtocol,
+  matchesPrincipal,
+  parsePrincipals,
   requiresAuthentication,
   resolveConfig,
 } from '@tidemark/config';
+import { FakeServer, KEYS } from '../../../packages/server/object-store/test/fake-server.ts';
 import { Authority, type CertificateSpec } from '../certificates.ts';
 
 interface Compose {
@@ -46,7 +49,8 @@ describe('the files of a cluster on several hosts', () => {
   function config(host: string) {
     const variables = Object.entries(compose(host).services.node.environment);
     const environment = Object.fromEntries(variables.map(([name, value]) => [name, String(value)]));
-    const resolved = resolveConfig(brokerConfigs, { environment });
+    const readSecretFile = (path: string) => read(path.replace('/run', `hosts/${host}`));
+    const resolved = resolveConfig(brokerConfigs, { environment, readSecretFile });
     return resolved.ok ? resolved.config : expect.fail(describeProblems(resolved.problems));
   }
 
@@ -63,9 +67,9 @@ describe('the files of a cluster on several hosts', () => {
     return printed;
   }
 
-  async function expectRefused(line: string, message: string): Promise<void> {
+  async function expectRefused(line: string, message: string, code = 2, environment = {}): Promise<void> {
     const before = snapshot();
-    expect(await cluster(line, 2)).to.contain(message);
+    expect(await cluster(line, code, environment)).to.contain(message);
     expect(snapshot()).to.deep.equal(before);
   }
 
@@ -88,7 +92,9 @@ describe('the files of a cluster on several hosts', () => {
 
   it('are private, and give a host no key but its own', async () => {
     await cluster('init --hosts a,b,c');
-    const files = Object.keys(snapshot()).filter((file) => file !== 'ca.pem');
+    const files = Object.keys(snapshot()).filter(
+      (file) => file !== 'ca.pem' && !file.startsWith('prometheus/'),
+    );
     for (const file of files) expect(fs.statSync(join(folder, file)).mode & 0o077, file).to.equal(0);
     const keys = files.filter((file) => read(file).includes('PRIVATE KEY'));
     expect(keys.filter((file) => file.startsWith('hosts/a/'))).to.deep.equal(['hosts/a/tls/node.key']);
@@ -205,6 +211,153 @@ describe('the files of a cluster on several hosts', () => {
     await expectRefused(`renew-certificates ${option}`, 'super.users is');
   });
 
+  it('configure Prometheus for the current hosts', async () => {
+    await cluster('init --hosts a,b,c --publish-metrics');
+    await cluster('replace-host b d');
+    expect(parse(read('prometheus/targets.yml'))).to.deep.equal([
+      { targets: ['a:9292', 'd:9292', 'c:9292'] },
+    ]);
+    expect(read('prometheus/alerts.yml')).to.equal(
+      fs.readFileSync(new URL('../../../deploy/prometheus/alerts.yml', import.meta.url), 'utf8'),
+    );
+    expect(compose('d').services.node.ports.at(-1)).to.contain('BIND_ADDRESS');
+  });
+
+  describe('with a bucket', () => {
+    let store: FakeServer;
+    let objects: Map<string, Buffer>;
+    /** The operation that the store denies. */
+    let denied: string;
+    /** The URL and the options of the bucket. `-y` accepts its endpoint on this machine. */
+    let bucket: string;
+
+    beforeEach(async () => {
+      [store, objects, denied] = [await FakeServer.start(), new Map<string, Buffer>(), ''];
+      bucket = `s3://bucket --bucket-endpoint ${store.url} -y`;
+      store.handle = ({ method, url }, response, body) => {
+        const { pathname, searchParams } = new URL(url!, store.url);
+        const [key, prefix] = [
+          decodeURIComponent(pathname.slice('/bucket/'.length)),
+          searchParams.get('prefix'),
+        ];
+        if (denied === (prefix === null ? method : 'LIST')) return response.writeHead(403).end();
+        if (prefix !== null) return response.end(listing(prefix));
+        if (method === 'GET') return response.end(objects.get(key));
+        if (method === 'PUT') objects.set(key, body);
+        else objects.delete(key);
+        return response.writeHead(method === 'PUT' ? 200 : 204, { etag: '"1"' }).end();
+      };
+    });
+    afterEach(() => store.close());
+
+    function listing(prefix: string): string {
+      const entries = [...objects.keys()]
+        .filter((key) => key.startsWith(prefix))
+        .map((key) =>
+          key.endsWith('/')
+            ? `<CommonPrefixes><Prefix>${key}</Prefix></CommonPrefixes>`
+            : `<Contents><Key>${key}</Key><Size>8</Size></Contents>`,
+        );
+      return `<ListBucketResult>${entries.join('')}</ListBucketResult>`;
+    }
+
+    const addBackup = () => objects.set(`${config('a').get('cluster.id')}/backups=1/`, Buffer.of());
+    const SHARED = [
+      'cluster.id',
+      'remote.backup.secret',
+      'remote.log.storage.url',
+      'remote.log.storage.s3.endpoint',
+      'remote.log.storage.s3.secret.access.key',
+    ] as const;
+    const shared = (host: string) => SHARED.map((name) => config(host).get(name));
+
+    it('give all hosts the same secrets, only in private files', async () => {
+      const printed = await cluster(`init --hosts a,b,c --bucket ${bucket}`, 0, KEYS);
+      await cluster('add-host d');
+      expect(objects.size).to.equal(0);
+      expect(shared('d'))
+        .to.deep.equal(shared('a'))
+        .and.to.include.members(['s3://bucket', KEYS.AWS_SECRET_ACCESS_KEY]);
+      for (const secret of [KEYS.AWS_SECRET_ACCESS_KEY, config('a').get('remote.backup.secret')]) {
+        expect(printed).not.to.contain(secret);
+        for (const file of Object.keys(snapshot()).filter((each) => read(each).includes(secret))) {
+          expect(file).to.match(/^hosts\/\w\/secrets\//);
+          expect(fs.statSync(join(folder, file)).mode & 0o077, file).to.equal(0);
+        }
+      }
+    });
+
+    it('are not written if the nodes could not use it @extended', async () => {
+      const init = `init --hosts a,b,c --bucket ${bucket}`;
+      for (denied of ['PUT', 'LIST', 'GET', 'DELETE']) await expectRefused(init, '403', 1, KEYS);
+      await expectRefused(init, 'needs an access key');
+      await expectRefused(init, 'would expire', 2, { ...KEYS, AWS_SESSION_TOKEN: 'token' });
+      await expectRefused(init.replace(' -y', ''), 'cannot reach', 2, KEYS);
+      await expectRefused(`${init} --skip-bucket-check --bucket-region a.b`, 'not the name of a region');
+      await expectRefused('init --hosts a,b,c --bucket file:///backups', 'not an S3 URL');
+      await expectRefused('init --hosts a,b,c --bucket-region eu-west-1', 'need --bucket');
+      await cluster(`${init} --skip-bucket-check`);
+      expect(config('a').get('remote.log.storage.s3.access.key.id')).to.equal('');
+    });
+
+    it('get it later, and restart the nodes only for a new key @extended', async () => {
+      await cluster('init --hosts a,b,c');
+      const secret = config('a').get('remote.backup.secret');
+      await cluster(`set-bucket ${bucket}`, 0, KEYS);
+      const before = compose('c');
+      await cluster('set-bucket s3://bucket');
+      expect(compose('c')).to.deep.equal(before);
+      await cluster('set-bucket s3://bucket', 0, { ...KEYS, AWS_SECRET_ACCESS_KEY: 'next' });
+      expect(compose('c').services.node).not.to.deep.equal(before.services.node);
+      expect(compose('c').name).to.equal(before.name);
+      expect(shared('c').slice(1)).to.deep.equal([secret, 's3://bucket', store.url, 'next']);
+      await expectRefused('set-bucket s3://other --skip-bucket-check', 'Replace the bucket');
+    });
+
+    it('restore the same cluster on new hosts, which neither accept nor join the old nodes', async () => {
+      await cluster(`init --hosts a,b,c --alt-names proxy --bucket ${bucket}`, 0, KEYS);
+      addBackup();
+      const node = (host: string) => ({
+        principal: `User:${certificate(host).subject}`,
+        accepted: parsePrincipals(config(host).get('node.principals')),
+        project: compose(host).name,
+      });
+      const [before, settings, old] = [snapshot(), shared('a'), node('a')];
+      await cluster('restore-hosts --hosts a,e,f --image tidemark:next');
+      expect(Object.values(snapshot())).to.include.members(Object.values(before));
+      expect(read('ca.pem')).to.equal(before['ca.pem']);
+      expect(read('tidemark.profile')).to.contain('=a:9294,e:9294,f:9294\n');
+      expect(read('hosts/e/compose.yaml')).to.contain('image: &image tidemark:next\n');
+      expect(certificate('e').subjectAltName).to.equal('DNS:e, DNS:proxy');
+      expect(node('a').project).not.to.equal(old.project);
+
+      await cluster('add-host g');
+      await cluster('renew-certificates');
+      expect(fs.readdirSync(join(folder, 'hosts'))).to.deep.equal(['a', 'e', 'f', 'g']);
+      for (const host of ['a', 'e', 'g']) {
+        expect(shared(host)).to.deep.equal(settings);
+        expect(String(config(host).get('controller.quorum.voters'))).to.equal('1@a:9291,2@e:9291,3@f:9291');
+        expect(matchesPrincipal(node('f').accepted, node(host).principal)).to.equal(true);
+        expect(matchesPrincipal(old.accepted, node(host).principal)).to.equal(false);
+        expect(matchesPrincipal(node(host).accepted, old.principal)).to.equal(false);
+      }
+    });
+
+    it('name what a restore lacks before they change @extended', async () => {
+      const restore = 'restore-hosts --hosts d,e,f';
+      await cluster('init --hosts a,b,c');
+      await expectRefused(restore, 'name no bucket');
+      await cluster(`set-bucket ${bucket}`, 0, KEYS);
+      await expectRefused(restore, 'has no backup', 4);
+      addBackup();
+      fs.rmSync(join(folder, 'ca.key'));
+      await expectRefused(restore, 'ca.key does not exist');
+      await cluster(`${restore} --new-authority`);
+      fs.rmSync(join(folder, 'hosts/e/secrets/backup.secret'));
+      await expectRefused(restore, 'backup.secret does not exist');
+    });
+  });
+
   it('explain that the command from the image cannot see other folders', async () => {
     await cluster('init --hosts a,b,c');
     fs.writeFileSync(join(folder, 'docker'), '#!/bin/sh\n', { mode: 0o755 });
@@ -230,6 +383,8 @@ describe('the files of a cluster on several hosts', () => {
     };
     expect(update('check 2')).to.deep.equal([1, 'check 1, apply a, check 2']);
     expect(update('apply a')).to.deep.equal([1, 'check 1, apply a']);
+    expect(update('check s3://b', '--bucket', 's3://b')).to.deep.equal([1, 'check s3://b']);
+    expect(update('', 'a', '--bucket', 's3://b')).to.deep.equal([2, undefined]);
     expect(update('', '--certificates')).to.deep.equal([0, 'apply a, apply b, apply c']);
     expect(update('', '--image', 'example.com/tidemark:2', 'c')).to.deep.equal([0, 'check 3, apply c']);
     expect(compose('c').services.node.image).to.equal('example.com/tidemark:2');

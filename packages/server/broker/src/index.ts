@@ -1,5 +1,6 @@
 export { startBroker, type BrokerOptions, type RunningBroker } from './process/start-broker.ts';
 export { runServer, type ServerOptions } from './process/server-main.ts';
+export { checkBucket } from './process/bucket-check.ts';
 export { withMemoryDefaults } from './process/memory-defaults.ts';
 export { memoryLimitBytes } from './process/memory-limit.ts';
 export { HttpListener, type HealthCheck, type HealthReasons } from './listeners/http-listener.ts';

@@ -1,6 +1,6 @@
 // Provides the certificates for the setup commands, from the cluster's authority or from the operator's
 // files. The files of the operator and of the authority are checked before they are used.
-import { X509Certificate } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { matchesPrincipal, parsePrincipals, userPrincipal } from '@tidemark/config';
 import { subjectOf } from '@tidemark/net';
 import { usageFailure } from '../../exit.ts';
@@ -36,7 +36,14 @@ export interface CertificateSource {
 export const ISSUED_NODE_PRINCIPALS = 'User:CN=node-*';
 export const OWN_CERTIFICATES_HINT = 'see docs/operations/production.md#use-your-own-certificates';
 
-export async function openCertificateSource(options: CertificateOptions): Promise<CertificateSource> {
+/** Returns a replacement for `ISSUED_NODE_PRINCIPALS` that has no subject in common with any earlier one. */
+export const newNodePrincipals = (): string => `User:CN=${randomBytes(4).toString('hex')}-node-*`;
+
+/** The authority gives the nodes subjects that match `nodePrincipals`, if that is one of the values above. */
+export async function openCertificateSource(
+  options: CertificateOptions,
+  nodePrincipals: string,
+): Promise<CertificateSource> {
   const { dir, certificates, days, newAuthority = false } = options;
   if (certificates !== undefined) return suppliedCertificates(certificates);
   const read = (name: string) =>
@@ -56,11 +63,12 @@ export async function openCertificateSource(options: CertificateOptions): Promis
       'restore ca.pem and ca.key, or see docs/operations/production.md#replace-the-authority',
     );
   };
+  const prefix = /User:CN=([\da-f]{8}-node-)\*/.exec(nodePrincipals)?.[1] ?? 'node-';
   return {
     trusted: authority.certificate,
     files: newAuthority ? { 'ca.pem': authority.certificate, 'ca.key': authority.key } : {},
     admin: () => issue('admin', []),
-    node: ({ nodeId, name }, altNames) => issue(`node-${nodeId}`, [...new Set([name, ...altNames])]),
+    node: ({ nodeId, name }, altNames) => issue(`${prefix}${nodeId}`, [...new Set([name, ...altNames])]),
   };
 }
 

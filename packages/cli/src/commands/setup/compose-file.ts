@@ -12,12 +12,15 @@ export interface Host {
 }
 
 export interface ClusterTemplate {
-  readonly image: string;
-  readonly nodePrincipals: string;
-  readonly adminPrincipal: string;
+  /** Whether other machines can reach the metrics. */
+  readonly publishMetrics: boolean;
 }
 
 export const PORTS = { CLIENT: 9290, PEER: 9291, HTTP: 9292, CONSOLE: 9293, CLIENT_ADMIN: 9294, KAFKA: 9092 };
+
+/** Where a node finds the files of its host's folder `secrets`. */
+export const SECRETS_MOUNT = '/run/secrets';
+export const BACKUP_SECRET_FILE = 'backup.secret';
 
 const PLACEHOLDER_HOST = 'HOST';
 const listenersAt = (host: string): string =>
@@ -25,13 +28,13 @@ const listenersAt = (host: string): string =>
     .map(([name, port]) => `${name}://${host}:${port}`)
     .join();
 
-const template = (image: string): string => `\
+const template = ({ publishMetrics }: ClusterTemplate): string => `\
 # One node of a Tidemark cluster. Start it with \`docker compose up -d\`. See docs/operations/production.md.
 name:
 
 services:
   node:
-    image: &image ${image}
+    image: &image IMAGE
     environment:
       TIDEMARK_CLUSTER_ID: tidemark-${randomBytes(6).toString('hex')}
       TIDEMARK_NODE_ID:
@@ -50,14 +53,15 @@ services:
       TIDEMARK_AUTHORIZER_CLASS_NAME: StandardAuthorizer
       TIDEMARK_NODE_PRINCIPALS:
       TIDEMARK_SUPER_USERS:
+      TIDEMARK_REMOTE_BACKUP_SECRET_FILE: ${SECRETS_MOUNT}/${BACKUP_SECRET_FILE}
     ports:
       - \${BIND_ADDRESS:-0.0.0.0}:9290:9290 # gRPC clients
       - \${BIND_ADDRESS:-0.0.0.0}:9092:9092 # Kafka clients
       - \${BIND_ADDRESS:-0.0.0.0}:9291:9291 # other nodes
       - \${BIND_ADDRESS:-0.0.0.0}:9293:9293 # the console
       - \${BIND_ADDRESS:-0.0.0.0}:9294:9294 # the administrator
-      - \${METRICS_ADDRESS:-127.0.0.1}:9292:9292 # metrics, which have no login
-    volumes: [data:/var/lib/tidemark, tls:/run/tls:ro]
+      - \${METRICS_ADDRESS:-${publishMetrics ? `\${BIND_ADDRESS:-0.0.0.0}` : '127.0.0.1'}}:9292:9292 # metrics, which have no login
+    volumes: [data:/var/lib/tidemark, tls:/run/tls:ro, secrets:${SECRETS_MOUNT}:ro]
     mem_limit: 2g # The node sizes its buffers to fit.
     restart: unless-stopped
     stop_grace_period: 45s # The node hands over its partitions first.
@@ -69,18 +73,26 @@ services:
     depends_on:
       certificates: {condition: service_completed_successfully}
 
-  # Only their owner on this host can read the files in ./tls. This step copies them for the node's user.
+  # Only their owner on this host can read ./tls and ./secrets. This step copies them for the node's user.
   certificates:
     image: *image
     user: root
-    entrypoint: install -o 1000 -m 400 /tls/ca.pem /tls/node.crt /tls/node.key /run/tls
-    volumes: ['./tls:/tls:ro,z', tls:/run/tls]
+    entrypoint:
+      - sh
+      - -ec
+      - |
+        install -o 1000 -m 400 /tls/ca.pem /tls/node.crt /tls/node.key /run/tls
+        install -o 1000 -m 400 /secrets/* ${SECRETS_MOUNT}
+    volumes: ['./tls:/tls:ro,z', './secrets:/secrets:ro,z', tls:/run/tls, secrets:${SECRETS_MOUNT}]
     network_mode: none
 
 volumes:
   data:
   tls:
+  secrets:
 `;
+
+const FORMAT = { lineWidth: 0, flowCollectionPadding: false };
 
 const settingPath = (setting: string): readonly string[] => [
   'services',
@@ -101,15 +113,12 @@ export class ComposeFile {
   }
 
   /** Returns the file of a new cluster, from which `copyFor` derives those of its hosts. */
-  static create({ image, nodePrincipals, adminPrincipal }: ClusterTemplate): ComposeFile {
-    const file = new ComposeFile(PLACEHOLDER_HOST, template(image));
-    // Compose would take a dollar sign for the start of a variable.
-    const escape = (text: string): string => text.split('$').join('$$');
-    file.#set('node.principals', escape(nodePrincipals));
-    // `User:superuser` is meant for the web console. This user cannot log in until the administrator gives it
-    // a password.
-    file.#set('super.users', `${escape(adminPrincipal)};User:superuser`);
-    return file;
+  static create(options: ClusterTemplate): ComposeFile {
+    return new ComposeFile(PLACEHOLDER_HOST, template(options));
+  }
+
+  get clusterId(): string {
+    return this.#get('cluster.id');
   }
 
   get host(): Host {
@@ -121,6 +130,35 @@ export class ComposeFile {
 
   principals(setting: 'node.principals' | 'super.users'): string {
     return this.#get(setting).split('$$').join('$');
+  }
+
+  /** Returns a setting as it is written, or undefined if the file does not set it. */
+  find(setting: string): string | undefined {
+    const value = this.#document.getIn(settingPath(setting));
+    return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
+  }
+
+  /** Gives a setting this literal value. Undefined removes the setting. */
+  set(setting: string, value: string | undefined): void {
+    if (value === undefined) this.#document.deleteIn(settingPath(setting));
+    // Compose would take a dollar sign for the start of a variable.
+    else this.#set(setting, value.split('$').join('$$'));
+  }
+
+  setImage(image: string): void {
+    if (!/^[a-z\d][\w./:@-]*\w$/i.test(image)) {
+      throw usageFailure(`"${image}" is not the name of an image`, 'use a name such as tidemark:local');
+    }
+    this.#document.setIn(['services', 'node', 'image'], image);
+  }
+
+  /** A node reads its secrets at its start, and Compose restarts it only if this file has changed. */
+  setSecretsVersion(version: string): void {
+    this.#document.setIn(['services', 'node', 'labels', 'tidemark.secrets'], `version-${version}`);
+  }
+
+  toString(): string {
+    return this.#document.toString(FORMAT);
   }
 
   /** Returns the text for `host`, which is one of `hosts`. */
@@ -151,12 +189,12 @@ export class ComposeFile {
       settingPath('controller.quorum.voters'),
       voters.map(({ nodeId, name }) => `${nodeId}@${name}:${PORTS.PEER}`).join(),
     );
-    return document.toString({ lineWidth: 0, flowCollectionPadding: false });
+    return document.toString(FORMAT);
   }
 
   #get(setting: string): string {
-    const value = this.#document.getIn(settingPath(setting));
-    if (typeof value === 'string' || typeof value === 'number') return String(value);
+    const value = this.find(setting);
+    if (value !== undefined) return value;
     throw this.#invalid(`has no ${settingPath(setting).join('.')}`);
   }
 

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import type { CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { LOCAL_PROFILE, setProfileBrokers } from '../../profiles/profile-file.ts';
-import { certifiedNames } from './certificate-authority.ts';
 import { openCertificateSource, type CertificateOptions } from './certificate-source.ts';
 import {
   adminAddress,
@@ -13,14 +12,17 @@ import {
   composePath,
   createFiles,
   hostFolder,
+  readAltNames,
   readComposeFiles,
-  readTlsFile,
+  readSecrets,
+  secretFiles,
   tlsFiles,
 } from './cluster-folder.ts';
 import type { ComposeFile, Host } from './compose-file.ts';
 import { parseHostName } from './host-names.ts';
 import { printNextSteps, startCommands } from './next-steps.ts';
 import { requirePeerTrust } from './peer-trust.ts';
+import { prometheusTargets } from './prometheus.ts';
 
 const hostNames = (files: readonly ComposeFile[]): readonly string[] => files.map(({ host }) => host.name);
 
@@ -42,7 +44,7 @@ export async function addHost(
     [host],
     [
       `Wrote ${hostFolder(host)} for broker ${host.nodeId}, with the settings of ${last.host.name}. Start it:`,
-      startCommands([host]),
+      startCommands([host], options.dir),
       'Then move partitions to it:',
       '  ./tidemark cluster rebalance --by disk',
     ],
@@ -78,14 +80,14 @@ export async function replaceHost(
     [
       `Wrote ${hostFolder(host)} for node ${host.nodeId}, and moved ${hostFolder(old.host)} to ${archived}.`,
       `Start the new host while ${old.host.name} is down. It copies its data from the other nodes:`,
-      startCommands([host]),
+      startCommands([host], options.dir),
     ],
   );
 }
 
 /**
- * Writes the new host's folder. The host inherits the settings of `model` and the alternative names in the
- * certificate of `model`.
+ * Writes the new host's folder. The host inherits the settings and secrets of `model`, and the alternative
+ * names in its certificate.
  */
 async function writeHost(
   options: CertificateOptions,
@@ -94,18 +96,18 @@ async function writeHost(
   peers: readonly ComposeFile[],
 ): Promise<void> {
   const { dir } = options;
-  const source = await openCertificateSource(options);
-  const names = certifiedNames(readTlsFile(dir, model.host, 'node.crt'));
-  const identity = await source.node(
-    host,
-    names.filter((name) => name !== model.host.name),
-  );
+  const source = await openCertificateSource(options, model.principals('node.principals'));
+  const identity = await source.node(host, readAltNames(dir, model.host));
   requirePeerTrust(options, peers, identity, source.trusted);
   const hosts = [...peers.map((peer) => peer.host), host].sort((a, b) => a.nodeId - b.nodeId);
   createFiles(dir, {
     [composePath(host)]: model.copyFor(host, hosts),
     ...tlsFiles(host, identity, source.trusted),
+    ...secretFiles(host, readSecrets(dir, model.host)),
   });
+  const targets = prometheusTargets(hosts);
+  archive(dir, Object.keys(targets));
+  createFiles(dir, targets);
   const profile = join(dir, LOCAL_PROFILE);
   if (existsSync(profile)) setProfileBrokers(profile, hosts.map(adminAddress));
 }

@@ -5,9 +5,13 @@ import { hostFolder } from './cluster-folder.ts';
 import type { Host } from './compose-file.ts';
 import { REMOTE_FOLDER } from './scripts.ts';
 
+export const KEEP_FOLDER =
+  'Keep a private copy of this folder away from the hosts. A restore needs it, and its keys give full access.';
+
 /** Only the last command waits, because no node of a new cluster is ready before all voters run. */
-export const startCommands = (hosts: readonly Host[]): string =>
+export const startCommands = (hosts: readonly Host[], dir: string): string =>
   [
+    ...(dir === '.' ? [] : [`  cd ${dir}`]),
     ...hosts.map((host) => `  scp -r ${hostFolder(host)} ${host.name}:${REMOTE_FOLDER}`),
     ...hosts.map(
       (host) =>

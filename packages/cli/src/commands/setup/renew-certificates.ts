@@ -24,7 +24,7 @@ export async function renewCertificates(
   const { dir, newAuthority = false } = options;
   const peers = readComposeFiles(dir);
   const hosts = peers.map(({ host }) => host);
-  const source = await openCertificateSource(options);
+  const source = await openCertificateSource(options, peers[0]!.principals('node.principals'));
   const admin = await source.admin();
   for (const peer of peers) requirePrincipal(admin, 'super.users', peer.principals('super.users'));
   const files = { ...source.files, ...adminFiles(admin) };

@@ -19,7 +19,9 @@ for argument; do
 done
 streams=-i
 if [ -t 0 ] && [ -t 1 ]; then streams=-it; fi
-exec docker run --rm $streams --init --no-healthcheck --log-driver none --network host \\
+keys=
+case " $* " in *' set-bucket '*) keys='-e AWS_ACCESS_KEY_ID -e AWS_SECRET_ACCESS_KEY -e AWS_SESSION_TOKEN' ;; esac
+exec docker run --rm $streams $keys --init --no-healthcheck --log-driver none --network host \\
   -u "$(id -u):$(id -g)" -v "$PWD:/work" -w /work "$image" "$@"
 `;
 
@@ -27,23 +29,27 @@ const UPDATE_HOSTS = `#!/usr/bin/env bash
 set -euo pipefail
 cd "$(dirname "$0")"
 usage="Usage: $0 [--image IMAGE | --certificates] [--allow-unavailable] [HOST...]
+       $0 [--allow-unavailable] --bucket URL [OPTION...]
 
 Copies the folders in hosts/ to their hosts with SSH, and applies them one host at a time. A node restarts only
 if its image or settings have changed, and when the cluster can do without it. The first failure ends the update.
 
   --image IMAGE         first write this image into the compose files
   --certificates        install only the certificates, which restarts nothing and needs no working cluster
+  --bucket URL          first check this bucket and write it into the files, and take a backup at the end;
+                        './tidemark cluster set-bucket --help' lists the options
   --allow-unavailable   accept the downtime of topics with too few replicas
 
 REMOTE_DIR is the folder on the hosts (${REMOTE_FOLDER}), and WAIT_SECONDS the limit for each step (600)."
 
-remote=\${REMOTE_DIR:-${REMOTE_FOLDER}} seconds=\${WAIT_SECONDS:-600} image='' certificates='' hosts=()
+remote=\${REMOTE_DIR:-${REMOTE_FOLDER}} seconds=\${WAIT_SECONDS:-600} image='' certificates='' hosts=() bucket=()
 check=(cluster can-restart --profile ./tidemark.profile --wait --timeout "\${seconds}s")
 refuse() { echo "$1" >&2; exit 2; }
 while [ $# -gt 0 ]; do
   case $1 in
     --image) [[ \${2:-} =~ ^[[:alnum:]][[:alnum:]_./:@-]*$ ]] || refuse "$usage"; image=$2; shift ;;
     --certificates) certificates=yes ;;
+    --bucket) [[ \${2:-} == [!-]* && -z $image$certificates\${hosts[*]:-} ]] || refuse "$usage"; bucket=("\${@:2}"); break ;;
     --allow-unavailable) check+=("$1") ;;
     -h | --help) echo "$usage"; exit ;;
     -*) refuse "$usage" ;;
@@ -55,6 +61,8 @@ done
 [ \${#hosts[@]} -gt 0 ] || for folder in hosts/*/; do hosts+=("$(basename "$folder")"); done
 tidemark=$(type -P tidemark || echo ./tidemark)
 unset TIDEMARK_BROKERS TIDEMARK_COMMAND_CONFIG # They could name another cluster.
+
+[ \${#bucket[@]} -eq 0 ] || "$tidemark" cluster set-bucket "\${bucket[@]}"
 
 # The image must work on this machine before it is written into the files, because ./tidemark then runs it.
 if [ -n "$image" ] && [ "$tidemark" = ./tidemark ]; then docker run --rm "$image" --version; fi
@@ -79,6 +87,12 @@ for host in "\${hosts[@]}"; do
 done
 trap - EXIT
 echo "Updated \${hosts[*]}"
+
+# A backup proves that the nodes can use the bucket. A cluster without topics takes none.
+if [ \${#bucket[@]} -gt 0 ]; then
+  topics=$("$tidemark" topic list --profile ./tidemark.profile -o jsonl)
+  [ -z "$topics" ] || "$tidemark" backup create --profile ./tidemark.profile
+fi
 `;
 
 export const scripts: Files = { tidemark: RUN_FROM_IMAGE, 'update-hosts.sh': UPDATE_HOSTS };
