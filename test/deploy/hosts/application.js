@@ -75,6 +75,11 @@ export class Application {
     return `${sent} orders are stored once, and have one job each`;
   }
 
+  /** `partition:offset` of each acknowledged order by its value. */
+  get acknowledged() {
+    return this.#load.acknowledged;
+  }
+
   async close() {
     await Promise.all([this.#load.stop(), this.#client.close()]);
   }

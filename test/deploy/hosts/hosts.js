@@ -4,11 +4,12 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { S3Server } from '@tidemark/harness';
 import { examplesIn } from '../../integration/docs/markdown-examples.ts';
-import { REPOSITORY, run } from '../compose/steps.js';
+import { REPOSITORY, run, until } from '../compose/steps.js';
 
 const PAGE = 'docs/operations/production.md';
-const HOST_COUNT = 5;
+const HOST_COUNT = 8;
 
 const STAND_INS = {
   ssh: 'cd "$HOMES/$1" && BIND_ADDRESS=$1 METRICS_ADDRESS=127.${1#*.} exec sh -c "$2"',
@@ -22,7 +23,11 @@ export class Hosts {
   #networks = [];
   /** The folder in which the operator works. */
   folder = join(this.#root, 'operator');
-  /** The addresses that stand for host1 to host5 of the page. */
+  /** Where the operator keeps a copy of that folder. */
+  savedFolder = join(this.#root, 'saved');
+  /** The object store, which all hosts reach. */
+  store;
+  /** The addresses that stand for host1 to host8 of the page. */
   addresses = [];
   /** The images that stand for tidemark:local and tidemark:next. */
   images = { local: `tidemark:hosts-${process.pid}`, next: `tidemark:hosts-${process.pid}-next` };
@@ -42,17 +47,25 @@ export class Hosts {
       mkdirSync(join(this.#root, address));
       this.addresses.push(address);
     }
+    this.store = await S3Server.start(this.#root, this.addresses[0]);
   }
 
-  /** Runs shell commands as the operator, and returns their output. */
-  async shell(commands, options = {}) {
-    const environment = { ...process.env, HOMES: this.#root, PATH: `${this.#root}/bin:${process.env.PATH}` };
+  /** Runs shell commands as the operator, and returns their output. `hasKeys` enters those of the bucket. */
+  async shell(commands, { hasKeys = false, ...options } = {}) {
+    const environment = {
+      ...process.env,
+      AWS_ACCESS_KEY_ID: hasKeys ? this.store.accessKeyId : undefined,
+      AWS_SECRET_ACCESS_KEY: hasKeys ? this.store.secretAccessKey : undefined,
+      AWS_SESSION_TOKEN: undefined,
+      HOMES: this.#root,
+      PATH: `${this.#root}/bin:${process.env.PATH}`,
+    };
     const { stdout } = await run(['bash', '-ec', commands], { cwd: this.folder, environment, ...options });
     return stdout.trim();
   }
 
-  /** Runs the commands below a heading of the page. */
-  follow(heading, options) {
+  /** Runs the commands below a heading of the page, without the text that matches `omit`. */
+  follow(heading, { omit = '', ...options }) {
     const sections = readFileSync(REPOSITORY + PAGE, 'utf8').split(/^## /m);
     const commands = examplesIn(
       PAGE,
@@ -60,6 +73,9 @@ export class Hosts {
     )
       .map(({ code }) => code)
       .join('')
+      .replace(omit, '')
+      .replace('my-bucket', this.store.bucket)
+      .replace('--bucket-region eu-west-1', `--bucket-endpoint ${this.store.endpoint}`)
       .replace('cluster init', '$& --image tidemark:local')
       .replace(/tidemark:(local|next)/g, (_, tag) => this.images[tag])
       .replace(/\bhost(\d)\b/g, (_, number) => this.addresses[number - 1]);
@@ -68,6 +84,11 @@ export class Hosts {
 
   compose(address, args, options) {
     return this.shell(`ssh ${address} 'cd tidemark-node && docker compose ${args}'`, options);
+  }
+
+  /** Resolves with the health report when the cluster is healthy. */
+  awaitHealth(signal) {
+    return until('the cluster is healthy', signal, () => this.shell('./tidemark cluster health', { signal }));
   }
 
   async inspect(address) {
@@ -83,10 +104,21 @@ export class Hosts {
     return this.addresses.filter((address) => existsSync(join(this.#root, address, 'tidemark-node')));
   }
 
-  async remove() {
+  /** Deletes the nodes with their data, the files on all hosts, and the operator's files. */
+  async loseAll() {
     await Promise.all(
-      this.installed.map((address) => this.compose(address, 'down -v -t 0', { codes: [0, 1] })),
+      this.installed.map(async (address) => {
+        await this.compose(address, 'down -v -t 0', { codes: [0, 1] });
+        rmSync(join(this.#root, address, 'tidemark-node'), { recursive: true });
+      }),
     );
+    rmSync(this.folder, { recursive: true, force: true });
+    mkdirSync(this.folder);
+  }
+
+  async remove() {
+    await this.loseAll();
+    await this.store?.dispose();
     await run(['docker', 'network', 'rm', ...this.#networks], { codes: [0, 1] });
     await run(['docker', 'image', 'rm', ...Object.values(this.images)], { codes: [0, 1] });
     rmSync(this.#root, { recursive: true });

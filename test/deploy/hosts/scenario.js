@@ -5,11 +5,12 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { randomUUID, X509Certificate } from 'node:crypto';
 import { Kafka, logLevel } from 'kafkajs';
-import { defineScenario, option, Skipped } from '@tidemark/harness';
+import { defineScenario, option, S3Server, Skipped } from '@tidemark/harness';
 import { missingEngine } from '../compose/engine.js';
 import { pause, REPOSITORY, run, say, step, until } from '../compose/steps.js';
 import { AnonymousProbes, KAFKA_API_VERSIONS, listenerNames, probe } from './anonymous-probes.js';
 import { Application } from './application.js';
+import { addBucketLater, restoreOnNewHosts } from './backups.js';
 import { Hosts } from './hosts.js';
 
 const STEP_MS = 240_000;
@@ -18,14 +19,18 @@ const RETURN_MS = 10_000;
 
 export const scenario = defineScenario({
   summary:
-    'A secure cluster from `cluster init`, through updates and the loss of a host (needs Docker and curl on Linux)',
-  options: { image: option.text('name', 'use this image instead of building one') },
+    'A secure cluster from `cluster init`, through updates, lost hosts and a restore (needs Docker, curl and minio on Linux)',
+  options: {
+    image: option.text('name', 'use this image instead of building one'),
+    backups: option.flag('test only the backups and the restore'),
+  },
   run: testHosts,
 });
 
-async function testHosts({ image }, { signal: stop, defer }) {
+async function testHosts({ image, backups }, { signal: stop, defer }) {
   const missing = process.platform === 'linux' ? await missingEngine(stop) : 'This is not Linux.';
   if (missing !== undefined) throw new Skipped(`Docker with compose on Linux is not available. ${missing}`);
+  if (!S3Server.isInstalled) throw new Skipped('minio is not installed (conda-forge: minio-server)');
   const hosts = new Hosts();
   defer(() => hosts.remove());
   await step('prepare the image and the hosts', 900_000, stop, async (signal) => {
@@ -36,24 +41,32 @@ async function testHosts({ image }, { signal: stop, defer }) {
     await run(['docker', 'tag', local, next], { signal });
     await hosts.create();
   });
-  const probes = new AnonymousProbes(hosts.addresses);
+  // Only the steps of ACTIONS use host4 and host5.
+  const probes = new AnonymousProbes(backups ? hosts.addresses.toSpliced(3, 2) : hosts.addresses);
   defer(() => probes.stop());
   try {
+    const runStep = (name, body) => step(name, STEP_MS, stop, body);
+    await addBucketLater(hosts, runStep);
     let printed;
-    await step('start the cluster with five commands', STEP_MS, stop, async (signal) => {
-      printed = await hosts.follow('Start the cluster', { signal });
-      assert.match(await hosts.follow('Try it', { signal }), /tea/);
+    await runStep('start the cluster with five commands', async (signal) => {
+      printed = await hosts.follow('Start the cluster', { signal, hasKeys: true });
+      await hosts.shell(`cp -a . ${hosts.savedFolder}`, { signal });
+      assert.match(await hosts.follow('Try it', { signal }), /tea[^]*Created backup/);
     });
     const application = new Application(printed, hosts.folder);
     defer(() => application.close());
-    for (const [name, action] of Object.entries(ACTIONS)) {
-      await step(name, STEP_MS, stop, async (signal) => {
+    for (const [name, action] of backups ? [] : Object.entries(ACTIONS)) {
+      await runStep(name, async (signal) => {
         await action(hosts, signal, application);
         assert.deepEqual([...probes.served], []);
         return application.awaitProgress(signal);
       });
     }
-    await step('audit the records', STEP_MS, stop, (signal) => application.audit(signal));
+    await runStep('audit the records', async (signal) => {
+      await application.awaitProgress(signal);
+      return application.audit(signal);
+    });
+    await restoreOnNewHosts(hosts, runStep, application);
   } catch (error) {
     for (const address of stop.aborted ? [] : hosts.installed) {
       // The probes cause most lines of the log.
@@ -73,9 +86,6 @@ async function testHosts({ image }, { signal: stop, defer }) {
   );
   return { passed: true };
 }
-
-const awaitHealth = (hosts, signal) =>
-  until('the cluster is healthy', signal, () => hosts.shell('./tidemark cluster health', { signal }));
 
 const startTimes = (hosts, addresses) =>
   Promise.all(addresses.map(async (address) => (await hosts.inspect(address)).State.StartedAt));
@@ -148,7 +158,7 @@ const ACTIONS = {
     const survivors = hosts.addresses.slice(0, 2);
     const before = await startTimes(hosts, survivors);
     await hosts.follow('Replace a dead host', { signal });
-    await awaitHealth(hosts, signal);
+    await hosts.awaitHealth(signal);
     assert.deepEqual(await startTimes(hosts, survivors), before);
   },
 
@@ -176,6 +186,6 @@ const ACTIONS = {
     assert.equal((await hosts.inspect(hosts.addresses[4])).Config.Image, hosts.images.next);
     // The audit then reads from the two new hosts, whatever the rebalance has moved.
     await hosts.shell('./tidemark partition move orders:0 --to 4,3 -y', { signal });
-    await awaitHealth(hosts, signal);
+    await hosts.awaitHealth(signal);
   },
 };

@@ -1,4 +1,4 @@
-// A real S3 store for tests and benchmarks: MinIO on a free loopback port, with one bucket. It keeps its
+// A real S3 store for tests and benchmarks: MinIO on a free port, with one bucket. It keeps its
 // port, keys and data across restarts.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -23,20 +23,23 @@ export class S3Server {
   readonly #folder: string;
   #process: ChildProcess | undefined;
 
-  private constructor(folder: string, port: number) {
+  private constructor(folder: string, host: string, port: number) {
     this.#folder = folder;
-    this.endpoint = `http://127.0.0.1:${port}`;
+    this.endpoint = `http://${host}:${port}`;
   }
 
   static get isInstalled(): boolean {
     return (process.env['PATH'] ?? '').split(delimiter).some((folder) => existsSync(join(folder, 'minio')));
   }
 
-  /** Keeps the data in a new folder in `parent`. Throws `Skipped` if `minio` is not on the PATH. */
-  static async start(parent = tmpdir()): Promise<S3Server> {
+  /**
+   * Keeps the data in a new folder in `parent`, and listens on the address `host` of this machine. Throws
+   * `Skipped` if `minio` is not on the PATH.
+   */
+  static async start(parent = tmpdir(), host = '127.0.0.1'): Promise<S3Server> {
     if (!S3Server.isInstalled) throw new Skipped('minio is not installed (conda-forge: minio-server)');
     const [port] = await freePorts(1);
-    const server = new S3Server(await mkdtemp(join(parent, 'tidemark-s3-')), port!);
+    const server = new S3Server(await mkdtemp(join(parent, 'tidemark-s3-')), host, port!);
     try {
       // On a single drive, each folder is a bucket.
       await mkdir(join(server.#folder, 'data', server.bucket), { recursive: true });

@@ -125,7 +125,7 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   publish,
   ...[20, 22, 24, 26].map(testAll),
   suite('compose', { ...DOCKER, ...programs('grpcurl') }, /\d+ of \d+ sent, no client errors/),
-  suite('hosts', { ...DOCKER, ...programs('curl') }, /\d+ orders are stored once/),
+  suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
   suite('upgrade', {}, /\d+ plain records/, /slowest acknowledgement \d+ ms/),
   kubernetes(options),
   suite('grpc-pipeline', { ...DOCKER, ...GRPC_TOOLS, ...programs('haproxy') }),
