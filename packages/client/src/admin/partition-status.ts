@@ -66,7 +66,10 @@ export function partitionStatuses(
       ...partition,
       topic: name,
       topicId,
-      minInsyncReplicas: requiredInSyncReplicas(entries, partition.replicas.length),
+      minInsyncReplicas: requiredInSyncReplicas(
+        entries,
+        partition.replicas.length - partition.addingReplicas.length,
+      ),
       uncleanElection: entries.some(
         (entry) => entry.name === 'unclean.leader.election.enable' && entry.value === 'true',
       ),

@@ -13,7 +13,12 @@
 // watermark (rule 10). It makes clients switch earlier and reduces data loss with acks=1.
 
 import { isThrottledReplica, NO_LIMIT } from '@tidemark/config';
-import { restoredEndOffset, type PartitionImage, type RestoredCopy } from '@tidemark/controller';
+import {
+  establishedReplicaCount,
+  restoredEndOffset,
+  type PartitionImage,
+  type RestoredCopy,
+} from '@tidemark/controller';
 import {
   failure,
   invariant,
@@ -491,7 +496,7 @@ export class Partition implements WatchablePartition {
 
   get #leaderSettings(): LeaderSettings {
     return {
-      minInsyncReplicas: this.#settings.minInsyncReplicas(this.#image.replicas.length),
+      minInsyncReplicas: this.#settings.minInsyncReplicas(establishedReplicaCount(this.#image)),
       replicaLagTimeMaxMs: this.#context.settings.lagTimeMaxMs,
     };
   }

@@ -33,7 +33,12 @@ export {
 } from './metadata-record.ts';
 export { NO_LEADER, type Endpoint, type LeaderId, type LeaderRecoveryState } from './field-codecs.ts';
 export type { DamagedReplica, DiskSpace, OfflineReplica } from './field-codecs.ts';
-export { hasLostLastCopy, lostCandidates, type PartitionImage } from './image/partition-image.ts';
+export {
+  establishedReplicaCount,
+  hasLostLastCopy,
+  lostCandidates,
+  type PartitionImage,
+} from './image/partition-image.ts';
 export { recoveredImage } from './image/recovered-image.ts';
 export * from './image/image-builder.ts';
 export { applyPartitionChange } from './records/partition.ts';

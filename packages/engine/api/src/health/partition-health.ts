@@ -8,6 +8,7 @@ import {
   type TopicConfig,
 } from '@tidemark/config';
 import {
+  establishedReplicaCount,
   hasLostLastCopy,
   lostCandidates,
   NO_LEADER,
@@ -92,9 +93,9 @@ export function partitionHealth(
     const topic: TopicConfig =
       isInSync || configs.size === 0 ? withoutOverrides : topicConfigOf(common, configs);
     for (const partition of partitions) {
-      const { isr, replicas, leader } = partition;
+      const { isr, leader } = partition;
       const isClosed = closed.size > 0 && closed.has(`${id}-${partition.partition}@${leader}`);
-      const required = minInsyncReplicas(topic, replicas.length);
+      const required = minInsyncReplicas(topic, establishedReplicaCount(partition));
       const missing = outOfSyncReplicas(partition);
       if (hasLostLastCopy(partition)) {
         lost.add(name, partition);

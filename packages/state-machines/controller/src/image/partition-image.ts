@@ -39,3 +39,12 @@ export function hasLostLastCopy({ isr, elr, lastKnownElr, lostReplicas }: Partit
 export function lostCandidates({ lostReplicas = [] }: PartitionImage): readonly LostReplica[] {
   return lostReplicas.filter(({ wasCandidate }) => wasCandidate);
 }
+
+/**
+ * The number of replicas from which `min.insync.replicas` is derived. Replicas that a reassignment is adding
+ * do not count, because writes would otherwise stop until they are copied.
+ */
+export const establishedReplicaCount = ({
+  replicas,
+  addingReplicas,
+}: Pick<PartitionImage, 'replicas' | 'addingReplicas'>): number => replicas.length - addingReplicas.length;

@@ -8,7 +8,7 @@
 
 import type { BrokerId, TopicId } from '@tidemark/core';
 import { NO_LEADER, type LeaderId } from '../field-codecs.ts';
-import type { PartitionImage } from '../image/partition-image.ts';
+import { establishedReplicaCount, type PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 
 /** A broker that has registered with another log directory. `from` and `to` are directory IDs. */
@@ -88,9 +88,12 @@ export function changePartition(
     target.isr = [leader];
     // A single in-sync replica may be sufficient now, because the minimum can be lowered while there is no
     // leader.
-    const isEnough = rules.minInSync(target.replicas.length) <= 1;
+    const isEnough = requiredInSync(target, rules) <= 1;
     target.elr = isUnclean || isEnough ? [] : target.elr.filter((id) => id !== leader);
   }
+  // A leader that still applies the lower minimum must not shrink the ISR. It would commit records without
+  // replicas that the controller regards as eligible.
+  const isStricter = requiredInSync(target, rules) > rules.minInSync(establishedReplicaCount(before));
   const { lastKnownElr, lostReplicas } =
     leader === NO_LEADER ? withoutLeader(before, target, wanted) : WITH_LEADER;
   const recovery = isUnclean ? 'recovering' : wanted.recovered ? 'recovered' : before.leaderRecoveryState;
@@ -102,7 +105,8 @@ export function changePartition(
     isr: unlessSame(target.isr, before.isr),
     // Setting the leader increments its epoch. This is also necessary when replicas are removed, to
     // distinguish their fetches from those of current members.
-    leader: leader !== before.leader || isRemoving || wanted.newEpoch === true ? leader : undefined,
+    leader:
+      leader !== before.leader || isRemoving || isStricter || wanted.newEpoch === true ? leader : undefined,
     elr: unlessSame(target.elr, before.elr),
     lastKnownElr: unlessSame(lastKnownElr, before.lastKnownElr),
     lostReplicas: unlessSame(lostReplicas, before.lostReplicas ?? []),
@@ -111,6 +115,9 @@ export function changePartition(
     removingReplicas: unlessSame(target.removing, before.removingReplicas),
   });
 }
+
+const requiredInSync = ({ replicas, adding }: Target, { minInSync }: PartitionRules): number =>
+  minInSync(establishedReplicaCount({ replicas, addingReplicas: adding }));
 
 function targetOf(
   before: PartitionImage,
@@ -150,11 +157,12 @@ function completeReassignment(target: Target): void {
  */
 function eligibleReplicas(
   before: PartitionImage,
-  { replicas, isr }: Target,
+  target: Target,
   { unclean }: RequestedPartitionChange,
-  { minInSync }: PartitionRules,
+  rules: PartitionRules,
 ): readonly BrokerId[] {
-  if (isr.length >= minInSync(replicas.length)) return [];
+  const { replicas, isr } = target;
+  if (isr.length >= requiredInSync(target, rules)) return [];
   const hasCommitted = (id: BrokerId) => before.isr.includes(id) || before.elr.includes(id);
   return replicas.filter((id) => hasCommitted(id) && !isr.includes(id) && id !== unclean);
 }
