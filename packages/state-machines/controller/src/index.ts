@@ -77,6 +77,8 @@ export {
 } from './image/replica-index.ts';
 export { placeReplicas } from './partitions/replica-placer.ts';
 export * from './partitions/reassignment.ts';
+export * from './placement/queue-pairs.ts';
+export * from './placement/replica-planner.ts';
 export {
   acceptedScramCredentials,
   aclKey,

@@ -1,7 +1,7 @@
 // Plans that balance leaders between brokers without copying data. Pure and deterministic, so that the
 // displayed plan is the one that is applied.
+import { planWithQueuePairs, type WeightedPartition } from '@tidemark/controller';
 import { formatPartition } from '../partitions/partition-names.ts';
-import { planWithQueuePairs, type WeightedPartition } from './queue-pairs.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
 /** Brokers that are drained or fenced get no additional leaders. */

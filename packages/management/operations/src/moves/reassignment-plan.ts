@@ -2,16 +2,12 @@
 // Kafka's ReassignPartitionsCommand: existing replicas are throttled as leaders, because any of them can
 // become leader and send data. New replicas are throttled as followers. Existing followers that are catching
 // up are not throttled.
+import type { PlannedPartition } from '@tidemark/controller';
 import { hostLookup, type HostLookup } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 
-export interface PlannedPartition {
-  readonly topic: string;
-  readonly partition: number;
-  /** The first replica is the preferred leader. */
-  readonly replicas: readonly number[];
-}
+export type { PlannedPartition };
 
 /** The current state of a partition. `addingReplicas` are the replicas that an ongoing reassignment adds. */
 export interface PartitionPlacement extends PlannedPartition {

@@ -1,96 +1,20 @@
 // Plans that move replicas between brokers. Pure and deterministic, so that the displayed plan is the one
 // that is applied. No plan puts two replicas of a partition on one host.
+import {
+  balanceReplicaPlan,
+  canMoveReplica,
+  planWithQueuePairs,
+  rankTargets,
+  swapReplica,
+  weightByCount,
+  type BrokerLocation,
+  type WeightedPartition,
+} from '@tidemark/controller';
 import { hostLookup, type HostLookup } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
-import { planWithQueuePairs, type WeightedPartition } from './queue-pairs.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
-export interface BrokerLocation {
-  readonly id: number;
-  /** Empty if the broker has no rack. */
-  readonly rack: string;
-}
-
-export type { WeightedPartition };
-
-/**
- * Minimum weight of a move, as a fraction of the difference between the two brokers. Smaller moves would copy
- * data for little effect. Half the mean weight is always enough, because among hundreds of similar partitions
- * none reaches this fraction.
- */
-const MIN_GAIN = 0.01;
-
-/**
- * Moves replicas from the brokers with the most weight to those with the least, starting with the largest
- * suitable one, until no move helps or `maxMoves` is reached. Partitions keep their number of racks. Brokers
- * that are not in the list keep their replicas and get no new ones. The event log of a queue moves with its
- * partition 0, and both count as one move.
- */
-export function balanceReplicaPlan(
-  partitions: readonly WeightedPartition[],
-  brokers: readonly BrokerLocation[],
-  maxMoves: number,
-  hostOf: HostLookup = hostLookup([]),
-): readonly PlannedPartition[] {
-  return planWithQueuePairs(partitions, (joined) => balanceReplicas(joined, brokers, maxMoves, hostOf));
-}
-
-function balanceReplicas(
-  partitions: readonly WeightedPartition[],
-  brokers: readonly BrokerLocation[],
-  maxMoves: number,
-  hostOf: HostLookup,
-): readonly PlannedPartition[] {
-  const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
-  const loads = new Map(brokers.map(({ id }) => [id, 0]));
-  const add = (id: number, weight: number): void => {
-    if (loads.has(id)) loads.set(id, loads.get(id)! + weight);
-  };
-  for (const { replicas, weight } of partitions) for (const id of replicas) add(id, weight);
-  const now = new Map(partitions.map((partition) => [partition, partition.replicas]));
-  const moved = new Set<WeightedPartition>();
-  const byWeight = partitions.toSorted((a, b) => b.weight - a.weight);
-  const meanWeight = partitions.reduce((sum, { weight }) => sum + weight, 0) / partitions.length;
-
-  const step = (): boolean => {
-    const order = [...loads].sort((a, b) => b[1] - a[1] || a[0] - b[0]);
-    for (const [from, most] of order) {
-      for (const [to, least] of order.toReversed()) {
-        const difference = most - least;
-        if (difference <= 0) break;
-        const fits = byWeight.find((each) => {
-          const replicas = now.get(each)!;
-          return (
-            each.weight < difference &&
-            each.weight >= Math.min(difference * MIN_GAIN, meanWeight / 2) &&
-            replicas.includes(from) &&
-            canMove(replicas, from, to, hostOf) &&
-            rackCount(swap(replicas, from, to), racks) >= rackCount(replicas, racks)
-          );
-        });
-        if (fits === undefined) continue;
-        now.set(fits, swap(now.get(fits)!, from, to));
-        moved.add(fits);
-        add(from, -fits.weight);
-        add(to, fits.weight);
-        return true;
-      }
-    }
-    return false;
-  };
-  for (let moves = 0; moves < maxMoves && step(); moves++);
-  return [...moved]
-    .map((partition) => ({
-      topic: partition.topic,
-      partition: partition.partition,
-      replicas: now.get(partition)!,
-      before: partition.replicas,
-    }))
-    .filter(({ replicas, before }) => replicas.join() !== before.join())
-    .map(({ topic, partition, replicas }) => ({ topic, partition, replicas }));
-}
-
-const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+export { balanceReplicaPlan, type BrokerLocation, type WeightedPartition };
 
 /**
  * Evens out the number of replicas if a broker is new, which means that it has less than a quarter of the
@@ -105,12 +29,7 @@ export function expansionPlan(
   const counts = brokers.map(({ id }) => partitions.filter(({ replicas }) => replicas.includes(id)).length);
   const mean = counts.reduce((sum, count) => sum + count, 0) / counts.length;
   if (counts.every((count) => count >= mean / 4)) return [];
-  // The planner moves the partitions that come first in the list. The golden-ratio order makes every prefix
-  // of the list contain about the same fraction of each topic.
-  const interleaved = partitions
-    .map((partition, index) => ({ ...partition, weight: 1, rank: (index * GOLDEN_RATIO) % 1 }))
-    .sort((a, b) => a.rank - b.rank);
-  return balanceReplicaPlan(interleaved, brokers, Infinity, hostOf);
+  return balanceReplicaPlan(weightByCount(partitions), brokers, Infinity, hostOf);
 }
 
 /**
@@ -135,6 +54,7 @@ function evacuate(
 ): readonly PlannedPartition[] {
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
   const loads = new Map(brokers.map(({ id }) => [id, 0]));
+  const others = brokers.map(({ id }) => id).filter((id) => id !== from);
   // Adds 1 for each replica to its bytes, so that empty partitions are distributed as well.
   const add = (id: number, weight: number): void => {
     if (loads.has(id)) loads.set(id, loads.get(id)! + weight + 1);
@@ -143,14 +63,8 @@ function evacuate(
   return partitions
     .filter(({ replicas }) => replicas.includes(from))
     .map(({ topic, partition, replicas, weight }) => {
-      const rank = (id: number): readonly [number, number] => [
-        -rackCount(swap(replicas, from, id), racks),
-        loads.get(id)!,
-      ];
-      const [next] = brokers
-        .map(({ id }) => id)
-        .filter((id) => canMove(replicas, from, id, hostOf))
-        .sort((a, b) => rank(a)[0] - rank(b)[0] || rank(a)[1] - rank(b)[1] || a - b);
+      const kept = replicas.filter((id) => id !== from);
+      const [next] = rankTargets(kept, others, { racks, hostOf, loads });
       if (next === undefined) {
         throw new OperationError(
           { type: 'no-broker-for-replica' },
@@ -158,7 +72,7 @@ function evacuate(
         );
       }
       add(next, weight);
-      return { topic, partition, replicas: swap(replicas, from, next) };
+      return { topic, partition, replicas: swapReplica(replicas, from, next) };
     });
 }
 
@@ -175,8 +89,8 @@ export function replacementPlan(
 ): readonly PlannedPartition[] {
   const replaced = partitions.map((partition) => {
     const { replicas } = partition;
-    return canMove(replicas, from, to, hostOf)
-      ? { ...partition, replicas: swap(replicas, from, to) }
+    return canMoveReplica(replicas, from, to, hostOf)
+      ? { ...partition, replicas: swapReplica(replicas, from, to) }
       : partition;
   });
   const moved = replaced.filter(
@@ -187,12 +101,3 @@ export function replacementPlan(
     ...evacuationPlan(replaced, from, brokers, hostOf),
   ];
 }
-
-const canMove = (replicas: readonly number[], from: number, to: number, hostOf: HostLookup): boolean =>
-  to !== from && replicas.every((id) => id === from || hostOf(id) !== hostOf(to));
-
-const swap = (replicas: readonly number[], from: number, to: number): readonly number[] =>
-  replicas.map((id) => (id === from ? to : id));
-
-const rackCount = (replicas: readonly number[], racks: ReadonlyMap<number, string>): number =>
-  new Set(replicas.map((id) => racks.get(id) ?? `${id}`)).size;

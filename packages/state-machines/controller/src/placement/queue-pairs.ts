@@ -1,7 +1,13 @@
 // Keeps the event log of a queue beside partition 0 of its jobs. Each lock and each result is appended to
 // that log, so separating the two would add a call to another broker to both.
 import { jobEventsTopicName, parseQueueTopicName } from '@tidemark/core';
-import type { PlannedPartition } from './reassignment-plan.ts';
+
+export interface PlannedPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** The first replica is the preferred leader. */
+  readonly replicas: readonly number[];
+}
 
 /** A partition with the weight of each of its replicas: bytes on disk, or bytes per second. */
 export interface WeightedPartition extends PlannedPartition {
@@ -29,7 +35,10 @@ export function planWithQueuePairs(
   const logs = new Set(partitions.map(pairedLog));
   const joined = partitions
     .filter((each) => !logs.has(each))
-    .map((each) => ({ ...each, weight: each.weight + (pairedLog(each)?.weight ?? 0) }));
+    .map((each) => {
+      const log = pairedLog(each);
+      return log === undefined ? each : { ...each, weight: each.weight + log.weight };
+    });
   return plan(joined).flatMap((move) => {
     const log = pairedLog(move);
     return log === undefined ? [move] : [move, { ...move, topic: log.topic }];
