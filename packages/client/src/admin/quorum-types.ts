@@ -158,6 +158,11 @@ export interface OngoingMove extends TopicPartition {
   readonly replicas: readonly number[];
   readonly addingReplicas: readonly number[];
   readonly removingReplicas: readonly number[];
+  /**
+   * Why the controller has started the move: `absent-broker`, `internal-topic`, `new-broker` or `racks`.
+   * Empty if an operator has started it.
+   */
+  readonly repairCause: string;
 }
 
 export interface MetadataUpgradeOptions {

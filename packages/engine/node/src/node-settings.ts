@@ -8,7 +8,7 @@ import {
   topicConfigOf,
   type BrokerConfig,
 } from '@tidemark/config';
-import type { MetadataImage } from '@tidemark/controller';
+import { isRepairing, type MetadataImage } from '@tidemark/controller';
 import type { BrokerId, NodeId } from '@tidemark/core';
 import type { LogDirSettings, LogConfig } from '@tidemark/log';
 import { type BrokerLifecycleOptions, metadataLogConfig, type MetadataNodeOptions } from '@tidemark/quorum';
@@ -139,7 +139,7 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
         const topicConfig = topicConfigOf(broker, image.topicConfigs(topic));
         return topicSettings(topicConfig, broker.get('producer.id.expiration.ms'));
       },
-      throttle: (image) => replicationThrottleRates(brokerConfigIn(image, config)),
+      throttle: (image) => replicationThrottleRates(brokerConfigIn(image, config), isRepairing(image)),
     },
     ...featureSettings(config),
     diskHangTimeoutMs: config.get('disk.hang.timeout.ms'),

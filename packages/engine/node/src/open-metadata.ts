@@ -118,6 +118,13 @@ export async function openMetadata(
     onUnreachable: (broker) =>
       log.warn({ broker }, 'a broker does not respond to most of the nodes that monitor it: fencing it'),
     onTaskDone: (command) => {
+      if (command.type === 'repairReplicas') {
+        for (const { topic, partition, replicas, reason } of command.moves)
+          log.info(
+            { topic, partition, replicas, reason },
+            replicas === undefined ? 'cancelled the move of a replica' : 'moving a replica',
+          );
+      }
       if (command.type !== 'alterImpairments') return;
       const broker = command.brokerId;
       const cause = command.impairments.map((each) => each.cause).join('; ');

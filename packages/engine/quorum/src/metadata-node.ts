@@ -266,6 +266,11 @@ export class MetadataNode {
     return this.#active.sessions;
   }
 
+  /** Undefined unless this node is the active controller. */
+  get repairStatus(): BrokerWatch['repairStatus'] {
+    return this.#watch.repairStatus;
+  }
+
   /** The quorum leader as far as this node knows. Cheaper than `quorum`. */
   get leader(): ReplicaKey | undefined {
     return this.#quorum.leader;

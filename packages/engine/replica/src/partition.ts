@@ -15,6 +15,7 @@
 import { isThrottledReplica, NO_LIMIT } from '@tidemark/config';
 import {
   establishedReplicaCount,
+  isRepairTarget,
   restoredEndOffset,
   type PartitionImage,
   type RestoredCopy,
@@ -556,7 +557,9 @@ export class Partition implements WatchablePartition {
       const role = new LeadingReplica({
         image: this.#image,
         settings: this.#leaderSettings,
-        isThrottled: () => isThrottledReplica(this.#settings.leaderThrottled, index, self),
+        isThrottled: (follower) =>
+          isRepairTarget(this.#image, follower) ||
+          isThrottledReplica(this.#settings.leaderThrottled, index, self),
         onHighWatermark: (from) => this.#highWatermarkMoved(role, from),
         onShortfall: (why) => this.#onUnderMinIsr(this.#withName(why)),
         onIsolation: () => this.#isolationChanged(role),
@@ -579,7 +582,8 @@ export class Partition implements WatchablePartition {
         leaderEpoch,
         codecs: this.#codecs,
         isThrottled: () =>
-          isThrottledReplica(this.#settings.followerThrottled, index, self) &&
+          (isRepairTarget(this.#image, self) ||
+            isThrottledReplica(this.#settings.followerThrottled, index, self)) &&
           !this.#image.isr.includes(self),
         checkRoom: () => checkRoomToCopy(this.#context, this.#image, this.#settings, this.topic),
         onLogStart,

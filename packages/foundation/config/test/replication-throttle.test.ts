@@ -70,6 +70,13 @@ describe('replication throttles', () => {
       leaderBytesPerSecond: 7000,
       followerBytesPerSecond: Infinity,
     });
+    expect(
+      replicationThrottleRates(brokerConfigWith(broker(), all, one), true),
+      'during a repair',
+    ).to.deep.equal({
+      leaderBytesPerSecond: 7000,
+      followerBytesPerSecond: 50 * 2 ** 20,
+    });
     const zero = overrides({ 'follower.replication.throttled.rate': '0' });
     expect(describeProblems(checkBrokerOverrides(zero, 'dynamic-broker'))).to.contain('below the minimum');
   });

@@ -145,6 +145,10 @@ export function enumOf<const T extends string>(...words: readonly T[]): FieldCod
 export const leaderRecoveryState = enumOf('recovered', 'recovering');
 export type LeaderRecoveryState = CodecValue<typeof leaderRecoveryState>;
 
+/** Why the controller has started a reassignment by itself. */
+export const repairCause = enumOf('absent-broker', 'internal-topic', 'new-broker', 'racks');
+export type RepairCause = CodecValue<typeof repairCause>;
+
 /** Keeps the map's order. */
 export const textMap: FieldCodec<ReadonlyMap<string, string>> = {
   values: { kind: 'text map' },

@@ -79,6 +79,10 @@ export { placeReplicas } from './partitions/replica-placer.ts';
 export * from './partitions/reassignment.ts';
 export * from './placement/queue-pairs.ts';
 export * from './placement/replica-planner.ts';
+export type { RepairCause } from './field-codecs.ts';
+export { internalReplication, MIN_REDUNDANT_HOSTS, SCHEDULES_MIN_IN_SYNC } from './repair/internal-topics.ts';
+export { MAX_REPAIR_MOVES } from './repair/repair-round.ts';
+export type { RepairStatus } from './repair/replica-repair.ts';
 export {
   acceptedScramCredentials,
   aclKey,

@@ -1,7 +1,7 @@
 // Background work of the active controller: fences brokers with expired sessions, continues changes that were
-// too large for one command, moves leaders away from impaired brokers, and periodically rebalances leaders. A pure function of the image, sessions and
-// time. Reassignments and controlled shutdowns need no work here, since they are completed by the commands
-// that make their completion possible.
+// too large for one command, moves leaders away from impaired brokers, and periodically rebalances leaders. A
+// pure function of the image, sessions and time. Reassignments and controlled shutdowns need no work here,
+// since they are completed by the commands that make their completion possible.
 //
 // The caller submits the commands like any others, and calls again after each change and at `nextAtMs`.
 
@@ -17,12 +17,14 @@ import {
   hasUnreconciledPartitions,
   MAX_RECONCILED_PARTITIONS,
 } from './partitions/partition-reconciliation.ts';
+import { dueRepairs, type RepairState } from './repair/replica-repair.ts';
 
 /** Passed from one call to the next while this controller is active. */
 export interface PeriodicTaskState {
   /** When to check the leader balance next. Undefined before the first call. */
   readonly balanceAtMs: number | undefined;
   readonly unfinished?: UnfinishedBalancing | undefined;
+  readonly repair?: RepairState;
 }
 
 /** A balancing that takes further steps, even if its brokers are within the percentage by now. */
@@ -65,14 +67,16 @@ export function dueTasks(
   const handing: readonly ControllerCommand[] =
     handovers(image, config, 1).length > 0 ? [{ type: 'handOverLeaders' }] : [];
   const balance = balancing(image, nowMs, config, state);
+  const urgent = [...fencing, ...settling, ...verdicts, ...handing, ...balance.commands];
+  const repair = dueRepairs({ image, sessions, nowMs, config }, urgent.length > 0, state.repair);
   const next =
     settling.length > 0
       ? nowMs
       : Math.min(nextFencingMs(image, sessions, nowMs), balance.nextAtMs, nowMs + IMPAIRMENT_CHECK_MS);
   return {
-    commands: [...fencing, ...settling, ...verdicts, ...handing, ...balance.commands],
+    commands: [...urgent, ...repair.commands],
     nextAtMs: next,
-    state: { balanceAtMs: balance.nextAtMs, unfinished: balance.unfinished },
+    state: { balanceAtMs: balance.nextAtMs, unfinished: balance.unfinished, repair: repair.state },
   };
 }
 

@@ -64,6 +64,8 @@ export class TestCluster {
   readonly disks = new Map<number, number>();
   /** The `host.id` with which a broker registers. */
   readonly hostIds = new Map<number, string>();
+  /** The memory for stored state with which brokers register. */
+  stateCapacityBytes: number | undefined;
   readonly sessions = new BrokerSessions(SESSION_MS, 500);
   /** Records of the last command. */
   records: readonly MetadataRecord[] = [];
@@ -145,6 +147,7 @@ export class TestCluster {
       previousBrokerEpoch: previousBrokerEpoch as BrokerEpoch | -1,
       flushPolicy: this.flushPolicy,
       hostId: this.hostIds.get(id),
+      stateCapacityBytes: this.stateCapacityBytes,
     });
   }
 
@@ -183,6 +186,16 @@ export class TestCluster {
       }
     }
     throw new Error(`duties do not end: ${done.slice(-5).join()}`);
+  }
+
+  get repairStatus(): PeriodicTaskState['repair'] {
+    return this.#tasks.repair;
+  }
+
+  /** Another controller becomes active. It knows only the image. */
+  failOver(): void {
+    this.sessions.reset(this.image, this.nowMs);
+    this.#tasks = INITIAL_TASK_STATE;
   }
 
   /** Advances the time while the brokers `ids` send heartbeats and periodic tasks are processed. */

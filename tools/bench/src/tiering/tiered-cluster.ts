@@ -51,7 +51,13 @@ export class TieredCluster {
       command: [CLI],
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }, { id: SPARE_BROKER, roles: 'broker', joinsLater: true }],
       listeners: ['CLIENT', 'KAFKA', 'PEER', 'HTTP'],
-      settings: { 'logging.level': 'warn', ...store.settings, ...settings },
+      // The benchmark measures its own move to the spare broker.
+      settings: {
+        'logging.level': 'warn',
+        'auto.replica.repair.enable': 'false',
+        ...store.settings,
+        ...settings,
+      },
     });
     return new TieredCluster(servers);
   }

@@ -22,3 +22,33 @@ describe('a partition that gets more replicas', () => {
       await producer.close();
     }));
 });
+
+describe('a broker that stays away', () => {
+  it('is replaced at the throttled rate, and health explains the move and what is stuck', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        const { topics, cluster } = fixture.admin;
+        const health = async () => (await cluster.health()).reasons.map(({ detail }) => detail).join('\n');
+        await topics.create({ name: 'orders', assignments: [[1, 3]] });
+        await topics.create({ name: 'wide', assignments: [[1, 2, 3]] });
+        const producer = new Producer(fixture.main.options);
+        for (let count = 0; count < 20; count++)
+          await producer.send({ topic: 'orders', value: 'x'.repeat(500_000) });
+        await producer.close();
+        fixture.hosts[2]!.end('kill');
+        await fixture.until(async () => (await cluster.listPartitionReassignments()).length > 0);
+        await fixture.pause(3_000);
+        expect((await cluster.listPartitionReassignments())[0]).to.include({ repairCause: 'absent-broker' });
+        expect(await health())
+          .to.include('brokers that have stayed away. It is copying orders-0 to broker 2')
+          .and.include('because every running host already has a replica: wide-0');
+        await fixture.until(
+          async () => (await topics.describe('orders')).partitions[0]!.replicas.join() === '1,2',
+        );
+      },
+      {
+        hasDefaultTimeouts: true,
+        brokerSettings: ['auto.replica.repair.delay.ms=2000', 'leader.replication.throttled.rate=1000000'],
+      },
+    ));
+});

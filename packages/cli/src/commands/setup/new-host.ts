@@ -45,8 +45,8 @@ export async function addHost(
     [
       `Wrote ${hostFolder(host)} for broker ${host.nodeId}, with the settings of ${last.host.name}. Start it:`,
       startCommands([host], options.dir),
-      'Then move partitions to it:',
-      '  ./tidemark cluster rebalance --by disk',
+      'The controller then moves replicas to it. To follow that:',
+      '  ./tidemark cluster health -w',
     ],
   );
 }

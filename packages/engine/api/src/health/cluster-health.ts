@@ -10,6 +10,7 @@ import type { HealthInputs, HealthProblem, HealthReason } from './health-reason.
 import { partitionHealth } from './partition-health.ts';
 import { partitionReasons } from './partition-reasons.ts';
 import { hostReasons, quorumReasons } from './quorum-reasons.ts';
+import { repairReasons } from './repair-reasons.ts';
 import { resourceReasons } from './resource-reasons.ts';
 import { settingReasons } from './shared-settings.ts';
 import { slowFollowerReasons } from './slow-followers.ts';
@@ -66,6 +67,7 @@ export function clusterHealth(inputs: HealthInputs): ClusterHealth {
     ...clockReasons(inputs),
     ...hostReasons(inputs),
     ...partitionReasons(inputs, partitions),
+    ...repairReasons(inputs),
     ...tieringReasons(inputs),
     ...restoreReasons(inputs),
   ];

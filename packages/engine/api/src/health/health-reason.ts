@@ -1,7 +1,7 @@
 // The inputs and the results of the health checks, and the phrases that their texts share.
 
 import type { BrokerConfig } from '@tidemark/config';
-import type { ClockReport, MetadataImage, ReportedReplica } from '@tidemark/controller';
+import type { ClockReport, MetadataImage, ReportedReplica, RepairStatus } from '@tidemark/controller';
 import type { NodeId } from '@tidemark/core';
 import type { ReplicaKey } from '@tidemark/raft';
 import type { TieringReport } from '@tidemark/tiering';
@@ -21,6 +21,10 @@ export type HealthProblem =
   | 'damaged-replicas'
   | 'under-min-isr-partitions'
   | 'under-replicated-partitions'
+  | 'moving-replicas'
+  | 'stuck-repairs'
+  | 'stuck-moves'
+  | 'unreplicated-state'
   | 'unavailable-nodes'
   | 'broken-links'
   | 'slow-followers'
@@ -67,6 +71,8 @@ export interface HealthInputs extends Partial<ClusterSurvey> {
   readonly unopened?: readonly ReportedReplica[] | undefined;
   /** Open replicas with a damaged batch. */
   readonly damaged?: readonly ReportedReplica[] | undefined;
+  /** Only the active controller has it. */
+  readonly repair?: RepairStatus | undefined;
   /** Nodes that report a hanging disk. */
   readonly hanging?: readonly NodeId[] | undefined;
   readonly tiering?: readonly TieringReport[] | undefined;

@@ -26,6 +26,8 @@ const SHARED_SETTINGS = [
   'default.replication.factor',
   'min.insync.replicas',
   'unclean.leader.election.enable',
+  'auto.replica.repair.enable',
+  'auto.replica.repair.delay.ms',
   'flush.policy',
   'message.max.bytes',
   'compression.type',

@@ -7,6 +7,7 @@ import { majorityOf } from '@tidemark/raft';
 import { counted, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { PartitionHealth } from './partition-health.ts';
 import { silentVoterIds } from './quorum-reasons.ts';
+import { replacementOutlook } from './repair-reasons.ts';
 
 const ownReport = ({ self, reports }: HealthInputs) => reports?.find(({ nodeId }) => nodeId === self.nodeId);
 
@@ -53,6 +54,7 @@ export function unavailableNodeReasons(
         `If another broker fails, writes with acks=all stop in up to ${counted(partitions.atMinIsr.count, 'partition')}`,
       );
     }
+    if (count > 0) sentences.push(...replacementOutlook(inputs));
   }
   return [
     {

@@ -1,6 +1,7 @@
 // The settings of `__schedules`.
 
 import type { BrokerConfig } from '@tidemark/config';
+import { SCHEDULES_MIN_IN_SYNC } from '@tidemark/controller';
 import { SCHEDULES_TOPIC } from '@tidemark/core';
 import { MAX_SCHEDULED_BYTES } from '@tidemark/schedule';
 import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
@@ -10,8 +11,6 @@ import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
  * value and headers.
  */
 const OVERHEAD_BYTES = 1_048_576;
-/** With two copies, a stored schedule survives the loss of a broker. */
-const MIN_IN_SYNC_REPLICAS = 2;
 /** The default of the other internal topics. */
 const SEGMENT_BYTES = 100 * 1024 * 1024;
 
@@ -29,7 +28,7 @@ export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSetti
       // A new coordinator has to read every tombstone that is kept.
       'delete.retention.ms': '0',
       'max.message.bytes': String(MAX_SCHEDULED_BYTES + OVERHEAD_BYTES),
-      'min.insync.replicas': String(Math.min(replicationFactor, MIN_IN_SYNC_REPLICAS)),
+      'min.insync.replicas': String(Math.min(replicationFactor, SCHEDULES_MIN_IN_SYNC)),
       'segment.bytes': String(SEGMENT_BYTES),
     },
   };

@@ -275,6 +275,8 @@ export const NODE_COMMANDS: ReadonlySet<ControllerCommand['type']> = new Set([
   'alterImpairments',
   'handOverLeaders',
   'settlePartitions',
+  'repairReplicas',
+  'setAwaitsReplicas',
   'alterPartition',
   'reportOfflineReplicas',
 ]);

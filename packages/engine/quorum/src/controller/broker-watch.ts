@@ -2,7 +2,7 @@
 // sessions, and runs the active controller's periodic tasks, which fence a broker whose session has ended.
 
 import type { ListeningClock } from '@tidemark/async';
-import { dueTasks, type LinkSurvey } from '@tidemark/controller';
+import { dueTasks, type LinkSurvey, type RepairStatus } from '@tidemark/controller';
 import type { BrokerId, NodeId } from '@tidemark/core';
 import type { MetadataNodeOptions } from '../metadata-node-options.ts';
 import { BrokerProbe } from '../peer/broker-probe.ts';
@@ -69,6 +69,10 @@ export class BrokerWatch {
     state.onImage(() => this.reachability.changed());
     router.onArriving((from) => this.reachability.messageArriving(from));
     router.onRouted(() => this.reachability.madeProgress());
+  }
+
+  get repairStatus(): RepairStatus | undefined {
+    return this.#periodicTasks.state?.repair;
   }
 
   /** Called when this node has become the active controller. */

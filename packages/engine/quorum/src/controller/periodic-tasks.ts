@@ -90,6 +90,11 @@ export class PeriodicTasks {
     );
   }
 
+  /** Undefined unless the tasks are active. */
+  get state(): PeriodicTaskState | undefined {
+    return this.#active?.state;
+  }
+
   get isActive(): boolean {
     return this.#active !== undefined;
   }

@@ -39,7 +39,7 @@ export interface FollowingReplicaOptions {
   /** High watermark known before this epoch. */
   readonly highWatermark: Offset;
   readonly codecs: Codecs;
-  /** Whether `follower.replication.throttled.replicas` contains this replica and it is not in sync. */
+  /** Whether this replica is out of sync, and in `follower.replication.throttled.replicas` or a repair. */
   readonly isThrottled: () => boolean;
   /** Returns an error while this replica must not use up more disk space. */
   readonly checkRoom: () => Failure | undefined;

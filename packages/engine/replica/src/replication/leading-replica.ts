@@ -43,8 +43,8 @@ export interface LeadingReplicaOptions {
   readonly settings: LeaderSettings;
   /** High watermark known before this epoch. */
   readonly highWatermark: Offset;
-  /** Whether `leader.replication.throttled.replicas` contains this replica. */
-  readonly isThrottled: () => boolean;
+  /** Whether `leader.replication.throttled.replicas` contains this replica, or a repair adds the follower. */
+  readonly isThrottled: (follower: BrokerId) => boolean;
   /** Called when the high watermark has advanced from `from`. */
   readonly onHighWatermark: (from: Offset) => void;
   /** Called when the ISR becomes too small. Nothing is committed until enough replicas are in sync again. */
@@ -65,7 +65,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
   readonly #context: ReplicaContext;
   readonly #log: PartitionLog;
   readonly #machine: PartitionLeader;
-  readonly #isThrottled: () => boolean;
+  readonly #isThrottled: (follower: BrokerId) => boolean;
   readonly #onHighWatermark: (from: Offset) => void;
   readonly #onShortfall: (why: Failure) => void;
   readonly #onIsolation: () => void;
@@ -269,7 +269,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
    * follower is not in sync.
    */
   isThrottledFor(follower: BrokerId): boolean {
-    return this.#isThrottled() && !this.#machine.inSyncReplicas.includes(follower);
+    return this.#isThrottled(follower) && !this.#machine.inSyncReplicas.includes(follower);
   }
 
   isCatchingUp(follower: BrokerId): boolean {

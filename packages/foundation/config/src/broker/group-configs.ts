@@ -90,7 +90,7 @@ export const groupSpecs = {
     min: 1,
     max: 32767,
     derivedDefault: '3, but on the only voter at most the number of hosts',
-    doc: 'The replication factor of `__consumer_offsets`. It applies when the topic is created. Consumer groups do not work until the cluster has this many brokers.',
+    doc: 'The replication factor of `__consumer_offsets`. The controller adds replicas if the topic has fewer. Consumer groups do not work until the cluster has this many brokers.',
   }),
   'offsets.topic.segment.bytes': int(100 * MIB, {
     min: MIB,

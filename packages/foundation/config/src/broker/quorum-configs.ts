@@ -127,6 +127,18 @@ const leadershipSpecs = {
     dynamic: true,
     doc: 'Whether a replica that is not in sync can become leader if no in-sync replica is available. Acknowledged records may then be lost.',
   }),
+  'auto.replica.repair.enable': boolean(true, {
+    own: true,
+    dynamic: true,
+    doc: 'Whether the controller replaces the replicas of absent brokers, moves replicas to new brokers, and raises the internal topics to their replication factor. Each broker sends and receives at most 50 MiB per second for that, unless leader.replication.throttled.rate and follower.replication.throttled.rate are set.',
+  }),
+  'auto.replica.repair.delay.ms': int(900_000, {
+    own: true,
+    dynamic: true,
+    min: 1,
+    unit: 'ms',
+    doc: 'How long a broker must be stopped or fenced before the controller replaces its replicas. It should be longer than a restart takes. The time starts again when another controller becomes active.',
+  }),
   'auto.leader.rebalance.enable': boolean(true, {
     doc: 'Whether the controller regularly moves leadership back to the preferred leaders.',
   }),

@@ -14,7 +14,7 @@ export const scheduleSpecs = {
     max: 32767,
     derivedDefault:
       '3, but on the only voter at most the number of hosts; offsets.topic.replication.factor if the listeners have Kafka’s names',
-    doc: 'The replication factor of `__schedules`. It applies when the topic is created. Scheduled records are rejected until the cluster has this many brokers.',
+    doc: 'The replication factor of `__schedules`. The controller adds replicas if the topic has fewer. Scheduled records are rejected until the cluster has this many brokers.',
   }),
   'schedules.max.recurring.per.user': int(10_000, {
     own: true,

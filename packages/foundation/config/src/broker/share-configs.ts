@@ -48,7 +48,7 @@ export const shareSpecs = {
     min: 1,
     max: 32767,
     derivedDefault: '3, but on the only voter at most the number of hosts',
-    doc: 'The replication factor of `__share_group_state`. It applies when the topic is created. Share groups do not work until the cluster has this many brokers.',
+    doc: 'The replication factor of `__share_group_state`. The controller adds replicas if the topic has fewer. Share groups do not work until the cluster has this many brokers.',
   }),
   'share.coordinator.state.topic.min.isr': int(2, {
     min: 1,

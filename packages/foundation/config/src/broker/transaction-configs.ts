@@ -38,7 +38,7 @@ export const transactionSpecs = {
     min: 1,
     max: 32767,
     derivedDefault: '3, but on the only voter at most the number of hosts',
-    doc: 'The replication factor of `__transaction_state`. It applies when the topic is created. Transactions do not work until the cluster has this many brokers.',
+    doc: 'The replication factor of `__transaction_state`. The controller adds replicas if the topic has fewer. Transactions do not work until the cluster has this many brokers.',
   }),
   'transaction.state.log.min.isr': int(2, {
     min: 1,

@@ -88,12 +88,21 @@ export function isThrottledReplica(
   return throttled.kind === 'all' || throttled.brokers.get(partition)?.has(broker) === true;
 }
 
+/** This leaves more than half of a link with 1 Gbit/s to clients. */
+const REPAIR_BYTES_PER_SECOND = 50 * 1024 * 1024;
+
 /**
  * `config` must include dynamic settings (see `brokerConfigWith`), because both rates can change at run time.
+ * `isRepairing` means that the controller moves replicas by itself, which is limited also without a setting.
  */
-export function replicationThrottleRates(config: BrokerConfig): ReplicationThrottleRates {
+export function replicationThrottleRates(
+  config: BrokerConfig,
+  isRepairing = false,
+): ReplicationThrottleRates {
+  const rate = (name: (typeof THROTTLED_RATE_CONFIGS)[number]): number =>
+    isRepairing && !config.isSet(name) ? REPAIR_BYTES_PER_SECOND : config.get(name);
   return {
-    leaderBytesPerSecond: config.get('leader.replication.throttled.rate'),
-    followerBytesPerSecond: config.get('follower.replication.throttled.rate'),
+    leaderBytesPerSecond: rate('leader.replication.throttled.rate'),
+    followerBytesPerSecond: rate('follower.replication.throttled.rate'),
   };
 }

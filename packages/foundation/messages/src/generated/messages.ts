@@ -4149,6 +4149,7 @@ export interface OngoingReassignment {
   'replicas'?: (number)[];
   'addingReplicas'?: (number)[];
   'removingReplicas'?: (number)[];
+  'repairCause'?: (string);
 }
 
 export interface OngoingReassignmentOutput {
@@ -4158,6 +4159,7 @@ export interface OngoingReassignmentOutput {
   'replicas': (number)[];
   'addingReplicas': (number)[];
   'removingReplicas': (number)[];
+  'repairCause': (string);
 }
 
 export interface PartitionMetadata {

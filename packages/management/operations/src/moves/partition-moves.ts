@@ -1,7 +1,7 @@
 // Previews, starts and follows the moves of a plan. Moves that have started continue when the signal is
 // aborted.
 import { setTimeout } from 'node:timers/promises';
-import type { Admin } from '@tidemark/client/admin';
+import type { Admin, OngoingMove } from '@tidemark/client/admin';
 import type { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
@@ -155,12 +155,17 @@ export async function executeMoves(
   return checkMoved(admin, plan);
 }
 
+/** Lists the moves that operators have started. Those of the controller give way to a new plan. */
+export async function listManualMoves(admin: Admin): Promise<readonly OngoingMove[]> {
+  return (await admin.cluster.listPartitionReassignments()).filter(({ repairCause }) => repairCause === '');
+}
+
 /**
- * Fails if any partitions are being moved. The controller could replace these moves, and the result would
+ * Fails if an operator is moving partitions. The controller could replace these moves, and the result would
  * differ from the plan shown.
  */
 export async function requireNoMoves(admin: Admin): Promise<void> {
-  const ongoing = await admin.cluster.listPartitionReassignments();
+  const ongoing = await listManualMoves(admin);
   if (ongoing.length === 0) return;
   throw new OperationError(
     { type: 'moves-in-progress' },

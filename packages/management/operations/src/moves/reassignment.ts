@@ -3,6 +3,7 @@ import type { Admin, OngoingMove, PartitionOutcome } from '@tidemark/client/admi
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
+import { listManualMoves } from './partition-moves.ts';
 import { planMoveThrottle, type PartitionPlacement, type PlannedPartition } from './reassignment-plan.ts';
 import { removeThrottle, setThrottle } from './reassignment-throttle.ts';
 
@@ -45,7 +46,7 @@ export async function beginReassignment(
   plan: readonly PlannedPartition[],
   { throttle: rate, additional = false }: ReassignmentOptions,
 ): Promise<{ readonly outcomes: readonly PartitionOutcome[]; readonly throttle: string }> {
-  const ongoing = await admin.cluster.listPartitionReassignments();
+  const ongoing = await listManualMoves(admin);
   if (ongoing.length > 0 && !additional) {
     throw new OperationError({ type: 'reassignment-in-progress' }, `${countOf(ongoing)} already being moved`);
   }

@@ -40,6 +40,10 @@ export interface SessionsView {
    * For a broker that has not reported it to the current controller, this is the largest value of the others.
    */
   partitionStateBytes(id: BrokerId): number;
+  /** The replicas that their brokers cannot open. */
+  offlineReplicas(image: MetadataImage): readonly ReportedReplica[];
+  /** The open replicas that have a damaged batch. */
+  damagedReplicas(image: MetadataImage): readonly ReportedReplica[];
   /**
    * False if the broker is known to be unresponsive, even if its heartbeats arrive. It must then stay fenced.
    */
@@ -333,5 +337,7 @@ export const NO_SESSIONS: SessionsView = {
   deadlineMs: () => undefined,
   appliedOffset: () => undefined,
   partitionStateBytes: () => 0,
+  offlineReplicas: () => [],
+  damagedReplicas: () => [],
   isReachable: () => true,
 };

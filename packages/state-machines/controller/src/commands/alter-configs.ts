@@ -252,15 +252,21 @@ function findTarget({ type, name }: ConfigResource, image: MetadataImage): Targe
 }
 
 /** The controller uses these settings regardless of which broker is the leader. */
-const CLUSTER_WIDE = ['min.insync.replicas', 'unclean.leader.election.enable'] as const;
+const CLUSTER_WIDE = [
+  'min.insync.replicas',
+  'unclean.leader.election.enable',
+  'auto.replica.repair.enable',
+  'auto.replica.repair.delay.ms',
+] as const;
 
 function clusterWideOnly(overrides: Overrides): readonly ConfigProblem[] {
   return CLUSTER_WIDE.flatMap((name) => {
     const value = overrides.get(name);
     if (value === undefined) return [];
     const source = { kind: 'dynamic-broker', where: 'broker config set at run time' } as const;
-    const cause = 'cannot be set for a single broker, because the controller uses it to elect leaders';
-    return [{ name, value, source, cause, remedy: 'Set it for all brokers or for a topic.' }];
+    const cause = 'cannot be set for a single broker, because the controller uses it for the whole cluster';
+    const remedy = `Set it for all brokers${name in topicConfigs.specs ? ' or for a topic' : ''}.`;
+    return [{ name, value, source, cause, remedy }];
   });
 }
 

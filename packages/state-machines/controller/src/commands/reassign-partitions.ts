@@ -54,7 +54,7 @@ export const reassignPartitions = defineCommand({
       const before = topic?.partitions[partition];
       if (topic === undefined || before === undefined) return reject(failure('UNKNOWN_TOPIC_OR_PARTITION'));
       if (records.length >= MAX_CHANGED_PARTITIONS) return reject(failure('OPERATION_NOT_ATTEMPTED'));
-      const planned = plan(wanted, before, allowReplicationFactorChange, image);
+      const planned = planReassignment(wanted.replicas, before, allowReplicationFactorChange, image);
       if (!planned.ok) return reject(planned);
       const record = changePartition(topic.id, before, planned.wanted, rules.of(topic));
       if (record !== undefined) records.push(record);
@@ -64,8 +64,9 @@ export const reassignPartitions = defineCommand({
   },
 });
 
-function plan(
-  { replicas: target }: PartitionReassignment,
+/** Validates a new target. Undefined cancels the ongoing reassignment. */
+export function planReassignment(
+  target: readonly number[] | undefined,
   before: PartitionImage,
   allowFactorChange: boolean,
   image: MetadataImage,

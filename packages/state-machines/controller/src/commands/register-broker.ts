@@ -65,6 +65,7 @@ export const registerBroker = defineCommand({
     if (error !== undefined) return error;
     if (before?.incarnationId === incarnationId) return commandResult({ brokerEpoch: before.epoch });
     const brokerEpoch = nextOffset as number as BrokerEpoch;
+    const awaitsReplicas = before === undefined ? image.partitionCount > 0 : before.awaitsReplicas === true;
     const record: MetadataRecord = {
       type: 'registerBroker',
       brokerId,
@@ -77,6 +78,7 @@ export const registerBroker = defineCommand({
       ...(hostId === undefined ? {} : { hostId }),
       ...(stateCapacityBytes === undefined ? {} : { stateCapacityBytes }),
       ...(before?.impairments && { impairments: before.impairments }),
+      ...(awaitsReplicas && { awaitsReplicas }),
     };
     const isUnclean = before !== undefined && previousBrokerEpoch !== before.epoch;
     const changes = reconcilePartitions(image, config, {

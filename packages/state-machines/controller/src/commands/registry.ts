@@ -18,6 +18,7 @@ export { type ReportOfflineReplicasCommand } from './report-offline-replicas.ts'
 export { electLeaders, type ElectLeadersCommand, type TopicPartitionResult } from './elect-leaders.ts';
 export { balanceLeaders } from './balance-leaders.ts';
 export { reassignPartitions, type PartitionReassignment } from './reassign-partitions.ts';
+export { repairReplicas, setAwaitsReplicas, type RepairMove } from './repair-replicas.ts';
 export { createTopics, type NewTopic } from './create-topics.ts';
 export { type CreateTopicsCommand, type CreateTopicsResponse } from './create-topics.ts';
 export { deleteTopics, type DeleteTopic } from './delete-topics.ts';

@@ -77,6 +77,11 @@ export interface BrokerImage {
   readonly stateCapacityBytes?: number | undefined;
   /** See `MetadataImage.impairments`. */
   readonly impairments?: readonly Impairment[] | undefined;
+  /**
+   * The controller owes the broker its share of the replicas, because it has joined a cluster that had
+   * partitions, or because its replicas were moved away while it was absent or drained.
+   */
+  readonly awaitsReplicas?: boolean | undefined;
   /** A fenced broker can neither lead partitions nor join the ISR. */
   readonly fenced: boolean;
   /** Id of the broker's log directory. */

@@ -1,7 +1,7 @@
 // The state of a partition in the metadata image.
 
 import type { BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex } from '@tidemark/core';
-import type { LeaderId, LeaderRecoveryState, LostReplica } from '../field-codecs.ts';
+import type { LeaderId, LeaderRecoveryState, LostReplica, RepairCause } from '../field-codecs.ts';
 
 export interface PartitionImage {
   readonly partition: PartitionIndex;
@@ -25,6 +25,8 @@ export interface PartitionImage {
   /** Replicas that an ongoing reassignment adds and removes (KIP-455). `replicas` includes both. */
   readonly addingReplicas: readonly BrokerId[];
   readonly removingReplicas: readonly BrokerId[];
+  /** Present while the controller itself moves the partition. */
+  readonly repairCause?: RepairCause;
 }
 
 /**

@@ -7,7 +7,7 @@
 // lose acknowledged records without anybody's consent.
 
 import type { BrokerId, TopicId } from '@tidemark/core';
-import { NO_LEADER, type LeaderId } from '../field-codecs.ts';
+import { NO_LEADER, type LeaderId, type RepairCause } from '../field-codecs.ts';
 import { establishedReplicaCount, type PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 
@@ -24,6 +24,8 @@ export interface RequestedPartitionChange {
   readonly replicas?: readonly BrokerId[];
   readonly adding?: readonly BrokerId[];
   readonly removing?: readonly BrokerId[];
+  /** Marks new `replicas` as a move of the controller. Without it, they are the choice of an operator. */
+  readonly repairCause?: RepairCause | undefined;
   /** A replica that may have lost records after an unclean restart. It leaves the ISR and ELR. */
   readonly unclean?: BrokerId;
   /** Its broker must be one of the replicas. */
@@ -113,7 +115,14 @@ export function changePartition(
     leaderRecoveryState: recovery === before.leaderRecoveryState ? undefined : recovery,
     addingReplicas: unlessSame(target.adding, before.addingReplicas),
     removingReplicas: unlessSame(target.removing, before.removingReplicas),
+    ...changedRepairCause(before, target, wanted),
   });
+}
+
+function changedRepairCause(before: PartitionImage, { adding }: Target, wanted: RequestedPartitionChange) {
+  const mover = wanted.replicas === undefined ? before : wanted;
+  const cause = adding.length === 0 ? undefined : mover.repairCause;
+  return cause === before.repairCause ? undefined : { repairCause: cause ?? null };
 }
 
 const requiredInSync = ({ replicas, adding }: Target, { minInSync }: PartitionRules): number =>
@@ -256,6 +265,7 @@ const FIELDS = [
   'leaderRecoveryState',
   'addingReplicas',
   'removingReplicas',
+  'repairCause',
 ] as const;
 
 function unlessEmpty(record: PartitionChangeRecord): PartitionChangeRecord | undefined {

@@ -29,3 +29,11 @@ export function originalReplicas({ replicas, addingReplicas }: PartitionImage): 
 export function targetReplicas({ replicas, removingReplicas }: PartitionImage): readonly BrokerId[] {
   return removingReplicas.length === 0 ? replicas : replicas.filter((id) => !removingReplicas.includes(id));
 }
+
+/** Whether the controller itself is moving a partition. */
+export const isRepairing = (image: MetadataImage): boolean =>
+  listReassignments(image).some(({ partition }) => partition.repairCause !== undefined);
+
+/** Whether the controller itself is adding this replica. Brokers throttle its copy. */
+export const isRepairTarget = ({ repairCause, addingReplicas }: PartitionImage, id: BrokerId): boolean =>
+  repairCause !== undefined && addingReplicas.includes(id);

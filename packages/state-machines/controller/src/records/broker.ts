@@ -32,6 +32,7 @@ export const registerBroker = defineRecord({
     hostId: text,
     stateCapacityBytes: int64(),
     impairments: impairmentList,
+    awaitsReplicas: flag,
   },
   apply: (draft: ImageDraft, { type: _, brokerId, brokerEpoch, controlledShutdownOffset, ...rest }) => {
     const inControlledShutdown = controlledShutdownOffset !== undefined;
@@ -53,10 +54,15 @@ export const brokerChange = defineRecord({
   code: 16,
   key,
   fields: { brokerEpoch: int64<BrokerEpoch>() },
-  optional: { fenced: flag, inControlledShutdown: constant(true), impairments: impairmentList },
+  optional: {
+    fenced: flag,
+    inControlledShutdown: constant(true),
+    impairments: impairmentList,
+    awaitsReplicas: flag,
+  },
   apply: (
     draft: ImageDraft,
-    { brokerId, brokerEpoch, fenced, inControlledShutdown, impairments },
+    { brokerId, brokerEpoch, fenced, inControlledShutdown, impairments, awaitsReplicas },
     offset,
   ) => {
     const broker = draft.parts.brokers.get(brokerId);
@@ -67,6 +73,7 @@ export const brokerChange = defineRecord({
       fenced: fenced ?? broker.fenced,
       ...shutdown,
       ...(impairments && { impairments }),
+      ...(awaitsReplicas !== undefined && { awaitsReplicas }),
     });
   },
 });

@@ -1,6 +1,6 @@
 // Records about partitions.
 
-import { listOf, uuid } from '@tidemark/codec';
+import { listOf, nullable, uuid } from '@tidemark/codec';
 import type { BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex, TopicId } from '@tidemark/core';
 import {
   brokerIds,
@@ -9,6 +9,7 @@ import {
   leaderId,
   leaderRecoveryState,
   lostReplica,
+  repairCause,
   sortedInt32,
   type LostReplica,
 } from '../field-codecs.ts';
@@ -54,7 +55,7 @@ export const partition = defineRecord({
     partitionEpoch: int32<PartitionEpoch>(),
   },
   /** If `isr` is absent, all replicas are in sync. The other optional fields occur only in stored images. */
-  optional: { isr: brokerIds, ...state, lostReplicas },
+  optional: { isr: brokerIds, ...state, lostReplicas, repairCause },
   apply: (draft: ImageDraft, added) => {
     const { topicId, partition: index, replicas, leader, leaderEpoch, partitionEpoch } = added;
     const partitions = draft.partitions(topicId);
@@ -76,6 +77,7 @@ export const partition = defineRecord({
       addingReplicas: added.addingReplicas ?? NO_IDS,
       removingReplicas: added.removingReplicas ?? NO_IDS,
       ...withLost(added.lostReplicas),
+      ...(added.repairCause && { repairCause: added.repairCause }),
     });
     draft.parts.partitionCount++;
   },
@@ -103,6 +105,7 @@ export const partition = defineRecord({
         addingReplicas: unlessEmpty(image.addingReplicas),
         removingReplicas: unlessEmpty(image.removingReplicas),
         lostReplicas: image.lostReplicas,
+        repairCause: image.repairCause,
       };
       yield [{ topicId, partition: index }, fields];
     }
@@ -126,6 +129,8 @@ export const partitionChange = defineRecord({
     ...state,
     minLeaderEpoch: int32<LeaderEpoch>(),
     lostReplicas,
+    /** Null means that the repair has ended, or that an operator has taken over the move. */
+    repairCause: nullable(repairCause),
   },
   apply: (draft: ImageDraft, change, offset) => {
     const { topicId, partition: index } = change;
@@ -161,7 +166,7 @@ export function applyPartitionChange(
   before: PartitionImage,
   change: Omit<RecordOf<typeof partitionChange>, 'type'>,
 ): PartitionImage {
-  const { leader, minLeaderEpoch = 0 } = change;
+  const { leader, minLeaderEpoch = 0, repairCause: cause = before.repairCause } = change;
   return {
     partition: before.partition,
     replicas: change.replicas ?? before.replicas,
@@ -175,5 +180,6 @@ export function applyPartitionChange(
     addingReplicas: change.addingReplicas ?? before.addingReplicas,
     removingReplicas: change.removingReplicas ?? before.removingReplicas,
     ...withLost(change.lostReplicas ?? before.lostReplicas),
+    ...(cause && { repairCause: cause }),
   };
 }

@@ -39,7 +39,7 @@ export const listPartitionReassignments = defineRequest({
 function movesOf({ name, id, partitions }: TopicImage, only?: number): OngoingReassignment[] {
   const wanted = only === undefined ? partitions : only < 0 ? [] : partitions.slice(only, only + 1);
   const moves: OngoingReassignment[] = [];
-  for (const { partition, replicas, addingReplicas, removingReplicas } of wanted) {
+  for (const { partition, replicas, addingReplicas, removingReplicas, repairCause = '' } of wanted) {
     if (addingReplicas.length + removingReplicas.length === 0) continue;
     moves.push({
       topic: name,
@@ -48,6 +48,7 @@ function movesOf({ name, id, partitions }: TopicImage, only?: number): OngoingRe
       replicas: [...replicas],
       addingReplicas: [...addingReplicas],
       removingReplicas: [...removingReplicas],
+      repairCause,
     });
   }
   return moves;

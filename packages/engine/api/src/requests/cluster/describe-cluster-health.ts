@@ -47,6 +47,7 @@ export const describeClusterHealth = defineRequest({
       clocks: metadata.isActive === true ? metadata.sessions?.clocks : undefined,
       unopened,
       damaged,
+      repair: metadata.repairStatus,
       hanging,
       tiering,
       ...survey,

@@ -26,7 +26,9 @@ export type ClusterMetadataNode = Pick<
   | 'forward'
 > &
   // Broker sessions are known only to the active controller.
-  Partial<Pick<MetadataNode, 'peerRequests' | 'sessions' | 'isActive'>> & { readonly quorum: QuorumStatus };
+  Partial<Pick<MetadataNode, 'peerRequests' | 'sessions' | 'repairStatus' | 'isActive'>> & {
+    readonly quorum: QuorumStatus;
+  };
 
 export interface QuorumContext {
   /** The listener on which the call arrived. Responses contain addresses for this listener. */

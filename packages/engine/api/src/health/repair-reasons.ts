@@ -1,0 +1,125 @@
+// Reports the replicas that the controller is moving, those that cannot move, and internal state that has
+// only one copy.
+
+import { brokerConfigWith } from '@tidemark/config';
+import {
+  establishedReplicaCount,
+  internalReplication,
+  listReassignments,
+  MIN_REDUNDANT_HOSTS,
+  targetReplicas,
+  type OngoingReassignment,
+  type RepairCause,
+} from '@tidemark/controller';
+import { groupBy, hostCount, partitionName } from '@tidemark/core';
+import { counted, listed, MAX_NAMED, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+
+const GUIDE = 'docs/operations/replica-repair.md';
+
+const ACTIVITIES: Readonly<Record<RepairCause, string>> = {
+  'absent-broker': 'replacing the replicas of brokers that have stayed away',
+  'internal-topic': 'raising the internal topics to their replication factor',
+  'new-broker': 'giving new or returned brokers their share of the replicas',
+  racks: 'spreading replicas over more racks',
+};
+
+export function repairReasons(inputs: HealthInputs): HealthReason[] {
+  const moves = listReassignments(inputs.image);
+  return [
+    ...stuckRepairReasons(inputs),
+    ...stuckMoveReasons(inputs, moves),
+    ...singleCopyReasons(inputs),
+    ...movingReasons(inputs, moves),
+  ];
+}
+
+/** Returns a sentence about the replicas of unavailable brokers, if enough hosts are left to take them. */
+export function replacementOutlook({ image, config }: HealthInputs): readonly string[] {
+  const settings = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+  const hosts = hostCount(image.brokers().filter(({ id }) => image.isActive(id)));
+  if (!settings.get('auto.replica.repair.enable') || hosts < MIN_REDUNDANT_HOSTS) return [];
+  return [
+    `The controller replaces the replicas of a broker that stays away for ${settings.get('auto.replica.repair.delay.ms') / 1000} s`,
+  ];
+}
+
+const nameOf = ({ topic, partition }: OngoingReassignment): string =>
+  partitionName(topic, partition.partition);
+
+/** The causes of the last round are included, so that the cluster is not healthy between two rounds. */
+function movingReasons({ repair }: HealthInputs, moves: readonly OngoingReassignment[]): HealthReason[] {
+  const causes = new Set([
+    ...(repair?.causes ?? []),
+    ...moves.flatMap(({ partition }) => partition.repairCause ?? []),
+  ]);
+  return [...causes].map((cause) => {
+    const copies = moves
+      .filter(({ partition }) => partition.repairCause === cause)
+      .map((move) => `${nameOf(move)} to ${listed('broker', move.partition.addingReplicas)}`);
+    return {
+      severity: 'warning',
+      what: 'moving-replicas',
+      detail: `the controller is ${ACTIVITIES[cause]}${copies.length > 0 ? `. It is copying ${named(copies)}` : ''}`,
+      remedy: `wait; if a partition is written faster than it is copied, raise the throttle (${GUIDE})`,
+      command: 'tidemark reassign status',
+    };
+  });
+}
+
+function stuckRepairReasons({ repair }: HealthInputs): HealthReason[] {
+  return [...groupBy(repair?.stuck ?? [], ({ obstacle }) => obstacle)]
+    .slice(0, MAX_NAMED)
+    .map(([obstacle, stuck]) => ({
+      severity: 'warning',
+      what: 'stuck-repairs',
+      detail: `${counted(stuck.length, 'partition')} cannot get a new replica, because ${obstacle}: ${named(stuck.map(({ partition }) => partition))}`,
+      remedy: `start the missing brokers, or provide a broker with room; the repair then continues by itself (${GUIDE})`,
+      command: 'tidemark broker list',
+    }));
+}
+
+/** The controller cancels its own moves to a broker that stays away, but not those of an operator. */
+function stuckMoveReasons({ image }: HealthInputs, moves: readonly OngoingReassignment[]): HealthReason[] {
+  const stuck = moves.flatMap((move) => {
+    const { repairCause, addingReplicas, removingReplicas } = move.partition;
+    const needed =
+      removingReplicas.length > addingReplicas.length ? targetReplicas(move.partition) : addingReplicas;
+    const away = needed.filter((id) => !image.isActive(id));
+    return repairCause === undefined && away.length > 0
+      ? [`${nameOf(move)} waits for ${listed('broker', away)}`]
+      : [];
+  });
+  if (stuck.length === 0) return [];
+  return [
+    {
+      severity: 'warning',
+      what: 'stuck-moves',
+      detail: `${counted(stuck.length, 'move')} that an operator has started cannot finish: ${named(stuck)}`,
+      remedy:
+        'start the broker, or cancel the move; the controller does not repair a partition during such a move',
+      command: 'tidemark reassign status',
+    },
+  ];
+}
+
+function singleCopyReasons({ image, config }: HealthInputs): HealthReason[] {
+  if (hostCount(image.brokers()) < MIN_REDUNDANT_HOSTS) return [];
+  const single = internalReplication(image, config).filter(({ topic }) =>
+    topic.partitions.some((each) => establishedReplicaCount(each) === 1),
+  );
+  if (single.length === 0) return [];
+  const settings = single
+    .filter(({ replicaCount }) => replicaCount === 1)
+    .map(({ setting }) => `${setting}=3`);
+  if (!brokerConfigWith(config, image.brokerConfigs(''), new Map()).get('auto.replica.repair.enable'))
+    settings.push('auto.replica.repair.enable=true');
+  return [
+    {
+      severity: 'warning',
+      what: 'unreplicated-state',
+      detail: `partitions of ${named(single.map(({ topic }) => topic.name))} have only one replica, so groups, transactions or jobs depend on a single broker`,
+      remedy: `${settings.length > 0 ? `set ${named(settings)} on all nodes, and ` : ''}wait until the controller has added replicas (${GUIDE})`,
+      command: 'tidemark topic list --internal',
+    },
+  ];
+}

@@ -1,0 +1,305 @@
+import { expect } from 'chai';
+import { listReassignments, MAX_REPAIR_MOVES } from '@tidemark/controller';
+import { TRANSACTIONS_TOPIC, type BrokerId } from '@tidemark/core';
+import { TestCluster } from './cluster.ts';
+
+const DELAY_MS = 60_000;
+const STEP_MS = 2_000;
+
+/** A cluster whose running brokers send heartbeats, and copy replicas when the test lets them. */
+class Scene {
+  readonly cluster = TestCluster.withBrokers(0, { file: `auto.replica.repair.delay.ms=${DELAY_MS}` });
+  readonly #running = new Set<number>();
+  readonly #rackOf: (id: number) => string;
+  startedMoves = 0;
+
+  constructor(brokers: number, rackOf = (_: number): string => '') {
+    this.#rackOf = rackOf;
+    this.cluster.flushPolicy = 'ack';
+    this.cluster.onRecords = (records) => {
+      this.startedMoves += records.filter(
+        (each) => each.type === 'partitionChange' && typeof each.repairCause === 'string',
+      ).length;
+    };
+    for (let id = 1; id <= brokers; id++) this.start(id);
+  }
+
+  get moving(): readonly string[] {
+    return listReassignments(this.cluster.image).map(
+      ({ topic, partition }) => `${topic} to ${partition.addingReplicas.join()}`,
+    );
+  }
+
+  get stuck(): string {
+    return this.cluster
+      .repairStatus!.stuck.map(({ partition, obstacle }) => `${partition}: ${obstacle}`)
+      .join('; ');
+  }
+
+  get counts(): readonly number[] {
+    const { image } = this.cluster;
+    return image.brokers().map(({ id }) => image.replicaCounts(id).replicas);
+  }
+
+  start(...ids: readonly number[]): void {
+    for (const id of ids) {
+      this.cluster.start(id, this.#rackOf(id));
+      this.#running.add(id);
+    }
+  }
+
+  kill(...ids: readonly number[]): void {
+    for (const id of ids) {
+      this.cluster.fence(id);
+      this.#running.delete(id);
+    }
+  }
+
+  create(name: string, replicas: readonly number[], count = 1, configs = new Map<string, string>()): void {
+    const assignments = Array.from({ length: count }, (_, partition) => ({ partition, replicas }));
+    expect(this.cluster.createErrors({ name, assignments, configs })).to.deep.equal(['ok']);
+  }
+
+  configure(broker: number | '', name: string, value: string): void {
+    const resources = [
+      { resource: { type: 'broker', name: `${broker}` }, changes: [{ name, value }] },
+    ] as const;
+    expect(
+      this.cluster.must({ type: 'alterConfigs', resources, validateOnly: false }).resources[0],
+    ).to.include({ ok: true });
+  }
+
+  moveByHand(topic: string, replicas: readonly number[]): void {
+    this.cluster.must({
+      type: 'reassignPartitions',
+      partitions: [{ topic, partition: 0, replicas }],
+      allowReplicationFactorChange: true,
+    });
+  }
+
+  setFreePercent(id: number, percent: number): void {
+    this.cluster.sessions.reportDiskSpace(id as BrokerId, {
+      freeBytes: percent * 2 ** 30,
+      totalBytes: 100 * 2 ** 30,
+    });
+  }
+
+  /** Lets time pass, in which no replica catches up. */
+  wait(ms = DELAY_MS + 2 * STEP_MS): void {
+    this.cluster.pass(ms, ...this.#running);
+  }
+
+  /** Lets time pass, in which the replicas of running brokers catch up. */
+  work(ms = 2 * DELAY_MS): void {
+    for (let passedMs = 0; passedMs < ms; passedMs += STEP_MS) {
+      this.wait(STEP_MS);
+      const { image } = this.cluster;
+      const incarnation = (id: BrokerId) => ({ brokerId: id, brokerEpoch: image.broker(id)!.epoch });
+      for (const { id: topicId, partitions } of image.topics()) {
+        for (const state of partitions) {
+          const newIsr = state.replicas.filter((id) => image.isActive(id)).map(incarnation);
+          if (state.leader === -1 || newIsr.length === state.isr.length) continue;
+          this.cluster.must({
+            type: 'alterPartition',
+            ...incarnation(state.leader),
+            partitions: [{ ...state, topicId, newIsr }],
+          });
+        }
+      }
+    }
+  }
+
+  expectNoMoreMoves(): void {
+    const before = this.startedMoves;
+    this.work();
+    expect(this.startedMoves).to.equal(before);
+  }
+}
+
+/** Five brokers, of which the third has just died with a replica of `a`. */
+function afterOneDeath(partitions = 1): Scene {
+  const scene = new Scene(5);
+  scene.create('a', [1, 2, 3], partitions);
+  scene.kill(3);
+  return scene;
+}
+
+describe('the repair of replicas', () => {
+  describe('of an absent broker', () => {
+    it('waits, moves a few at a time and evenly, and refills the broker when it returns', () => {
+      const scene = afterOneDeath(30);
+      scene.wait(DELAY_MS);
+      expect(scene.moving).to.deep.equal([]);
+      scene.wait();
+      expect(scene.moving).to.have.length(MAX_REPAIR_MOVES);
+      scene.work();
+      expect(scene.counts).to.deep.equal([30, 30, 0, 15, 15]);
+      expect(scene.cluster.partition('a')).not.to.have.property('repairCause');
+      scene.start(3);
+      scene.work();
+      expect(scene.counts).to.deep.equal([20, 20, 20, 15, 15]);
+      scene.expectNoMoreMoves();
+    });
+
+    it('starts the wait again after a return, and under a new controller', () => {
+      const scene = afterOneDeath();
+      scene.work(0.8 * DELAY_MS);
+      scene.start(3);
+      scene.work(STEP_MS);
+      scene.kill(3);
+      scene.work(0.8 * DELAY_MS);
+      scene.cluster.failOver();
+      scene.work(0.8 * DELAY_MS);
+      expect(scene.startedMoves).to.equal(0);
+    });
+
+    it('can be turned off', () => {
+      const scene = afterOneDeath();
+      scene.configure('', 'auto.replica.repair.enable', 'false');
+      scene.expectNoMoreMoves();
+    });
+
+    it('begins below min.insync.replicas, and leaves a partition without a leader alone', () => {
+      const scene = new Scene(5);
+      scene.create('a', [1, 2, 3], 20);
+      scene.create('urgent', [1, 4, 5], MAX_REPAIR_MOVES, new Map([['min.insync.replicas', '3']]));
+      scene.create('offline', [3, 4]);
+      scene.kill(3, 4);
+      scene.wait();
+      expect(new Set(scene.moving)).to.deep.equal(new Set(['urgent to 2']));
+      scene.work();
+      expect(scene.cluster.partition('offline').replicas).to.deep.equal([3, 4]);
+      expect(scene.stuck).to.equal('offline-0: there is no leader to copy from');
+    });
+
+    it('stops while half of the brokers are away', () => {
+      const scene = new Scene(4);
+      scene.create('a', [1, 3, 4]);
+      scene.kill(3, 4);
+      scene.expectNoMoreMoves();
+      expect(scene.stuck).to.equal('a-0: at least half of the brokers are away');
+    });
+
+    it('skips brokers that are drained or lack disk space or memory, and says so', () => {
+      const scene = afterOneDeath();
+      scene.configure(4, 'broker.drained', 'true');
+      scene.setFreePercent(5, 14);
+      scene.cluster.stateCapacityBytes = 16 * 1024;
+      scene.start(6);
+      scene.expectNoMoreMoves();
+      expect(scene.stuck).to.match(/4 is drained.*5 has less than 15 %.*6 lacks the memory/);
+      scene.setFreePercent(5, 15);
+      scene.work();
+      expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 5]);
+    });
+
+    it('gives up a copy that fills a disk, and does not repeat it when that has freed the space', () => {
+      const scene = afterOneDeath();
+      scene.wait();
+      expect(scene.moving).to.deep.equal(['a to 4']);
+      scene.setFreePercent(4, 9);
+      scene.wait(STEP_MS);
+      scene.setFreePercent(4, 50);
+      scene.wait(STEP_MS);
+      expect(scene.moving).to.deep.equal(['a to 5']);
+    });
+
+    it('chooses another target if the first one dies, also under a new controller', () => {
+      const scene = afterOneDeath();
+      scene.wait();
+      scene.kill(4);
+      scene.cluster.failOver();
+      scene.work();
+      expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 5]);
+    });
+
+    it('leaves a move alone once an operator has requested it', () => {
+      const scene = afterOneDeath();
+      scene.wait();
+      scene.moveByHand('a', [1, 2, 4]);
+      scene.kill(4);
+      scene.work();
+      expect(scene.moving).to.deep.equal(['a to 4']);
+    });
+
+    it('stays in the rack, leaves it if it is lost, and returns to it', () => {
+      const scene = new Scene(6, (id) => `rack-${id % 3}`);
+      scene.create('a', [1, 2, 3], 12);
+      scene.kill(3);
+      scene.work();
+      expect(scene.counts).to.deep.equal([12, 12, 0, 0, 0, 12]);
+      scene.kill(6);
+      scene.work();
+      expect(scene.counts).to.deep.equal([12, 12, 0, 6, 6, 0]);
+      scene.start(3);
+      scene.work();
+      expect(scene.counts).to.deep.equal([6, 6, 12, 6, 6, 0]);
+      scene.expectNoMoreMoves();
+    });
+  });
+
+  describe('in a growing cluster', () => {
+    it('gives new brokers an equal share of each topic, and a new controller continues', () => {
+      const scene = new Scene(3);
+      scene.create('large', [1, 2, 3], 80);
+      scene.create('small', [1, 2, 3], 20);
+      scene.start(4, 5);
+      scene.work(40_000);
+      expect(scene.startedMoves).to.be.within(1, 119);
+      scene.cluster.failOver();
+      scene.work();
+      expect(scene.counts).to.deep.equal([60, 60, 60, 60, 60]);
+      expect(scene.startedMoves).to.equal(120);
+      const small = scene.cluster.image.topicByName('small')!.partitions;
+      expect(small.filter(({ replicas }) => replicas.includes(4 as BrokerId)).length).to.be.within(9, 15);
+      scene.create('placed-by-hand', [1], 10);
+      scene.expectNoMoreMoves();
+    });
+
+    it('waits for the moves of an operator', () => {
+      const scene = new Scene(2);
+      scene.create('a', [1], 6);
+      scene.start(3);
+      scene.moveByHand('a', [2]);
+      scene.wait();
+      expect(scene.startedMoves).to.equal(0);
+    });
+
+    it('raises an internal topic and its minimum with the third host, and spreads its leaders', () => {
+      const scene = new Scene(1);
+      scene.create(TRANSACTIONS_TOPIC, [1], 6, new Map([['min.insync.replicas', '1']]));
+      scene.start(2);
+      scene.work(5 * STEP_MS);
+      expect(scene.counts).to.deep.equal([6, 0]);
+      scene.start(3);
+      scene.work(5 * STEP_MS);
+      expect(scene.counts).to.deep.equal([6, 6, 6]);
+      const { configs, partitions } = scene.cluster.image.topicByName(TRANSACTIONS_TOPIC)!;
+      expect(configs.get('min.insync.replicas')).to.equal('2');
+      expect(new Set(partitions.map(({ replicas }) => replicas[0])).size).to.equal(3);
+      scene.expectNoMoreMoves();
+
+      scene.moveByHand(TRANSACTIONS_TOPIC, [1]);
+      scene.work(DELAY_MS);
+      expect(scene.counts).to.deep.equal([6, 5, 5]);
+      scene.work();
+      expect(scene.counts).to.deep.equal([6, 6, 6]);
+    });
+  });
+
+  it('keeps the event log of a queue beside its jobs', () => {
+    const scene = new Scene(7);
+    const queues = Array.from({ length: 15 }, (_, at) => `q${at}`);
+    for (const name of queues.flatMap((queue) => [queue, `${queue}-job-events`]))
+      scene.create(name, [1, 2, 3]);
+    for (const change of [() => scene.kill(2, 3), () => scene.start(8)]) {
+      change();
+      scene.work();
+      for (const queue of queues)
+        expect(scene.cluster.partition(`${queue}-job-events`).replicas).to.deep.equal(
+          scene.cluster.partition(queue).replicas,
+        );
+    }
+    expect(scene.counts[7]).to.be.above(10);
+  });
+});
