@@ -46,9 +46,7 @@ rack:
   readNode: true
 
 scaling:
-  # Move replicas to new brokers.
-  rebalance: true
-  # What each broker sends and receives per second for moves. It must exceed the write rate. Empty for no limit.
+  # What each broker sends and receives per second in a scale-down. It must exceed the write rate. Empty for no limit.
   throttle: 50MiB
 
 # Reject an upgrade that would restart a pod while the cluster cannot do without it.

@@ -62,7 +62,6 @@ podChecksum: {{ sha256sum $pods | quote }}
 isOffline: {{ .Values.offline }}
 terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
 requireHealthy: {{ .Values.requireHealthy }}
-rebalance: {{ .Values.scaling.rebalance }}
 throttle: {{ .Values.scaling.throttle | quote }}
 definitions: {{ toJson .Values.definitions }}
 prune: {{ .Values.prune }}

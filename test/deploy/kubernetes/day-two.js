@@ -59,9 +59,14 @@ async function scale(release, replicas) {
   const before = await release.containerIds();
   await release.upgrade({ replicas });
   assert.deepEqual((await release.containerIds()).slice(0, 3), before.slice(0, 3));
+  await release.until('the controller to fill all brokers', async () => {
+    const rows = await release.tidemark('broker list');
+    // This command fails while replicas are moving.
+    await release.tidemark('cluster health');
+    return rows.every(({ state, leaderCount }) => state === 'up' && leaderCount > 0);
+  });
   const brokers = await release.tidemark('broker list');
   assert.equal(brokers.length, replicas);
-  assert.ok(brokers.every(({ state, leaderCount }) => state === 'up' && leaderCount > 0));
   return `replicas ${brokers.map(({ replicaCount }) => replicaCount).join(', ')}`;
 }
 

@@ -10,6 +10,7 @@ import type { Admin } from '@tidemark/client/admin';
 import { parseProperties, PrincipalMapper } from '@tidemark/config';
 import type { NodeTemplate, Release } from '../../../packages/cli/src/commands/kubernetes/release.ts';
 import { Authority } from '../certificates.ts';
+import { eventually } from '../../eventually.ts';
 import { Cluster } from '../cluster.ts';
 import { runInProcess } from '../start-server.ts';
 import { SAMPLE_RELEASE } from './sample-release.ts';
@@ -174,7 +175,14 @@ describe('tidemark kubernetes @extended', () => {
 
       await reconcile({});
       expect(await drained()).to.deep.equal([]);
-      expect(await replicas()).to.have.members([1, 2, 3]);
+      const configure = (changes: Record<string, string>) =>
+        admin.configs.alter({ resource: { type: 'broker', name: '' }, changes });
+      await configure({ 'auto.replica.repair.delay.ms': '1000' });
+      await eventually(
+        'the controller to fill the brokers again',
+        async () => (await replicas()).sort((a, b) => a - b).join() === '1,2,3' || undefined,
+      );
+      await configure({ 'auto.replica.repair.enable': 'false' });
     });
 
     it('keeps the partitions that were added before a rollback', async () => {

@@ -19,7 +19,6 @@ export const SAMPLE_RELEASE: Release = {
   isOffline: false,
   terminationGracePeriodSeconds: 60,
   requireHealthy: true,
-  rebalance: true,
   throttle: '50MiB',
   definitions: { topics: [], queues: [], acls: [], quotas: [] },
   prune: false,

@@ -13,7 +13,7 @@ export { healthWithDrained, type HealthWithDrained } from './cluster/health.ts';
 export { quorumOverview, observerToAdd } from './cluster/quorum.ts';
 export { nodesOf, checkRestart, awaitRestartable } from './cluster/restart-check.ts';
 export { restartRows, type RestartRow } from './cluster/restart-rules.ts';
-export { emptyBrokers, fillNewBrokers, type ScalingOptions } from './cluster/scaling.ts';
+export { emptyBrokers, type ScalingOptions } from './cluster/scaling.ts';
 export {
   latestDeadLetters,
   deadLetterTopics,

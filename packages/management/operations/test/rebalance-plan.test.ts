@@ -1,12 +1,12 @@
 // Tests rebalance plans: they must not contain unnecessary moves or lose replicas.
 import { expect } from 'chai';
+import { weightByCount } from '@tidemark/controller';
 import { hostLookup } from '@tidemark/core';
 import { balanceLeaderPlan } from '../src/moves/leader-plan.ts';
 import { proposeReassignment } from '../src/moves/reassignment-plan.ts';
 import {
   balanceReplicaPlan,
   evacuationPlan,
-  expansionPlan,
   replacementPlan,
   type WeightedPartition,
 } from '../src/moves/rebalance-plan.ts';
@@ -54,7 +54,6 @@ describe('plans for queues', () => {
     const before = topics.map((topic) => ({ ...partition(0, [1, 2]), topic }));
     for (const plan of [
       balanceReplicaPlan(before, brokers, 100),
-      expansionPlan(before, brokers),
       evacuationPlan(before, 1, brokers.slice(1)),
       balanceLeaderPlan(before),
     ]) {
@@ -140,7 +139,7 @@ describe('plan to empty a broker', () => {
   });
 });
 
-describe('expansion plan', () => {
+describe('plan by replica count', () => {
   const zoned = [1, 2, 3, 4, 5].map((id) => ({ id, rack: `zone-${id % 3}` }));
   const before = Array.from({ length: 312 }, (_, at) => ({
     ...partition(at, [1, 2, 3]),
@@ -148,17 +147,12 @@ describe('expansion plan', () => {
   }));
 
   it('gives new brokers a share of each topic, and keeps a replica in each rack @extended', () => {
-    const plan = expansionPlan(before, zoned);
+    const plan = balanceReplicaPlan(weightByCount(before), zoned, Infinity);
     for (const id of [4, 5]) {
       const received = plan.filter(({ replicas }) => replicas.includes(id));
       expect(received).to.have.length(156);
       expect(received.filter(({ topic }) => topic === 'small').length).to.be.within(5, 7);
     }
     for (const { replicas } of plan) expect(replicas.map((id) => id % 3)).to.have.members([0, 1, 2]);
-  });
-
-  it('keeps an uneven placement if no broker is new', () => {
-    const uneven = [1, 1, 1, 1, 2, 3, 4].map((id, at) => partition(at, [id]));
-    expect(expansionPlan(uneven, brokers)).to.deep.equal([]);
   });
 });

@@ -5,7 +5,6 @@ import { TidemarkError } from '@tidemark/core';
 import {
   applyChanges,
   brokerOverview,
-  fillNewBrokers,
   parseManifest,
   restoreLeaders,
   setPasswords,
@@ -15,7 +14,7 @@ import { responseTimeoutMs } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
-import { repeatUntilDone, scalingOptions } from './hook.ts';
+import { repeatUntilDone } from './hook.ts';
 import { brokerIds, readRelease, type Release } from './release.ts';
 import { readPasswords } from './secrets.ts';
 
@@ -37,7 +36,7 @@ export async function reconcileRelease(
   const withheld = new Set<string>();
   await withAdmin(context.cluster, async (admin) => {
     // Namespaces are defined before their users can log in.
-    for (const step of [admitBrokers, unregisterBrokers, applyDefinitions, applyUsers, rebalance]) {
+    for (const step of [admitBrokers, unregisterBrokers, applyDefinitions, applyUsers]) {
       await repeatUntilDone(context, () => step({ context, admin, release, report, withheld }));
     }
   });
@@ -123,8 +122,4 @@ async function applyUsers({ admin, release, report }: Reconciliation): Promise<v
     await admin.security.deleteCredential(user, mechanism);
     report(`deleted the ${mechanism} password of ${user}`);
   }
-}
-
-async function rebalance({ context, admin, release }: Reconciliation): Promise<void> {
-  if (release.rebalance) await fillNewBrokers(admin, scalingOptions(context, release));
 }

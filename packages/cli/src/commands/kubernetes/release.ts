@@ -45,8 +45,7 @@ export interface Release {
   readonly isOffline: boolean;
   readonly terminationGracePeriodSeconds: number;
   readonly requireHealthy: boolean;
-  readonly rebalance: boolean;
-  /** Limit for moving replicas, as a size per second such as `50MiB`. Empty for no limit. */
+  /** Limit for emptying brokers, as a size per second such as `50MiB`. Empty for no limit. */
   readonly throttle: string;
   /** A directory with one file per user, which is named after the user and contains the password. */
   readonly usersDirectory?: string;

@@ -1,19 +1,11 @@
-// Adapts a cluster to more or fewer brokers. Each function starts from the state of the cluster, so it can be
-// repeated after an interruption.
+// Empties brokers before a cluster shrinks. It starts from the state of the cluster, so it can be repeated
+// after an interruption.
 import type { Admin } from '@tidemark/client/admin';
-import { hostLookup } from '@tidemark/core';
-import { changeLeaders, planLeaderRebalance } from '../moves/leader-rebalance.ts';
-import {
-  executeMoves,
-  fetchPartitionPlacements,
-  followMoves,
-  type MoveOptions,
-} from '../moves/partition-moves.ts';
+import { executeMoves, followMoves, type MoveOptions } from '../moves/partition-moves.ts';
 import { hasThrottle, removeThrottle } from '../moves/reassignment-throttle.ts';
-import { expansionPlan } from '../moves/rebalance-plan.ts';
 import { planEvacuation } from '../moves/replica-rebalance.ts';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
-import { availableBrokers, setDrained } from './brokers.ts';
+import { setDrained } from './brokers.ts';
 
 export interface ScalingOptions extends MoveOptions {
   readonly brokerTimeoutMs: number;
@@ -39,19 +31,6 @@ export async function emptyBrokers(
     if (moves.plan.length === 0) return;
     await executeMoves(admin, moves, { ...options, inWaves: true });
   }
-}
-
-/** Gives new brokers their share of the replicas and leaders. Throws when it is aborted. */
-export async function fillNewBrokers(admin: Admin, options: ScalingOptions): Promise<void> {
-  await finishMoves(admin, options);
-  const cluster = await admin.cluster.describe();
-  const places = await fetchPartitionPlacements(admin, options.brokerTimeoutMs);
-  const plan = expansionPlan(places, availableBrokers(cluster), hostLookup(cluster.nodes));
-  if (plan.length === 0) return;
-  await executeMoves(admin, { places, plan }, { ...options, inWaves: true });
-  options.signal.throwIfAborted();
-  // The controller repeats failed elections of preferred leaders by itself.
-  await changeLeaders(admin, (await planLeaderRebalance(admin)).changes, options.signal);
 }
 
 /**

@@ -6,7 +6,6 @@ import {
   planWithQueuePairs,
   rankTargets,
   swapReplica,
-  weightByCount,
   type BrokerLocation,
   type WeightedPartition,
 } from '@tidemark/controller';
@@ -15,22 +14,6 @@ import { OperationError } from '../operation-error.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
 export { balanceReplicaPlan, type BrokerLocation, type WeightedPartition };
-
-/**
- * Evens out the number of replicas if a broker is new, which means that it has less than a quarter of the
- * mean. Otherwise the plan is empty, so that a placement by size or by hand is kept. `partitions` are grouped
- * by topic.
- */
-export function expansionPlan(
-  partitions: readonly PlannedPartition[],
-  brokers: readonly BrokerLocation[],
-  hostOf: HostLookup = hostLookup([]),
-): readonly PlannedPartition[] {
-  const counts = brokers.map(({ id }) => partitions.filter(({ replicas }) => replicas.includes(id)).length);
-  const mean = counts.reduce((sum, count) => sum + count, 0) / counts.length;
-  if (counts.every((count) => count >= mean / 4)) return [];
-  return balanceReplicaPlan(weightByCount(partitions), brokers, Infinity, hostOf);
-}
 
 /**
  * Moves all replicas on broker `from` to the brokers in the list. For each one, chooses the broker with the
