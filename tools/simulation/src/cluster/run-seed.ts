@@ -25,6 +25,7 @@ import {
   reachabilityFaults,
   type ReachabilityFault,
 } from './faults/reachability-trial.ts';
+import { RepairTrial } from './faults/repair-trial.ts';
 import { runSlowLinkTrial } from './faults/slow-link-trial.ts';
 import { WrongClockTrial } from './faults/wrong-clock-trial.ts';
 import { CleanupLoad } from './loads/cleanup-load.ts';
@@ -277,6 +278,8 @@ class SeedRun {
       prng.fork('healing'),
     );
     groups.stop();
+    if (loads.hasRepairTrial === true && this.#world.violations.first === undefined)
+      return new RepairTrial(this.#world, records, prng.fork('trial')).run();
     if (loads.hasBacklogTrial === true) {
       kafka?.readBacklog();
       await runBacklogTrial(this.#world);
@@ -472,6 +475,15 @@ export function scenarioForSeed(
   }
   if (profile === 'memory') return scenarioForSeed(seed, 'memory', 'clients');
   const own = new SimPrng(seed);
+  if (profile === 'repair') {
+    const { schedule, loads } = scenarioForSeed(seed, 'never', 'records');
+    const cluster = {
+      nodes: { voters: 3, observers: 2 },
+      hasRacks: own.fork('racks').chance(3),
+      isLean: true,
+    };
+    return { schedule, loads: { ...loads, ...cluster, hasFullStateTrial: false, hasRepairTrial: true } };
+  }
   if (profile === 'overload') {
     const { schedule, loads } = scenarioForSeed(seed, clients, 'clients');
     const overload = drawOverload(own.fork('overload'));

@@ -4,6 +4,7 @@
 import { applicationMutants } from './application-mutants.ts';
 import { flowMutants } from './flow-mutants.ts';
 import { jobEventMutants } from './job-event-mutants.ts';
+import { repairMutants } from './repair-mutants.ts';
 import { stateMutants } from './state-mutants.ts';
 import { workerMutants } from './worker-mutants.ts';
 import { bufferMutants } from './buffer-mutants.ts';
@@ -174,6 +175,7 @@ export const mutants: readonly Mutant[] = [
   ...tieringMutants,
   ...restoreMutants,
   ...backupMutants,
+  ...repairMutants,
   ...stateMutants,
   ...invariantMutants,
 ];

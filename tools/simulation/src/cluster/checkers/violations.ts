@@ -217,6 +217,10 @@ export const checkerNames = [
   'verification-wrong',
   /** An ID or token from before the loss of a cluster names another job or transaction after it. */
   'generated-id-reused',
+  /** The controller has not restored the replicas of a partition, or has not filled a broker. */
+  'repair-incomplete',
+  /** The controller has moved a replica during a rolling restart, or after its repairs had ended. */
+  'needless-move',
   /** The cluster has accepted more stored state than a broker can load. */
   'state-unbounded',
   'liveness',

@@ -14,6 +14,7 @@ import { drawApplication, drawRouting, type Workloads } from './workloads.ts';
 /**
  * - `metadata`: many metadata commands, and a little of everything else.
  * - `records`: protocol clients that call the replica manager and the group coordinator.
+ * - `repair`: `records` on five brokers, whose replicas the controller replaces after short absences.
  * - `kafka`: clients of the Kafka listener.
  * - `clients`: production clients.
  * - `overload`: like `clients`, but requests take time, calls are refused, and a client floods the brokers.
@@ -30,6 +31,7 @@ import { drawApplication, drawRouting, type Workloads } from './workloads.ts';
 export const profiles = [
   'metadata',
   'records',
+  'repair',
   'kafka',
   'clients',
   'overload',
@@ -57,7 +59,7 @@ const ROTATION: readonly Profile[] = [
   'kafka',
   'records',
   'kafka',
-  'records',
+  'repair',
   'clients-racks',
   'kafka',
   'restores',

@@ -43,6 +43,8 @@ export interface Workloads {
   readonly isLean?: boolean | undefined;
   /** Brokers and consumers are in racks, so that consumers read from followers. */
   readonly hasRacks?: boolean | undefined;
+  /** The controller replaces replicas after short absences, and the run ends with a `RepairTrial`. */
+  readonly hasRepairTrial?: boolean | undefined;
   /** The run ends with `runBacklogTrial`. */
   readonly hasBacklogTrial?: boolean | undefined;
   /** Brokers have little memory for stored state, and the run ends with `runFullStateTrial`. */

@@ -13,6 +13,7 @@ import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
 import type { TieringLoadOptions } from '../../tiering/tiering-options.ts';
 import { TRIAL_STATE_BYTES } from '../faults/full-state-trial.ts';
+import { FAULTY_REPAIR_DELAY_MS } from '../faults/repair-trial.ts';
 import type { Workloads } from '../loads/workloads.ts';
 
 const simulatedLimits: RaftLimits = {
@@ -131,15 +132,17 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
     hasOutages: loads.outages !== undefined,
     hasRacks: loads.hasRacks === true,
     hasKafkaListener: loads.kafka !== undefined,
-    brokerSettings: loads.clients?.memory
-      ? SMALL_MEMORY
-      : loads.hasFullStateTrial === true
-        ? [`state.max.bytes=${TRIAL_STATE_BYTES}`]
-        : [],
+    brokerSettings: brokerSettingsOf(loads),
     settings: new Map(),
     configs: new Map(),
   };
   return loads.isLean === true ? leanVariant(variant) : variant;
+}
+
+function brokerSettingsOf({ clients, hasFullStateTrial, hasRepairTrial }: Workloads): readonly string[] {
+  if (clients?.memory) return SMALL_MEMORY;
+  if (hasFullStateTrial === true) return [`state.max.bytes=${TRIAL_STATE_BYTES}`];
+  return hasRepairTrial === true ? [`auto.replica.repair.delay.ms=${FAULTY_REPAIR_DELAY_MS}`] : [];
 }
 
 /**

@@ -1,0 +1,62 @@
+// Mistakes in the moves that the controller starts by itself. `find` refers to the compiled files.
+
+import type { Mutant } from './mutant.ts';
+
+export const repairMutants: readonly Mutant[] = [
+  {
+    name: 'the replica repair does not wait for a broker that restarts',
+    file: 'controller/dist/repair/replica-repair.js',
+    find: 'awayFor(delayMs)',
+    replace: 'awayFor(0)',
+    expected: ['needless-move'],
+    profile: 'repair',
+  },
+  {
+    name: 'the replica repair starts its wait again in every round',
+    file: 'controller/dist/repair/replica-repair.js',
+    find: 'before.awaySinceMs.get(id) ?? nowMs',
+    replace: 'nowMs',
+    expected: ['repair-incomplete'],
+    profile: 'repair',
+  },
+  {
+    name: 'the replica repair keeps copying to a broker that has died',
+    file: 'controller/dist/repair/replica-repair.js',
+    find: 'gone.includes(brokerId)',
+    replace: 'false',
+    expected: ['repair-incomplete'],
+    profile: 'repair',
+  },
+  {
+    name: 'the replica repair moves a partition that has no leader',
+    file: 'controller/dist/repair/missing-replicas.js',
+    find: 'round.sourceObstacle(place) ?? outage',
+    replace: 'outage',
+    expected: ['repair-incomplete'],
+    profile: 'repair',
+  },
+  {
+    name: 'the replica repair does not raise internal topics',
+    file: 'controller/dist/repair/missing-replicas.js',
+    find: 'partition.replicas.length < replicaCount',
+    replace: 'false',
+    expected: ['repair-incomplete'],
+    profile: 'repair',
+  },
+  {
+    name: 'the replica repair regards an empty broker as filled',
+    file: 'controller/dist/repair/replica-repair.js',
+    find: 'fillBrokers(round, receivers)',
+    replace: 'true',
+    expected: ['repair-incomplete'],
+    profile: 'repair',
+  },
+  {
+    name: 'the replica repair moves replicas back and forth',
+    file: 'controller/dist/placement/replica-planner.js',
+    find: 'each.weight < difference',
+    replace: 'each.weight <= difference',
+    expected: ['repair-incomplete'],
+    profile: 'repair',
+  },
+];
