@@ -8,6 +8,7 @@ await runProgram({
     faults: () => import('./faults-scenario.ts'),
     check: () => import('./check-scenario.ts'),
     failover: () => import('./failover-scenario.ts'),
+    repair: () => import('./repair-scenario.ts'),
     soak: () => import('./soak/scenario.ts'),
     'soak-growth': () => import('./soak/judge-scenario.ts'),
     'full-load': () => import('./full-load-scenario.ts'),
