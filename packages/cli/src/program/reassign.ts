@@ -43,8 +43,10 @@ export function declareReassignCommands(host: ProgramHost, program: Command): vo
   setLazyAction(
     host,
     withClusterOptions(group.command('cancel'), FORMATS)
-      .description('Cancel the unfinished moves in a file')
-      .addArgument(new Argument('<file|->', '- for standard input')),
+      .description('Cancel unfinished moves; their partitions keep the replicas that they had before')
+      .addArgument(new Argument('[file|-]', 'the moves in a file; - for standard input'))
+      .option('--topic <topic[:partition]>', 'the moves of a topic or of one partition')
+      .option('--all', 'all moves'),
     async () => (await load()).cancelReassignment,
   );
 }

@@ -144,10 +144,25 @@ async function showOngoing(context: CommandContext): Promise<undefined> {
 export async function cancelReassignment(
   context: CommandContext,
   [path]: readonly string[],
+  { topic, all }: { readonly topic?: string; readonly all?: true },
 ): Promise<undefined> {
-  const plan = await readPlan(context, path);
-  const { moving, outcomes } = await withAdmin(context.cluster, (admin) => cancelMoves(admin, plan));
-  await show(context, rowsOf(moving, outcomes, 'cancelled'), '');
+  if ([path, topic, all].filter((each) => each !== undefined).length !== 1)
+    throw usageFailure('give a file, --topic or --all', 'e.g. tidemark reassign cancel --topic orders:0');
+  const names = new Set(path === undefined ? [topic] : (await readPlan(context, path)).map(formatPartition));
+  const { moving, outcomes } = await withAdmin(context.cluster, (admin) =>
+    cancelMoves(admin, (move) => all ?? (names.has(move.topic) || names.has(formatPartition(move)))),
+  );
+  const restored = moving.map(({ topic: name, partition, replicas, addingReplicas }) => ({
+    topic: name,
+    partition,
+    replicas: replicas.filter((id) => !addingReplicas.includes(id)),
+  }));
+  await show(context, rowsOf(restored, outcomes, 'cancelled'), '');
+  if (moving.length === 0) context.io.stderr.write('No such move is in progress.\n');
+  if (moving.some(({ repairCause }) => repairCause !== ''))
+    context.io.stderr.write(
+      'The controller starts its own moves again while auto.replica.repair.enable is true.\n',
+    );
   const error = outcomes.find(({ error }) => error !== undefined)?.error;
   if (error !== undefined) throw error;
   return undefined;

@@ -111,13 +111,12 @@ function statusOf(
   };
 }
 
-/** Cancels the moves of `plan` that are in progress. */
+/** Cancels the selected moves. */
 export async function cancelMoves(
   admin: Admin,
-  plan: readonly PlannedPartition[],
-): Promise<{ readonly moving: readonly PlannedPartition[]; readonly outcomes: readonly PartitionOutcome[] }> {
-  const names = new Set((await admin.cluster.listPartitionReassignments()).map(formatPartition));
-  const moving = plan.filter((each) => names.has(formatPartition(each)));
+  isSelected: (move: OngoingMove) => boolean,
+): Promise<{ readonly moving: readonly OngoingMove[]; readonly outcomes: readonly PartitionOutcome[] }> {
+  const moving = (await admin.cluster.listPartitionReassignments()).filter(isSelected);
   const taken = moving.map(({ topic, partition }) => ({ topic, partition, brokerIds: null }));
   return { moving, outcomes: taken.length === 0 ? [] : await admin.cluster.reassignPartitions(taken) };
 }
