@@ -27,7 +27,7 @@ export function operationErrorHint(problem: OperationProblem): Advice {
         `find the cause with \`tidemark partition explain ${problem.name}\`, or exclude it with --topic`,
       );
     case 'no-broker-for-replica':
-      return failure('add a broker, or reduce the number of replicas with `tidemark partition move`');
+      return failure('add a broker, or reduce the number of replicas with `tidemark topic alter -r`');
     case 'invalid-reassignment':
       return usage(
         'create one with `tidemark reassign plan`: {"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,2,3]}]}',

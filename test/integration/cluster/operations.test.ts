@@ -177,6 +177,35 @@ describe('cluster operations @extended', () => {
     await admin.topics.deleteMany(['drained', 'after-draining']);
   });
 
+  it('change the replication factor of a queue, and cancel a move, without a file', async () => {
+    const admin = cluster.admin();
+    await json('queue', 'create', 'grown', '-p', '1', '-r', '1');
+    const expectCounts = (expected: string) =>
+      eventually(`replica counts of ${expected}`, async () => {
+        const topics = await admin.topics.describeMany(['grown', 'grown-dead', 'grown-job-events']);
+        return (
+          topics.map(({ partitions }) => partitions[0]?.replicas.length).join() === expected || undefined
+        );
+      });
+    await json('topic', 'alter', 'grown', '-r', '3', '--set', 'min.insync.replicas=2', '-y');
+    await expectCounts('3,3,3');
+    await json('topic', 'alter', 'grown', '-r', '2', '-y');
+    await expectCounts('2,2,2');
+
+    // A move to a stopped broker cannot finish.
+    const { replicas } = (await admin.topics.describe('grown')).partitions[0]!;
+    const target = cluster.nodes.find(({ id }) => !replicas.includes(id))!;
+    await target.server.stop();
+    await admin.cluster.reassignPartitions([{ topic: 'grown', partition: 0, brokerIds: [1, 2, 3] }]);
+    expect(await json('reassign', 'cancel', '--topic', 'grown:1')).to.deep.include({ moves: [] });
+    expect(await json('reassign', 'cancel', '--topic', 'grown')).to.nested.include({
+      'moves[0].status': 'cancelled',
+    });
+    await expectCounts('2,2,2');
+    await target.start();
+    await json('queue', 'delete', 'grown', '-y');
+  });
+
   it('restart nodes one by one: partition leaders and the active controller move before each shutdown', async () => {
     const admin = cluster.admin();
     const stopMs: number[] = [];

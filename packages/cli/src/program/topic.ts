@@ -1,6 +1,7 @@
 // Declares `tidemark topic ...`.
 import { Argument, type Command } from 'commander';
 import { OFFSET_GRAMMAR } from '../offset-spec.ts';
+import { withMoveOptions } from './broker.ts';
 import {
   collectRepeatedOption,
   countArgument,
@@ -58,8 +59,8 @@ export function declareTopicCommands(host: ProgramHost, program: Command): void 
   );
   setLazyAction(
     host,
-    withClusterOptions(group.command('alter'))
-      .description("Change a topic's settings")
+    withMoveOptions(withClusterOptions(group.command('alter')))
+      .description("Change a topic's settings or its replication factor")
       .addArgument(topic())
       .option('--set <name=value>', 'set it; repeat for more', collectRepeatedOption)
       .option(
@@ -68,7 +69,11 @@ export function declareTopicCommands(host: ProgramHost, program: Command): void 
         collectRepeatedOption,
       )
       .option('--unset <name>', "reset it to the cluster's value; repeat for more", collectRepeatedOption)
-      .option('--dry-run', 'validate the request without changing anything'),
+      .option(
+        '-r, --replicas <count>',
+        'replication factor; copies or deletes replicas, and waits for that',
+        countArgument('--replicas', 1),
+      ),
     async () => (await load()).alterTopic,
   );
   setLazyAction(

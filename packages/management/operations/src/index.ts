@@ -102,7 +102,12 @@ export {
   type ReassignmentOptions,
 } from './moves/reassignment.ts';
 export { type BrokerLocation, type WeightedPartition } from './moves/rebalance-plan.ts';
-export { planRebalance, planEvacuation, planReplacement } from './moves/replica-rebalance.ts';
+export {
+  planRebalance,
+  planEvacuation,
+  planReplacement,
+  planReplicationFactor,
+} from './moves/replica-rebalance.ts';
 export {
   RESPONSE_TIMEOUT_MS,
   undefinedOnError,

@@ -121,7 +121,7 @@ cron:
     );
     expect(conflicts).to.have.length(2);
     expect(conflicts[0]).to.include('cannot be reduced to 1');
-    expect(conflicts[1]).to.include('tidemark reassign');
+    expect(conflicts[1]).to.include('tidemark topic alter orders -r 2');
   });
 
   const rejections: readonly (readonly [text: string, message: string])[] = [

@@ -8,6 +8,7 @@ import {
   balanceReplicaPlan,
   evacuationPlan,
   replacementPlan,
+  replicationFactorPlan,
   type WeightedPartition,
 } from '../src/moves/rebalance-plan.ts';
 import fc from 'fast-check';
@@ -21,6 +22,38 @@ const partition = (at: number, replicas: readonly number[], weight = 1): Weighte
 const brokers = [1, 2, 3, 4].map((id) => ({ id, rack: '' }));
 const after = (before: readonly WeightedPartition[], plan: readonly { readonly partition: number }[]) =>
   before.map((each) => ({ ...each, ...plan.find(({ partition: at }) => at === each.partition) }));
+
+describe('a plan for another replication factor', () => {
+  const planned = (lists: readonly (readonly number[])[], count: number, among = brokers) =>
+    replicationFactorPlan(
+      lists.map((replicas, at) => partition(at, replicas)),
+      count,
+      among,
+    ).map(({ replicas }) => replicas.join(''));
+
+  it('keeps the replicas that exist, and spreads the new ones', () => {
+    expect(planned([[1], [1], [2], [2], [3, 4]], 2)).to.deep.equal(['13', '14', '23', '24']);
+  });
+
+  it('gives up unavailable replicas first, and then those that share a rack', () => {
+    const racked = brokers.map(({ id }) => ({ id, rack: id < 3 ? 'a' : 'b' }));
+    expect(
+      planned(
+        [
+          [9, 1, 2],
+          [1, 2, 3],
+          [8, 9, 4],
+        ],
+        2,
+        racked,
+      ),
+    ).to.deep.equal(['12', '13', '48']);
+  });
+
+  it('needs a host for each replica', () => {
+    expect(() => planned([[1]], 5)).to.throw('hosts are available for only 4');
+  });
+});
 
 describe('plans for hosts with several brokers', () => {
   const nodes = [1, 2, 3, 11, 12, 13].map((id) => ({ id, rack: '', hostId: `h${id % 10}` }));

@@ -5,6 +5,7 @@ import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 import {
   inspectTopic,
+  planReplicationFactor,
   topicOverview,
   topicRow,
   type ListedTopic,
@@ -22,6 +23,7 @@ import { formatBytes, roundToTenths } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
 import { hangingIndent } from '../../output/wrap.ts';
 import { configChanges, configColumns } from '../config-changes.ts';
+import { exitCodeOf, runMoves, type RunMovesOptions } from '../partition/run-moves.ts';
 import { confirm } from '../confirmation.ts';
 import { lagText } from '../group/lag-text.ts';
 import { renderTiers } from './tiers-view.ts';
@@ -65,7 +67,7 @@ function warnOfUnreachableMinIsr(
 ): void {
   if (Number(minIsr ?? 0) <= replicationFactor) return;
   io.stderr.write(
-    `Warning: min.insync.replicas is ${minIsr!}, but the replication factor of ${topic} is ${replicationFactor}, so acks=all needs only ${replicationFactor}. To add replicas: tidemark partition move\n`,
+    `Warning: min.insync.replicas is ${minIsr!}, but the replication factor of ${topic} is ${replicationFactor}, so acks=all needs only ${replicationFactor}. To add replicas: tidemark topic alter ${topic} -r ${minIsr!}\n`,
   );
 }
 
@@ -227,19 +229,34 @@ export async function describeTopic(
   return undefined;
 }
 
-interface AlterOptions {
+interface AlterOptions extends RunMovesOptions {
   readonly set?: readonly string[];
   readonly topicConfig?: readonly string[];
   readonly unset?: readonly string[];
-  readonly dryRun?: boolean;
+  readonly replicas?: number;
 }
 
+/** The replicas change first, so that a higher `min.insync.replicas` can be met at once. */
 export async function alterTopic(
   context: CommandContext,
   [name]: readonly string[],
-  { set: settings = [], topicConfig = [], unset = [], dryRun = false }: AlterOptions,
-): Promise<undefined> {
-  const changes = configChanges([...settings, ...topicConfig], unset);
+  { set: settings = [], topicConfig = [], unset = [], replicas, ...options }: AlterOptions,
+): Promise<number | undefined> {
+  const { dryRun = false } = options;
+  const isOnlyReplicas = replicas !== undefined && settings.length + topicConfig.length + unset.length === 0;
+  const changes = isOnlyReplicas ? {} : configChanges([...settings, ...topicConfig], unset);
+  if (replicas !== undefined) {
+    const code = await withAdmin(context.cluster, async (admin) => {
+      const { places, plan } = await planReplicationFactor(
+        admin,
+        name!,
+        replicas,
+        responseTimeoutMs(context.cluster),
+      );
+      return exitCodeOf(await runMoves(context, admin, places, plan, options), options);
+    });
+    if (isOnlyReplicas || code !== undefined) return code;
+  }
   await withAdmin(context.cluster, async (admin) => {
     await admin.configs.alter(
       { resource: { type: 'topic', name: name! }, changes },
@@ -250,9 +267,16 @@ export async function alterTopic(
     // settings but not to describe it.
     const [topic] = await admin.topics.describeMany([name!]);
     if (topic!.error === undefined)
-      warnOfUnreachableMinIsr(context, name!, changes[MIN_ISR], topicRow(topic!).replicationFactor);
+      warnOfUnreachableMinIsr(
+        context,
+        name!,
+        changes[MIN_ISR],
+        replicas ?? topicRow(topic!).replicationFactor,
+      );
   });
-  await showOutcomes(context, [{ topic: name!, status: dryRun ? 'would be altered' : 'altered' }]);
+  // The output is one document, which is the plan if there is one.
+  if (replicas === undefined)
+    await showOutcomes(context, [{ topic: name!, status: dryRun ? 'would be altered' : 'altered' }]);
   return undefined;
 }
 

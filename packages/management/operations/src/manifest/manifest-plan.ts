@@ -125,7 +125,7 @@ function alterations(now: TopicManifest, wanted: TopicManifest, conflicts: strin
   }
   if (replicas !== now.replicas!) {
     conflicts.push(
-      `topic ${name} has ${now.replicas!} replicas, not ${replicas}: change them with \`tidemark reassign\`, which moves data`,
+      `topic ${name} has ${now.replicas!} replicas, not ${replicas}: change them with \`tidemark topic alter ${name} -r ${replicas}\`, which moves data`,
     );
   }
   return [...changes, ...configChanges({ type: 'topic', name }, now.configs, wanted.configs)];

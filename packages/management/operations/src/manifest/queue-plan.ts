@@ -94,7 +94,7 @@ export function queueChanges(current: Manifest, wanted: Manifest, conflicts: str
     }
     if ((queue.replicas ?? replicas) !== replicas)
       conflicts.push(
-        `queue ${name} has ${replicas!} replicas, not ${queue.replicas!}: change them with \`tidemark reassign\`, which moves data`,
+        `queue ${name} has ${replicas!} replicas, not ${queue.replicas!}: change them with \`tidemark topic alter ${name} -r ${queue.replicas}\`, which moves data`,
       );
     if (now !== undefined) return alterations(now, queue, optionsToSet(current, wanted, now, queue));
     const dead = listed.get(deadLetterTopicName(name));

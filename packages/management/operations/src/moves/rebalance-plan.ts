@@ -35,14 +35,8 @@ function evacuate(
   brokers: readonly BrokerLocation[],
   hostOf: HostLookup,
 ): readonly PlannedPartition[] {
-  const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
-  const loads = new Map(brokers.map(({ id }) => [id, 0]));
+  const { racks, loads, add } = layoutOf(partitions, brokers);
   const others = brokers.map(({ id }) => id).filter((id) => id !== from);
-  // Adds 1 for each replica to its bytes, so that empty partitions are distributed as well.
-  const add = (id: number, weight: number): void => {
-    if (loads.has(id)) loads.set(id, loads.get(id)! + weight + 1);
-  };
-  for (const { replicas, weight } of partitions) for (const id of replicas) add(id, weight);
   return partitions
     .filter(({ replicas }) => replicas.includes(from))
     .map(({ topic, partition, replicas, weight }) => {
@@ -83,4 +77,55 @@ export function replacementPlan(
     ...moved.map(({ topic, partition, replicas }) => ({ topic, partition, replicas })),
     ...evacuationPlan(replaced, from, brokers, hostOf),
   ];
+}
+
+/**
+ * Gives each partition exactly `count` replicas. It keeps as many as it can, and first gives up
+ * those on brokers that are not in the list. The preferred leader stays if its broker is in the list. Throws
+ * if the list has too few hosts.
+ */
+export function replicationFactorPlan(
+  partitions: readonly WeightedPartition[],
+  count: number,
+  brokers: readonly BrokerLocation[],
+  hostOf: HostLookup = hostLookup([]),
+): readonly PlannedPartition[] {
+  const changed = partitions.filter(({ replicas }) => replicas.length !== count);
+  const ids = brokers.map(({ id }) => id);
+  const { racks, loads, add } = layoutOf([], brokers);
+  return planWithQueuePairs(changed, (joined) => {
+    const plan = joined.map(({ topic, partition, replicas: before, weight }) => {
+      const isGrowing = count > before.length;
+      const candidates = isGrowing ? ids : before.filter((id) => ids.includes(id));
+      const replicas = isGrowing ? [...before] : candidates.slice(0, 1);
+      for (const id of replicas) add(id, weight);
+      return { topic, partition, replicas, weight, before, candidates };
+    });
+    return plan.map(({ topic, partition, replicas, weight, before, candidates }) => {
+      while (replicas.length < count) {
+        const [best] = rankTargets(replicas, candidates, { racks, hostOf, loads });
+        const next = best ?? before.find((id) => !replicas.includes(id));
+        if (next === undefined) {
+          throw new OperationError(
+            { type: 'no-broker-for-replica' },
+            `${topic}:${partition} cannot have ${count} replicas, because hosts are available for only ${replicas.length}`,
+          );
+        }
+        add(next, weight);
+        replicas.push(next);
+      }
+      return { topic, partition, replicas };
+    });
+  });
+}
+
+function layoutOf(partitions: readonly WeightedPartition[], brokers: readonly BrokerLocation[]) {
+  const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
+  const loads = new Map(brokers.map(({ id }) => [id, 0]));
+  // Adds 1 for each replica to its bytes, so that empty partitions are distributed as well.
+  const add = (id: number, weight: number): void => {
+    if (loads.has(id)) loads.set(id, loads.get(id)! + weight + 1);
+  };
+  for (const { replicas, weight } of partitions) for (const id of replicas) add(id, weight);
+  return { racks, loads, add };
 }

@@ -1,7 +1,7 @@
 // Reads the state of the cluster, and plans moves that balance, empty or replace brokers. Changes nothing.
 import { setTimeout } from 'node:timers/promises';
 import type { Admin, BrokerInfo } from '@tidemark/client/admin';
-import { hostLookup } from '@tidemark/core';
+import { hostLookup, jobEventsTopicName, parseQueueTopicName } from '@tidemark/core';
 import { availableBrokers } from '../cluster/brokers.ts';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
@@ -12,7 +12,12 @@ import {
   type SizedPartition,
 } from './partition-moves.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
-import { balanceReplicaPlan, evacuationPlan, replacementPlan } from './rebalance-plan.ts';
+import {
+  balanceReplicaPlan,
+  evacuationPlan,
+  replacementPlan,
+  replicationFactorPlan,
+} from './rebalance-plan.ts';
 
 /** Measurement period in ms, long enough to distinguish busy partitions from idle ones. */
 const SAMPLE_MS = 5_000;
@@ -113,4 +118,28 @@ export async function planReplacement(
     hostLookup(cluster.nodes),
   );
   return { places: placements, plan };
+}
+
+/**
+ * Plans to give a topic `count` replicas. The event log and the dead letters of a queue change with its jobs,
+ * because the queue is only as safe as the weakest of the three.
+ */
+export async function planReplicationFactor(
+  admin: Admin,
+  topic: string,
+  count: number,
+  timeoutMs: number,
+): Promise<MovePlan> {
+  const names = await admin.topics.listNames();
+  const isQueue = names.includes(jobEventsTopicName(topic));
+  const topics = isQueue ? names.filter((name) => parseQueueTopicName(name).queue === topic) : [topic];
+  const places = await fetchPartitionPlacements(admin, timeoutMs, topics);
+  const cluster = await admin.cluster.describe();
+  const plan = replicationFactorPlan(
+    places.map(weightBySize),
+    count,
+    availableBrokers(cluster),
+    hostLookup(cluster.nodes),
+  );
+  return { places, plan };
 }
