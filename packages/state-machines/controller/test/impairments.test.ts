@@ -24,7 +24,7 @@ const handOver = (cluster: TestCluster): number => cluster.must({ type: 'handOve
 describe('impaired brokers', () => {
   it('hand over the partitions that another replica can lead, and stay in sync', () => {
     const cluster = clusterWith([1, 2, 3]);
-    cluster.create({ name: 'single', assignments: [{ partition: 0, replicas: [1 as BrokerId] }] });
+    cluster.create({ name: 'single', assignments: [{ partition: 0, replicas: [1] }] });
     impair(cluster, 1, 'clock');
     cluster.pass(1, 1, 2, 3);
     expect(cluster.partition('orders')).to.deep.include({ leader: 2, isr: [1, 2, 3] });

@@ -37,7 +37,9 @@ export const handOverLeaders = defineCommand({
   },
 });
 
-/** Returns up to `limit` changes of partitions that have a less impaired in-sync replica than their leader. */
+/**
+ * Returns up to `limit` changes of partitions that have a less impaired in-sync replica than their leader.
+ */
 export function handovers(
   image: MetadataImage,
   config: BrokerConfig,
