@@ -1,7 +1,7 @@
 // Applies the rule of `full-replicas.ts` to one replica. The broker knows its own disk at once, and those of
 // the other brokers from the metadata.
 
-import type { PartitionImage } from '@tidemark/controller';
+import { establishedReplicaCount, type PartitionImage } from '@tidemark/controller';
 import { failure, isInternalTopic, type BrokerId, type Failure } from '@tidemark/core';
 import { hasFullDisk, needsFullReplicas } from '@tidemark/replication';
 import type { TopicSettings } from '../topic-settings.ts';
@@ -12,13 +12,13 @@ type Context = Pick<ReplicaContext, 'self' | 'brokers' | 'space'>;
 /** Why the leader must refuse new records. */
 export function checkRoomToProduce(
   { self, brokers, space }: Context,
-  { isr, replicas }: PartitionImage,
+  image: PartitionImage,
   settings: TopicSettings,
 ): Failure | undefined {
   if (space.level !== 'free') return diskFull(self);
-  const full = isr.find((id) => hasFullDisk(brokers(id)));
+  const full = image.isr.find((id) => hasFullDisk(brokers(id)));
   if (full === undefined) return undefined;
-  return needsFullReplicas(isr, brokers, settings.minInsyncReplicas(replicas.length))
+  return needsFullReplicas(image.isr, brokers, settings.minInsyncReplicas(establishedReplicaCount(image)))
     ? diskFull(full)
     : undefined;
 }
@@ -26,14 +26,18 @@ export function checkRoomToProduce(
 /** Why a follower must not copy records. */
 export function checkRoomToCopy(
   { self, brokers, space }: Context,
-  { isr, replicas }: PartitionImage,
+  image: PartitionImage,
   settings: TopicSettings,
   topic: string,
 ): Failure | undefined {
   if (space.level === 'free') return undefined;
-  const isNeeded = needsFullReplicas(isr, brokers, settings.minInsyncReplicas(replicas.length));
+  const isNeeded = needsFullReplicas(
+    image.isr,
+    brokers,
+    settings.minInsyncReplicas(establishedReplicaCount(image)),
+  );
   // A replica outside the ISR may lack any number of records, which must not take the space of commits.
-  const isAffordable = isr.includes(self) || isInternalTopic(topic) || space.canCatchUp;
+  const isAffordable = image.isr.includes(self) || isInternalTopic(topic) || space.canCatchUp;
   return isNeeded && isAffordable ? undefined : diskFull(self);
 }
 
