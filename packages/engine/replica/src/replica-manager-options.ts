@@ -83,7 +83,7 @@ export interface ReplicaManagerOptions {
   readonly maxReplicas?: (image: MetadataImage) => number;
   /**
    * `leader.replication.throttled.rate` and `follower.replication.throttled.rate` in bytes per second;
-   * Infinity if unlimited.
+   * Infinity if unlimited. It is called for every image, because a repair changes the defaults.
    */
   readonly throttle: (image: MetadataImage) => ReplicationThrottleRates;
   readonly limits: ReplicaLimits;

@@ -6,7 +6,6 @@ import { PeriodicTask, TokenBucket } from '@tidemark/async';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   failure,
-  type BrokerId,
   type BufferPool,
   type Failure,
   INTERNAL_TOPICS,
@@ -237,11 +236,8 @@ export class ReplicaManager implements TransactionPartitions {
     const { clock, intervals, metadata, onError } = this.#options;
     await this.#removeStrays();
     if (this.#isEnded()) return;
-    this.#unfollow = metadata.onImage((image, previous) => {
-      const { self } = this.#options;
-      const isSame = (broker: BrokerId | ''): boolean =>
-        image.brokerConfigs(broker) === previous.brokerConfigs(broker);
-      if (!isSame('') || !isSame(self)) this.#setQuotas(image);
+    this.#unfollow = metadata.onImage((image) => {
+      this.#setQuotas(image);
       this.#hosted.apply(image);
     });
     this.#setQuotas(metadata.image);

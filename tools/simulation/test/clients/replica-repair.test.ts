@@ -1,0 +1,49 @@
+import { expect } from 'chai';
+import { Producer } from '@tidemark/client';
+import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
+
+/** Brokers 4 and 5 are no controllers, so the quorum survives the loss of both. */
+const withSettings = (...settings: readonly string[]): FixtureOptions => ({
+  observers: 2,
+  hasDefaultTimeouts: true,
+  maxEvents: 1_000_000,
+  brokerSettings: ['auto.replica.repair.delay.ms=2000', ...settings],
+});
+
+const stateOf = async ({ admin }: ClientFixture) => (await admin.topics.describe('orders')).partitions[0]!;
+
+async function createOrders(
+  fixture: ClientFixture,
+  replicas: number[],
+  count: number,
+  value: string,
+): Promise<void> {
+  await fixture.until(() => fixture.hosts.every(({ node }) => node?.serving !== undefined));
+  await fixture.admin.topics.create({ name: 'orders', assignments: [replicas] });
+  const producer = new Producer(fixture.main.options);
+  for (let sent = 0; sent < count; sent++) await producer.send({ topic: 'orders', value });
+  await producer.close();
+}
+
+/** Kills broker 5, and returns how long the copy that replaces it has taken, in ms. */
+async function timeReplacement(fixture: ClientFixture, meanwhile?: () => Promise<unknown>): Promise<number> {
+  const isMoving = async () => (await fixture.admin.cluster.listPartitionReassignments()).length > 0;
+  fixture.hosts[4]!.end('kill');
+  await fixture.until(isMoving);
+  const startMs = fixture.nowMs;
+  await fixture.until(async () => {
+    await meanwhile?.();
+    return !(await isMoving());
+  });
+  expect((await stateOf(fixture)).inSyncReplicas).to.have.length(2);
+  return fixture.nowMs - startMs;
+}
+
+describe('the throttle of a repair @extended', () => {
+  it('applies without any setting', () =>
+    ClientFixture.run(async (fixture) => {
+      // These 40 MB take 760 ms at 50 MiB/s.
+      await createOrders(fixture, [1, 5], 80, 'x'.repeat(500_000));
+      expect(await timeReplacement(fixture)).to.be.above(600);
+    }, withSettings()));
+});
