@@ -557,9 +557,8 @@ export class Partition implements WatchablePartition {
       const role = new LeadingReplica({
         image: this.#image,
         settings: this.#leaderSettings,
-        isThrottled: (follower) =>
-          isRepairTarget(this.#image, follower) ||
-          isThrottledReplica(this.#settings.leaderThrottled, index, self),
+        isRepairTarget: (follower) => isRepairTarget(this.#image, follower),
+        isThrottled: () => isThrottledReplica(this.#settings.leaderThrottled, index, self),
         onHighWatermark: (from) => this.#highWatermarkMoved(role, from),
         onShortfall: (why) => this.#onUnderMinIsr(this.#withName(why)),
         onIsolation: () => this.#isolationChanged(role),
@@ -585,6 +584,7 @@ export class Partition implements WatchablePartition {
           (isRepairTarget(this.#image, self) ||
             isThrottledReplica(this.#settings.followerThrottled, index, self)) &&
           !this.#image.isr.includes(self),
+        isRepairTarget: () => isRepairTarget(this.#image, self),
         checkRoom: () => checkRoomToCopy(this.#context, this.#image, this.#settings, this.topic),
         onLogStart,
         onInterrupted: () => this.#invalidate(),

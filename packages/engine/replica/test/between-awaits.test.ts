@@ -198,6 +198,7 @@ describe('a follower that cannot record its truncation because the disk is full'
       highWatermark: 0 as Offset,
       codecs: {} as Codecs,
       isThrottled: () => false,
+      isRepairTarget: () => false,
       onHighWatermark: () => undefined,
       onInterrupted: () => undefined,
       onAppendForConsumers: () => undefined,

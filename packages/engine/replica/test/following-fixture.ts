@@ -85,6 +85,7 @@ export class FollowingFixture {
       leaderEpoch: EPOCH,
       highWatermark: at(0),
       isThrottled: () => true,
+      isRepairTarget: () => false,
       checkRoom: () => undefined,
       onLogStart: () => undefined,
       onHighWatermark: () => undefined,

@@ -42,6 +42,7 @@ function fixture() {
     followerAcknowledged: () => undefined,
     isCatchingUp: () => false,
     isThrottledFor: () => true,
+    meterRead: (_follower: number, sizeBytes: number) => sizeBytes,
     servedBy: () => undefined,
     notServedBy: () => undefined,
     read: (offset: Offset) => ({

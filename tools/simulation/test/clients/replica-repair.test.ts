@@ -46,4 +46,19 @@ describe('the throttle of a repair @extended', () => {
       await createOrders(fixture, [1, 5], 80, 'x'.repeat(500_000));
       expect(await timeReplacement(fixture)).to.be.above(600);
     }, withSettings()));
+
+  for (const sides of [['leader'], ['follower'], ['leader', 'follower']]) {
+    it(`on the ${sides.join(' and ')} lets the copy gain on a partition that is written faster`, () =>
+      ClientFixture.run(
+        async (fixture) => {
+          const value = 'x'.repeat(100_000);
+          await createOrders(fixture, [1, 5], 60, value);
+          const producer = new Producer(fixture.main.options);
+          const write = () => Promise.all([producer.send({ topic: 'orders', value }), fixture.pause(30)]);
+          expect(await timeReplacement(fixture, write)).to.be.within(3_000, 20_000);
+          await producer.close();
+        },
+        withSettings(...sides.map((side) => `${side}.replication.throttled.rate=1000000`)),
+      ));
+  }
 });

@@ -60,7 +60,7 @@ function movingReasons({ repair }: HealthInputs, moves: readonly OngoingReassign
       severity: 'warning',
       what: 'moving-replicas',
       detail: `the controller is ${ACTIVITIES[cause]}${copies.length > 0 ? `. It is copying ${named(copies)}` : ''}`,
-      remedy: `wait; if a partition is written faster than it is copied, raise the throttle (${GUIDE})`,
+      remedy: `wait, or raise the throttle to finish sooner (${GUIDE})`,
       command: 'tidemark reassign status',
     };
   });

@@ -26,6 +26,7 @@ import {
   type SlotResponse,
   type SlotBatches,
 } from '@tidemark/replication';
+import { CopyMeter } from './copy-meter.ts';
 import type { FollowerFetchSession } from './follower-fetch-session.ts';
 import type { ReplicaContext } from './replica-context.ts';
 
@@ -41,6 +42,8 @@ export interface FollowingReplicaOptions {
   readonly codecs: Codecs;
   /** Whether this replica is out of sync, and in `follower.replication.throttled.replicas` or a repair. */
   readonly isThrottled: () => boolean;
+  /** Whether a repair adds this replica. */
+  readonly isRepairTarget: () => boolean;
   /** Returns an error while this replica must not use up more disk space. */
   readonly checkRoom: () => Failure | undefined;
   readonly onLogStart: () => void;
@@ -70,6 +73,7 @@ export class FollowingReplica {
   readonly #options: FollowingReplicaOptions;
   readonly #machine: PartitionFollower;
   readonly #end: FollowerFetchSession;
+  #copy: CopyMeter | undefined;
   #stopListening: () => void = () => undefined;
   #timer: Timer | undefined;
   #deletionTimer: Timer | undefined;
@@ -224,7 +228,7 @@ export class FollowingReplica {
     this.#leaderError = undefined;
     this.#learned();
     if (this.#hasConsumers) this.#expireConsumers();
-    this.#throttle(bytes.length);
+    this.#throttle(response, last!.baseOffset + last!.lastOffsetDelta + 1);
   }
 
   /**
@@ -241,12 +245,16 @@ export class FollowingReplica {
   }
 
   /** Pauses replication when the quota is exceeded, then continues at the same position. */
-  #throttle(bytes: number): void {
-    const { context, isThrottled } = this.#options;
+  #throttle({ sizeBytes, baseOffset, highWatermark }: SlotBatches, endOffset: number): void {
+    const { context, isThrottled, isRepairTarget } = this.#options;
     const { quotas, clock } = context;
     if (!quotas.follower.isLimited || !isThrottled()) return;
     const nowMs = clock.monotonicMs();
-    quotas.follower.charge(bytes, nowMs);
+    const copy = isRepairTarget() ? (this.#copy ??= new CopyMeter()) : undefined;
+    quotas.follower.charge(
+      copy?.charge(sizeBytes, endOffset - baseOffset, highWatermark) ?? sizeBytes,
+      nowMs,
+    );
     const waitMs = quotas.follower.waitMs(nowMs);
     if (waitMs === 0 || this.state !== 'fetching') return;
     this.#end.unsubscribe(this);

@@ -46,6 +46,7 @@ export interface SessionLeaderReplica {
   servedBy(session: LeaderFetchSession): void;
   notServedBy(session: LeaderFetchSession): void;
   isThrottledFor(follower: BrokerId): boolean;
+  meterRead(follower: BrokerId, sizeBytes: number, offsetCount: number): number;
   isCatchingUp(follower: BrokerId): boolean;
   producersAtStart(): Uint8Array | undefined;
   read(
@@ -334,7 +335,11 @@ export class LeaderFetchSession {
     }
     if (result.ok) {
       const { quota, peer } = this.#options;
-      if (quota.isLimited && order.partition.isThrottledFor(peer)) quota.charge(result.sizeBytes, this.#now);
+      if (quota.isLimited && order.partition.isThrottledFor(peer))
+        quota.charge(
+          order.partition.meterRead(peer, result.sizeBytes, result.nextOffset - order.offset),
+          this.#now,
+        );
       for (const part of result.parts) this.#unsent.retain(part);
       this.#session.readDone(order, result.parts, result.nextOffset, order.partition.offloadedEnd);
       return;

@@ -28,6 +28,7 @@ import {
   type ProposalOutcome,
   type ReplicaOffsets,
 } from '@tidemark/replication';
+import { CopyMeter } from './copy-meter.ts';
 import { readForFollower, type FollowerRead } from './follower-read.ts';
 import type { IsrProposer } from './isr-proposals.ts';
 import type { LeaderFetchSession } from './leader-fetch-session.ts';
@@ -43,8 +44,10 @@ export interface LeadingReplicaOptions {
   readonly settings: LeaderSettings;
   /** High watermark known before this epoch. */
   readonly highWatermark: Offset;
-  /** Whether `leader.replication.throttled.replicas` contains this replica, or a repair adds the follower. */
-  readonly isThrottled: (follower: BrokerId) => boolean;
+  /** Whether `leader.replication.throttled.replicas` contains this replica. */
+  readonly isThrottled: () => boolean;
+  /** Whether a repair adds the follower. */
+  readonly isRepairTarget: (follower: BrokerId) => boolean;
   /** Called when the high watermark has advanced from `from`. */
   readonly onHighWatermark: (from: Offset) => void;
   /** Called when the ISR becomes too small. Nothing is committed until enough replicas are in sync again. */
@@ -65,7 +68,8 @@ export class LeadingReplica implements IsrProposer, Tickable {
   readonly #context: ReplicaContext;
   readonly #log: PartitionLog;
   readonly #machine: PartitionLeader;
-  readonly #isThrottled: (follower: BrokerId) => boolean;
+  readonly #isThrottled: () => boolean;
+  readonly #isRepairTarget: (follower: BrokerId) => boolean;
   readonly #onHighWatermark: (from: Offset) => void;
   readonly #onShortfall: (why: Failure) => void;
   readonly #onIsolation: () => void;
@@ -73,6 +77,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
   readonly #ends = new Set<LeaderFetchSession>();
   readonly #stopListening: (() => void)[] = [];
   #deletions: readonly DeletionWaiter[] = [];
+  #copy: { readonly follower: BrokerId; readonly meter: CopyMeter } | undefined;
   #reportedHighWatermark: Offset;
   #isIsolated = false;
   #isShort = false;
@@ -86,6 +91,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
     this.#context = context;
     this.#log = log;
     this.#isThrottled = options.isThrottled;
+    this.#isRepairTarget = options.isRepairTarget;
     this.#onHighWatermark = options.onHighWatermark;
     this.#onShortfall = options.onShortfall;
     this.#onIsolation = options.onIsolation;
@@ -269,7 +275,17 @@ export class LeadingReplica implements IsrProposer, Tickable {
    * follower is not in sync.
    */
   isThrottledFor(follower: BrokerId): boolean {
-    return this.#isThrottled(follower) && !this.#machine.inSyncReplicas.includes(follower);
+    return (
+      (this.#isThrottled() || this.#isRepairTarget(follower)) &&
+      !this.#machine.inSyncReplicas.includes(follower)
+    );
+  }
+
+  /** Counts a read for a throttled follower, and returns the bytes to charge to the quota. */
+  meterRead(follower: BrokerId, sizeBytes: number, offsetCount: number): number {
+    if (!this.#isRepairTarget(follower)) return sizeBytes;
+    if (this.#copy?.follower !== follower) this.#copy = { follower, meter: new CopyMeter() };
+    return this.#copy.meter.charge(sizeBytes, offsetCount, this.#machine.highWatermark);
   }
 
   isCatchingUp(follower: BrokerId): boolean {
