@@ -27,6 +27,7 @@ import {
   isDataLossError,
   isCausedByFullDisk,
   isCausedByOpenFailure,
+  type HostedPartition,
   type LogManager,
   type PartitionLog,
 } from '@tidemark/log';
@@ -102,6 +103,8 @@ export class HostedPartitions {
   readonly #damaged = new WeakSet<Failure>();
   /** The replicas that count against `maxReplicas`, by topic ID and partition. */
   readonly #admitted = new Set<string>();
+  /** The closed logs of partitions that have moved away, by directory, until `#mayDelete` holds. */
+  readonly #retired = new Map<string, { readonly topicId: TopicId; readonly index: number }>();
   #image: MetadataImage;
   /** Whether `#topics` reflects `#image`. */
   #isApplied = false;
@@ -167,6 +170,8 @@ export class HostedPartitions {
     if (this.#closed) return;
     const previous = this.#image;
     this.#image = image;
+    // This comes first, because a new topic may need the name of a retired directory.
+    this.#releaseRetired();
     // Apply the remote log states before any role changes, so that a new leader knows what its predecessors
     // have uploaded.
     for (const { topicId, partition } of changedRemoteLogs(image, previous)) {
@@ -405,7 +410,40 @@ export class HostedPartitions {
       `${name} was moved to other brokers; its leader is broker ${leader}`,
     );
     if (open instanceof Partition) open.close(why);
-    this.#deleteFolder(name);
+    if (!this.retire(name, topic.id, index)) this.#deleteFolder(name);
+  }
+
+  /**
+   * Keeps the log of a partition that has moved away for as long as it may be the last copy. Returns false if
+   * the caller can delete it now.
+   */
+  retire(name: string, topicId: TopicId, index: number): boolean {
+    if (this.#mayDelete(this.#partitionImage(topicId, index))) return false;
+    this.#retired.set(name, { topicId, index });
+    void this.#tasks.run(name, async () => {
+      await this.#options.logManager.partition(name)?.close();
+    });
+    return true;
+  }
+
+  /**
+   * The successors of a replica can be lost before its broker returns. A fenced broker may be replaying old
+   * metadata, in which they still lead. It waits too, unless it needs the space to be unfenced.
+   */
+  #mayDelete(partition: PartitionImage | undefined): boolean {
+    if (partition === undefined) return true;
+    const isFenced = this.#image.broker(this.#self)?.fenced === true;
+    return partition.leader >= 0 && (!isFenced || this.#options.context.space.level !== 'free');
+  }
+
+  #releaseRetired(): void {
+    for (const [name, { topicId, index }] of this.#retired) {
+      const partition = this.#partitionImage(topicId, index);
+      const hasReturned = partition?.replicas.includes(this.#self) === true;
+      if (!hasReturned && !this.#mayDelete(partition)) continue;
+      this.#retired.delete(name);
+      if (!hasReturned) this.#deleteFolder(name);
+    }
   }
 
   #deleteFolder(name: string): void {
@@ -482,20 +520,16 @@ export class HostedPartitions {
    * Partition directories on disk that the image does not assign to this broker, e.g. of a topic deleted just
    * before a crash.
    */
-  strays(
-    folders: Iterable<{ readonly name: string; readonly topicId: TopicId | undefined }>,
-  ): readonly string[] {
+  strays(folders: readonly HostedPartition[]): readonly HostedPartition[] {
     const placed = new Map<string, TopicId>();
     for (const topic of this.#image.topics()) {
       for (const { partition, replicas } of topic.partitions) {
         if (replicas.includes(this.#self)) placed.set(partitionName(topic.name, partition), topic.id);
       }
     }
-    return [...folders]
-      .filter(
-        ({ name, topicId }) => !placed.has(name) || (topicId !== undefined && placed.get(name) !== topicId),
-      )
-      .map(({ name }) => name);
+    return folders.filter(
+      ({ name, topicId }) => !placed.has(name) || (topicId !== undefined && placed.get(name) !== topicId),
+    );
   }
 
   /** Fails all waiting requests with `why`. The log folder closes the logs. */

@@ -643,8 +643,11 @@ export class ReplicaManager implements TransactionPartitions {
     const partitions = [...logManager.listPartitions(), ...logManager.listMissingPartitions()].filter(
       ({ topic }) => topic !== METADATA_TOPIC,
     );
-    for (const stray of this.#hosted.strays(partitions)) {
+    for (const { name: stray, topic, partition } of this.#hosted.strays(partitions)) {
       if (this.#isEnded()) return;
+      const topicId = this.image.topicByName(topic)?.id;
+      const hasMoved = topicId !== undefined && topicId === logManager.topicIdOf(stray);
+      if (hasMoved && this.#hosted.retire(stray, topicId, partition)) continue;
       try {
         const [what, doing] = (await logManager.deletePartition(stray))
           ? [`${stray} does not belong to any topic`, 'removing a stray partition']

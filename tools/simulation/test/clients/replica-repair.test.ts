@@ -62,3 +62,46 @@ describe('the throttle of a repair @extended', () => {
       ));
   }
 });
+
+describe('a broker that returns after its replica was replaced @extended', () => {
+  /** Replaces broker 5, and then leaves broker 4 with the only replica and kills it. */
+  async function loseSuccessors(fixture: ClientFixture, absence: 'killed' | 'cut off'): Promise<void> {
+    const [last, old] = [fixture.hosts[3]!, fixture.hosts[4]!];
+    await createOrders(fixture, [4, 5], 2, 'kept');
+    if (absence === 'killed') old.end('kill');
+    else fixture.isolateBroker(old);
+    await fixture.until(async () => !(await stateOf(fixture)).replicas.includes(5));
+    await fixture.admin.configs.alter({
+      resource: { type: 'broker', name: '' },
+      changes: { 'auto.replica.repair.enable': 'false' },
+    });
+    await fixture.admin.cluster.reassignPartitions([{ topic: 'orders', partition: 0, brokerIds: [4] }]);
+    last.end('kill');
+    await fixture.until(async () => (await stateOf(fixture)).inSyncReplicas.length === 0);
+    fixture.healLinks();
+    old.start();
+    await fixture.pause(10_000);
+  }
+  const hasCopy = ({ hosts }: ClientFixture) => hosts[4]!.fileSizes('orders-0', '.log').writtenBytes > 0;
+
+  for (const absence of ['killed', 'cut off'] as const) {
+    it(`can provide the last copy after it was ${absence}`, () =>
+      ClientFixture.run(async (fixture) => {
+        const { cluster } = fixture.admin;
+        await loseSuccessors(fixture, absence);
+        await cluster.reassignPartitions([{ topic: 'orders', partition: 0, brokerIds: [5] }]);
+        await cluster.electLeaders('unclean', [{ topic: 'orders', partition: 0 }]);
+        await fixture.pause(2_000);
+        expect(await fixture.values('orders')).to.deep.equal(['kept', 'kept']);
+        await fixture.until(async () => (await cluster.listPartitionReassignments()).length === 0);
+      }, withSettings()));
+  }
+
+  it('deletes its copy when the partition has a leader again', () =>
+    ClientFixture.run(async (fixture) => {
+      await loseSuccessors(fixture, 'killed');
+      expect(hasCopy(fixture)).to.equal(true);
+      fixture.hosts[3]!.start();
+      await fixture.until(() => !hasCopy(fixture));
+    }, withSettings()));
+});
