@@ -73,6 +73,7 @@ async function run(options: Options): Promise<Verdict> {
     nodes: [{ id: 1 }, { id: 2 }, { id: 3 }, { id: 4, roles: 'broker' }, { id: 5, roles: 'broker' }],
     settings: {
       'auto.replica.repair.delay.ms': `${options.wait * 1000}`,
+      'auto.replica.repair.min.free.bytes': '0',
       ...(options.throttle > 0 && {
         'leader.replication.throttled.rate': rate,
         'follower.replication.throttled.rate': rate,

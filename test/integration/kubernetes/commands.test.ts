@@ -177,7 +177,7 @@ describe('tidemark kubernetes @extended', () => {
       expect(await drained()).to.deep.equal([]);
       const configure = (changes: Record<string, string>) =>
         admin.configs.alter({ resource: { type: 'broker', name: '' }, changes });
-      await configure({ 'auto.replica.repair.delay.ms': '1000' });
+      await configure({ 'auto.replica.repair.delay.ms': '1000', 'auto.replica.repair.min.free.bytes': '0' });
       await eventually(
         'the controller to fill the brokers again',
         async () => (await replicas()).sort((a, b) => a - b).join() === '1,2,3' || undefined,

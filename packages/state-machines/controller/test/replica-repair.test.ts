@@ -77,10 +77,10 @@ class Scene {
     });
   }
 
-  setFreePercent(id: number, percent: number): void {
+  setFreePercent(id: number, percent: number, diskGiB = 100): void {
     this.cluster.sessions.reportDiskSpace(id as BrokerId, {
-      freeBytes: percent * 2 ** 30,
-      totalBytes: 100 * 2 ** 30,
+      freeBytes: (percent * diskGiB * 2 ** 30) / 100,
+      totalBytes: diskGiB * 2 ** 30,
     });
   }
 
@@ -187,10 +187,23 @@ describe('the repair of replicas', () => {
       scene.cluster.stateCapacityBytes = 16 * 1024;
       scene.start(6);
       scene.expectNoMoreMoves();
-      expect(scene.stuck).to.match(/4 is drained.*5 has less than 15 %.*6 lacks the memory/);
+      expect(scene.stuck).to.match(/4 is drained.*5 has less than 15360 MiB.*6 lacks the memory/);
       scene.setFreePercent(5, 15);
       scene.work();
       expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 5]);
+    });
+
+    it('uses a large disk with a small part free, and a fuller one if the operator allows it', () => {
+      const scene = afterOneDeath();
+      scene.setFreePercent(4, 1, 10_000);
+      scene.setFreePercent(5, 5, 10_000);
+      scene.work();
+      expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 5]);
+      scene.kill(5);
+      scene.expectNoMoreMoves();
+      scene.configure('', 'auto.replica.repair.min.free.bytes', '0');
+      scene.work();
+      expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 4]);
     });
 
     it('gives up a copy that fills a disk, and does not repeat it when that has freed the space', () => {

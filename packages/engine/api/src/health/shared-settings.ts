@@ -28,6 +28,7 @@ const SHARED_SETTINGS = [
   'unclean.leader.election.enable',
   'auto.replica.repair.enable',
   'auto.replica.repair.delay.ms',
+  'auto.replica.repair.min.free.bytes',
   'flush.policy',
   'message.max.bytes',
   'compression.type',

@@ -139,6 +139,13 @@ const leadershipSpecs = {
     unit: 'ms',
     doc: 'How long a broker must be stopped or fenced before the controller replaces its replicas. It should be longer than a restart takes. The time starts again when another controller becomes active.',
   }),
+  'auto.replica.repair.min.free.bytes': long(100 * 1024 * MIB, {
+    own: true,
+    dynamic: true,
+    min: 0,
+    unit: 'bytes',
+    doc: 'The disk space that a repair leaves free on a broker, but at most 10 % of the disk. A copy begins only if 1.5 times as much is free.',
+  }),
   'auto.leader.rebalance.enable': boolean(true, {
     doc: 'Whether the controller regularly moves leadership back to the preferred leaders.',
   }),

@@ -257,6 +257,7 @@ const CLUSTER_WIDE = [
   'unclean.leader.election.enable',
   'auto.replica.repair.enable',
   'auto.replica.repair.delay.ms',
+  'auto.replica.repair.min.free.bytes',
 ] as const;
 
 function clusterWideOnly(overrides: Overrides): readonly ConfigProblem[] {

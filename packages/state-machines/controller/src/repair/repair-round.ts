@@ -24,8 +24,10 @@ import { internalReplication, type InternalReplication } from './internal-topics
 /** Creating many replicas at once delays the writes of a broker, however small they are. */
 export const MAX_REPAIR_MOVES = 10;
 
-/** The free disk space in percent that a broker needs to get a replica, and to continue copying one. */
-const MIN_FREE_PERCENT = { start: 15, continue: 10 } as const;
+/** A small disk keeps this part free instead of `auto.replica.repair.min.free.bytes`. */
+const FREE_PART_OF_DISK = 0.1;
+/** A copy needs more space to start than to continue, or it would be cancelled at once. */
+const FREE_SPACE_FACTOR = { start: 1.5, continue: 1 } as const;
 
 export interface TopicPartitionImage {
   readonly topic: TopicImage;
@@ -49,6 +51,8 @@ export interface RoundInputs {
   readonly image: MetadataImage;
   readonly sessions: SessionsView;
   readonly config: BrokerConfig;
+  /** `auto.replica.repair.min.free.bytes` */
+  readonly minFreeBytes: number;
   readonly imageSize: ImageSize;
   readonly failedCopies: readonly FailedCopy[];
 }
@@ -134,11 +138,13 @@ export class RepairRound implements BrokerLayout {
   storageObstacle(
     place: TopicPartitionImage,
     id: BrokerId,
-    step: keyof typeof MIN_FREE_PERCENT,
+    step: keyof typeof FREE_SPACE_FACTOR,
   ): string | undefined {
-    const space = this.#inputs.sessions.diskSpace(id);
-    if (space !== undefined && space.freeBytes * 100 < space.totalBytes * MIN_FREE_PERCENT[step])
-      return `broker ${id} has less than ${MIN_FREE_PERCENT[step]} % of its disk free`;
+    const { sessions, minFreeBytes } = this.#inputs;
+    const { freeBytes, totalBytes } = sessions.diskSpace(id) ?? { freeBytes: Infinity, totalBytes: 0 };
+    const neededBytes = Math.min(minFreeBytes, totalBytes * FREE_PART_OF_DISK) * FREE_SPACE_FACTOR[step];
+    if (freeBytes < neededBytes)
+      return `broker ${id} has less than ${Math.ceil(neededBytes / 2 ** 20)} MiB of disk space free (auto.replica.repair.min.free.bytes)`;
     return this.#isFaulty(place, id) ? `broker ${id} cannot store the replica` : undefined;
   }
 

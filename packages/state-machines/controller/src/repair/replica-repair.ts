@@ -107,18 +107,21 @@ export function dueRepairs(
   // The disk and memory of a broker are unknown until its first heartbeat to this controller.
   const isInformed = ids.every((id) => !image.isActive(id) || sessions.appliedOffset(id) !== undefined);
   if (isBusy || marks.length > 0 || !isDue || !isInformed) return { commands: marks, state };
-  return planRound(inputs, delayMs, state);
+  return planRound(inputs, config, state);
 }
 
-function planRound(inputs: RepairInputs, delayMs: number, state: RepairState): DueRepairs {
+/** `settings` include those that were changed at run time. */
+function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairState): DueRepairs {
   const { image, nowMs, config } = inputs;
+  const delayMs = settings.get('auto.replica.repair.delay.ms');
+  const minFreeBytes = settings.get('auto.replica.repair.min.free.bytes');
   const hasLasted = (sinceMs: number, limitMs = delayMs): boolean =>
     nowMs - sinceMs >= Math.min(limitMs, delayMs);
   const awayFor = (limitMs: number) =>
     [...state.awaySinceMs].filter(([, sinceMs]) => hasLasted(sinceMs, limitMs)).map(([id]) => id);
   const imageSize = state.imageSize ?? new ImageSize();
   const failedCopies = state.failedCopies.filter(({ retryAtMs }) => retryAtMs > nowMs);
-  const round = new RepairRound({ ...inputs, imageSize, failedCopies });
+  const round = new RepairRound({ ...inputs, minFreeBytes, imageSize, failedCopies });
   failedCopies.push(...cancelHopelessMoves(round, awayFor(RESTART_MS), nowMs));
 
   const absent = awayFor(delayMs);
