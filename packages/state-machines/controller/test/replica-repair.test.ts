@@ -226,13 +226,34 @@ describe('the repair of replicas', () => {
       expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 5]);
     });
 
-    it('leaves a move alone once an operator has requested it', () => {
+    it('leaves the move of an operator alone until its receiver has stayed away', () => {
       const scene = afterOneDeath();
       scene.wait();
       scene.moveByHand('a', [1, 2, 4]);
       scene.kill(4);
-      scene.work();
+      scene.work(0.8 * DELAY_MS);
       expect(scene.moving).to.deep.equal(['a to 4']);
+      expect(scene.cluster.partition('a')).not.to.have.property('repairCause');
+      scene.work();
+      expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 5]);
+    });
+
+    it('keeps the finished copies of a move that it ends, and ends none without a leader', () => {
+      const scene = new Scene(7);
+      for (const name of ['moved', 'shrunk']) scene.create(name, [1, 2, 3]);
+      scene.create('grown', [2]);
+      scene.create('offline', [1]);
+      scene.kill(1, 6);
+      scene.moveByHand('moved', [4, 5, 6]);
+      scene.moveByHand('shrunk', [1]);
+      scene.moveByHand('grown', [2, 3, 6]);
+      scene.moveByHand('offline', [6]);
+      scene.work();
+      expect(scene.cluster.partition('moved').replicas).to.deep.equal([4, 5, 2]);
+      expect(scene.cluster.partition('shrunk').replicas).to.deep.equal([7, 2, 3]);
+      expect(scene.cluster.partition('grown').replicas).to.deep.equal([2, 3]);
+      expect(scene.moving).to.deep.equal(['offline to 6']);
+      expect(scene.startedMoves).to.equal(1);
     });
 
     it('stays in the rack, leaves it if it is lost, and returns to it', () => {

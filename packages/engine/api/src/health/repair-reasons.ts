@@ -3,11 +3,11 @@
 
 import { brokerConfigWith } from '@tidemark/config';
 import {
+  awaitedReplicas,
   establishedReplicaCount,
   internalReplication,
   listReassignments,
   MIN_REDUNDANT_HOSTS,
-  targetReplicas,
   type OngoingReassignment,
   type RepairCause,
 } from '@tidemark/controller';
@@ -78,14 +78,10 @@ function stuckRepairReasons({ repair }: HealthInputs): HealthReason[] {
     }));
 }
 
-/** The controller cancels its own moves to a broker that stays away, but not those of an operator. */
 function stuckMoveReasons({ image }: HealthInputs, moves: readonly OngoingReassignment[]): HealthReason[] {
   const stuck = moves.flatMap((move) => {
-    const { repairCause, addingReplicas, removingReplicas } = move.partition;
-    const needed =
-      removingReplicas.length > addingReplicas.length ? targetReplicas(move.partition) : addingReplicas;
-    const away = needed.filter((id) => !image.isActive(id));
-    return repairCause === undefined && away.length > 0
+    const away = awaitedReplicas(move.partition).filter((id) => !image.isActive(id));
+    return move.partition.repairCause === undefined && away.length > 0
       ? [`${nameOf(move)} waits for ${listed('broker', away)}`]
       : [];
   });
@@ -95,8 +91,7 @@ function stuckMoveReasons({ image }: HealthInputs, moves: readonly OngoingReassi
       severity: 'warning',
       what: 'stuck-moves',
       detail: `${counted(stuck.length, 'move')} that an operator has started cannot finish: ${named(stuck)}`,
-      remedy:
-        'start the broker, or cancel the move; the controller does not repair a partition during such a move',
+      remedy: `start the broker, or cancel the move; the repair ends it after auto.replica.repair.delay.ms if the partition has a leader (${GUIDE})`,
       command: 'tidemark reassign status',
     },
   ];

@@ -37,3 +37,10 @@ export const isRepairing = (image: MetadataImage): boolean =>
 /** Whether the controller itself is adding this replica. Brokers throttle its copy. */
 export const isRepairTarget = ({ repairCause, addingReplicas }: PartitionImage, id: BrokerId): boolean =>
   repairCause !== undefined && addingReplicas.includes(id);
+
+/** The replicas that must get in sync before the ongoing reassignment can complete. */
+export function awaitedReplicas(partition: PartitionImage): readonly BrokerId[] {
+  const { addingReplicas, removingReplicas, isr } = partition;
+  const needed = removingReplicas.length > addingReplicas.length ? targetReplicas(partition) : addingReplicas;
+  return needed.filter((id) => !isr.includes(id));
+}

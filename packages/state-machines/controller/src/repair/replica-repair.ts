@@ -1,5 +1,6 @@
 // Decides when the active controller moves replicas by itself: it replaces those of absent brokers, raises
-// the internal topics, and fills new brokers, in this order. It never changes the move of an operator.
+// the internal topics, and fills new brokers, in this order. It changes the move of an operator only if that
+// waits for an absent broker.
 //
 // Each move adds exactly one replica, and completes in the change that brings this replica in sync. So a
 // replica is removed only after its successor has all records, and cancelling removes no in-sync replica.
@@ -13,6 +14,7 @@ import { ImageSize } from '../image/image-size.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { listReassignments } from '../partitions/reassignment.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
+import { endAbandonedMoves } from './abandoned-moves.ts';
 import { fillBrokers } from './broker-filling.ts';
 import { addInternalReplicas, replaceAbsentReplicas, shortInternalPartitions } from './missing-replicas.ts';
 import { nameOf, RepairRound, type FailedCopy, type StuckRepair } from './repair-round.ts';
@@ -130,6 +132,7 @@ function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairSt
   const replaced = [...round.moves].flatMap(([{ replicas }, move]) =>
     replicas.filter((id) => absent.includes(id) && move.replicas?.includes(id) === false),
   );
+  endAbandonedMoves(round, absent);
 
   const receivers = round.active.filter(
     (id) => image.broker(id)!.awaitsReplicas === true && round.brokerObstacle(id) === undefined,
