@@ -35,7 +35,9 @@ export function operationErrorHint(problem: OperationProblem): Advice {
     case 'too-few-brokers':
       return usage('name more brokers; list them with `tidemark broker list`');
     case 'moves-in-progress':
-      return failure('wait for them with `tidemark reassign status`');
+      return failure(
+        'wait for them with `tidemark reassign status`, or end them with `tidemark reassign cancel --all`',
+      );
     case 'reassignment-in-progress':
       return failure('list them with `tidemark reassign status`, or add these moves with --additional');
     case 'broker-fenced':

@@ -83,6 +83,7 @@ export async function runMoves(
       throttleBytesPerSecond: throttle,
       signal,
       onProgress: printProgress(context),
+      onBrokerAway: printBrokerAway(context),
       onThrottleLeft: () =>
         context.io.stderr.write(
           'Moves that have not begun may keep their throttle. To remove it: tidemark reassign status --wait\n',
@@ -105,7 +106,11 @@ export async function runMoves(
  */
 export async function watchMoves(context: CommandContext, admin: Admin, total: number): Promise<boolean> {
   const { signal } = context.interruption;
-  const isDone = await followMoves(admin, total, { signal, onProgress: printProgress(context) });
+  const isDone = await followMoves(admin, total, {
+    signal,
+    onProgress: printProgress(context),
+    onBrokerAway: printBrokerAway(context),
+  });
   if (!isDone) context.io.stderr.write(MOVES_CONTINUE);
   return isDone;
 }
@@ -117,6 +122,14 @@ export const printProgress =
   ({ io }: CommandContext) =>
   (moved: number, total: number): void => {
     io.stderr.write(`moved ${moved} of ${total} partitions\n`);
+  };
+
+const printBrokerAway =
+  ({ io }: CommandContext) =>
+  (id: number): void => {
+    io.stderr.write(
+      `Moves are waiting for broker ${id}, which is away. Start it, or cancel them: tidemark reassign cancel --topic TOPIC\n`,
+    );
   };
 
 export const exitCodeOf = (isDone: boolean, { dryRun = false }: RunMovesOptions): number | undefined =>

@@ -101,6 +101,8 @@ export interface FollowMovesOptions {
   readonly signal: AbortSignal;
   /** Called whenever the number of moved partitions changes. */
   readonly onProgress?: (moved: number, total: number) => void;
+  /** Called once for each fenced broker that is to get a replica. */
+  readonly onBrokerAway?: (brokerId: number) => void;
 }
 
 export interface MoveOptions extends FollowMovesOptions {
@@ -142,7 +144,12 @@ export async function executeMoves(
       plan,
       signal,
     );
-    if (started > 0 && !(await followMoves(admin, started, options))) {
+    // The plan counts on the moves that were in progress. Later ones of the controller can go on for hours.
+    const assumed = new Set(
+      places.filter(({ addingReplicas }) => addingReplicas.length > 0).map(formatPartition),
+    );
+    const isAwaited = (move: OngoingMove) => move.repairCause === '' || assumed.has(formatPartition(move));
+    if (started > 0 && !(await followMoves(admin, started, options, isAwaited))) {
       isThrottled = false;
       return { status: 'aborted' };
     }
@@ -258,21 +265,30 @@ export async function misplacedPartitions(
 }
 
 /**
- * Waits until no partition is being moved. Returns false if aborted. `total` is the number of moves that were
- * started.
+ * Waits until the awaited moves have ended. Returns false if aborted. `total` is the number of moves that
+ * were started.
  */
 export async function followMoves(
   admin: Admin,
   total: number,
-  { signal, onProgress }: FollowMovesOptions,
+  { signal, onProgress, onBrokerAway }: FollowMovesOptions,
+  isAwaited: (move: OngoingMove) => boolean = () => true,
 ): Promise<boolean> {
   let shown = -1;
+  const reported = new Set<number>();
   while (!signal.aborted) {
-    const left = (await admin.cluster.listPartitionReassignments()).length;
+    const moves = (await admin.cluster.listPartitionReassignments()).filter(isAwaited);
+    const left = moves.length;
     const done = Math.max(0, total - left);
     if (done !== shown) onProgress?.(done, total);
     shown = done;
     if (left === 0) return true;
+    for (const { id, fenced } of (await undefinedOnError(admin.cluster.describe()))?.brokers ?? []) {
+      if (!fenced || reported.has(id) || !moves.some(({ addingReplicas }) => addingReplicas.includes(id)))
+        continue;
+      reported.add(id);
+      onBrokerAway?.(id);
+    }
     await setTimeout(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
   }
   return false;

@@ -1,0 +1,40 @@
+import { expect } from 'chai';
+import type { Admin } from '@tidemark/client/admin';
+import { executeMoves } from '../src/moves/partition-moves.ts';
+
+describe('a command that moves partitions', () => {
+  it('waits only for its own moves and those that its plan counts on, and names a receiver that is away', async () => {
+    const moves = [
+      { topic: 'own', partition: 0, addingReplicas: [2], repairCause: '' },
+      { topic: 'earlier', partition: 0, addingReplicas: [3], repairCause: 'absent-broker' },
+      { topic: 'later', partition: 0, addingReplicas: [4], repairCause: 'new-broker' },
+    ];
+    const admin = {
+      configs: { describeMany: () => Promise.resolve([]) },
+      cluster: {
+        reassignPartitions: (plan: readonly object[]) => Promise.resolve(plan),
+        listPartitionReassignments: () => Promise.resolve(moves),
+        describe: () => Promise.resolve({ brokers: [2, 3, 4].map((id) => ({ id, fenced: true })) }),
+      },
+    } as unknown as Admin;
+    const places = moves.map(({ topic }) => ({
+      topic,
+      partition: 0,
+      replicas: [3],
+      addingReplicas: topic === 'earlier' ? [3] : [],
+      sizeBytes: 0,
+    }));
+    const interruption = new AbortController();
+    const away: number[] = [];
+    await executeMoves(
+      admin,
+      { places, plan: [{ topic: 'own', partition: 0, replicas: [2] }] },
+      {
+        signal: interruption.signal,
+        onProgress: () => interruption.abort(),
+        onBrokerAway: (id) => away.push(id),
+      },
+    );
+    expect(away).to.deep.equal([2, 3]);
+  });
+});
