@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
 import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
+import { application } from './distant-cluster.ts';
+import { TIERED } from './lost-cluster.ts';
 
 /** Brokers 4 and 5 are no controllers, so the quorum survives the loss of both. */
 const withSettings = (...settings: readonly string[]): FixtureOptions => ({
@@ -104,4 +106,63 @@ describe('a broker that returns after its replica was replaced @extended', () =>
       fixture.hosts[3]!.start();
       await fixture.until(() => !hasCopy(fixture));
     }, withSettings()));
+});
+
+describe('the replacement of all replicas, one after the other @extended', () => {
+  it('keeps compacted and tiered topics, an open transaction and the jobs of a queue', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        const { topics, cluster } = fixture.admin;
+        await createOrders(fixture, [4, 5], 0, '');
+        await topics.create({
+          name: 'compacted',
+          assignments: [[4, 5]],
+          configs: { 'cleanup.policy': 'compact' },
+        });
+        await topics.create({ name: 'tiered', assignments: [[4, 5]], configs: TIERED });
+        const queue = application(fixture, 'worker').queue('jobs');
+        const job = await queue.add(1);
+        await cluster.reassignPartitions(
+          (await topics.describe('jobs')).partitions.map(({ partition }) => ({
+            topic: 'jobs',
+            partition,
+            brokerIds: [4, 5],
+          })),
+        );
+        await fixture.until(async () => (await cluster.listPartitionReassignments()).length === 0);
+        const names = ['orders', 'compacted', 'tiered'];
+        const producer = new Producer({ ...fixture.main.options, config: { 'transactional.id': 'open' } });
+        await producer.transaction(async (transaction) => {
+          for (const id of [4, 5]) {
+            for (const topic of names) await transaction.send({ topic, key: `${id}`, value: `${id}` });
+            fixture.hosts[id - 1]!.end('kill');
+            await fixture.until(async () =>
+              (await topics.describeMany([...names, 'jobs'])).every(({ partitions }) =>
+                partitions.every(({ replicas }) => !replicas.includes(id)),
+              ),
+            );
+          }
+        });
+        queue.process(() => 'done');
+        expect(await queue.wait(job.id)).to.equal('done');
+        for (const topic of names) expect(await fixture.values(topic), topic).to.deep.equal(['4', '5']);
+      },
+      { ...withSettings(), hasStore: true },
+    ));
+
+  it('ends when the topic is created again during a copy', () =>
+    ClientFixture.run(async (fixture) => {
+      const { topics, cluster } = fixture.admin;
+      await createOrders(fixture, [1, 5], 10, 'x'.repeat(500_000));
+      fixture.hosts[4]!.end('kill');
+      await fixture.until(async () => (await stateOf(fixture)).addingReplicas.length > 0);
+      await fixture.pause(500);
+      const { addingReplicas } = await stateOf(fixture);
+      await topics.deleteMany(['orders']);
+      await topics.create({ name: 'orders', assignments: [[...addingReplicas, 5]] });
+      fixture.hosts[4]!.start();
+      await fixture.until(async () => (await stateOf(fixture)).inSyncReplicas.length === 2);
+      expect(await cluster.listPartitionReassignments()).to.deep.equal([]);
+      expect(await fixture.values('orders')).to.deep.equal([]);
+    }, withSettings('leader.replication.throttled.rate=100000')));
 });
