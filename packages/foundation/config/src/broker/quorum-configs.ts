@@ -130,7 +130,7 @@ const leadershipSpecs = {
   'auto.replica.repair.enable': boolean(true, {
     own: true,
     dynamic: true,
-    doc: 'Whether the controller replaces the replicas of absent brokers, moves replicas to new brokers, and raises the internal topics to their replication factor. Each broker sends and receives at most 50 MiB per second for that, unless leader.replication.throttled.rate and follower.replication.throttled.rate are set.',
+    doc: 'Whether the controller replaces the replicas of absent brokers, moves replicas to new brokers, and raises the internal topics to their replication factor. Each broker sends and receives at most 50 MiB per second for that, in addition to new records, unless leader.replication.throttled.rate and follower.replication.throttled.rate are set.',
   }),
   'auto.replica.repair.delay.ms': int(900_000, {
     own: true,
