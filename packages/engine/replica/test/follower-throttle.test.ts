@@ -7,7 +7,7 @@ import { at, FollowingFixture } from './following-fixture.ts';
 async function pausing() {
   const { scene, leader, log, replica } = await FollowingFixture.begun();
   scene.quota.setRate(1, scene.clock.monotonicMs());
-  await scene.respond(replica, leader);
+  await scene.respond(replica, leader, 1);
   expect(log.nextOffset).to.equal(10);
   const close = (): Promise<void> => {
     replica.end();

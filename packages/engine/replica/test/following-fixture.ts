@@ -96,8 +96,9 @@ export class FollowingFixture {
 
   /**
    * Responds to the follower's last request from the leader's log. Returns whether the position was accepted.
+   * The leader claims to have `unsentCount` more committed records.
    */
-  async respond(replica: FollowingReplica, leader: PartitionLog): Promise<boolean> {
+  async respond(replica: FollowingReplica, leader: PartitionLog, unsentCount = 0): Promise<boolean> {
     const requested = this.requested.at(-1)!.position;
     const decision = validateFetchPosition(requested, leader);
     if (decision.type === 'accepted') {
@@ -105,7 +106,7 @@ export class FollowingFixture {
       const options = { maxBytes: 1_000_000, upTo: logEndOffset, atLeastOne: true };
       const read = await leader.read(requested.fetchOffset, options);
       if (!read.ok) throw new Error(read.message);
-      const progress = { highWatermark: logEndOffset, logStartOffset };
+      const progress = { highWatermark: at(logEndOffset + unsentCount), logStartOffset };
       if (read.sizeBytes > 0) {
         const bytes = read.parts[0]!.slice();
         const batches = {

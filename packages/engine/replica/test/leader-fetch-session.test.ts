@@ -23,7 +23,7 @@ const settings = {
 } as ReplicationSettings;
 
 /** One led partition, one follower, and a manually advanced clock. */
-function fixture() {
+function fixture({ isCatchingUp = false } = {}) {
   let nowMs = 0;
   let endOffset = 0;
   const timers = new Set<{ readonly atMs: number; readonly callback: () => void }>();
@@ -40,7 +40,7 @@ function fixture() {
     },
     onFollowerFetch: () => ({ type: 'accepted' }),
     followerAcknowledged: () => undefined,
-    isCatchingUp: () => false,
+    isCatchingUp: () => isCatchingUp,
     isThrottledFor: () => true,
     meterRead: (_follower: number, sizeBytes: number) => sizeBytes,
     servedBy: () => undefined,
@@ -128,6 +128,16 @@ function fixture() {
 }
 
 describe("the leader's side of a fetch session", () => {
+  it('does not delay a throttled follower that writes wait for', async () => {
+    const leader = fixture();
+    await leader.subscribe();
+    leader.setRate(1);
+    await leader.append();
+    await leader.pass(100);
+    await leader.append();
+    expect(leader.sentBatches).to.deep.equal([0, 100]);
+  });
+
   it('sends held batches after the hold time, even without an acknowledgement', async () => {
     const leader = fixture();
     await leader.subscribe();
@@ -142,7 +152,7 @@ describe("the leader's side of a fetch session", () => {
   });
 
   it('continues within a second after a throttle is raised', async () => {
-    const leader = fixture();
+    const leader = fixture({ isCatchingUp: true });
     await leader.subscribe();
     leader.setRate(0.001);
     await leader.append();

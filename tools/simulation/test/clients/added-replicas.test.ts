@@ -52,3 +52,35 @@ describe('a broker that stays away', () => {
       },
     ));
 });
+
+describe('a throttled copy that has almost caught up @extended', () => {
+  it('delays no write while other copies use up the quota', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        const { topics, cluster } = fixture.admin;
+        const partitions = [0, 1, 2, 3];
+        await topics.create({
+          name: 'orders',
+          assignments: partitions.map(() => [1]),
+          configs: { 'follower.replication.throttled.replicas': '*' },
+        });
+        const producer = new Producer(fixture.main.options);
+        for (const partition of [1, 2, 2, 3, 3, 3, 3])
+          await producer.send({ topic: 'orders', partition, value: 'x'.repeat(600_000) });
+        await cluster.reassignPartitions(
+          partitions.map((partition) => ({ topic: 'orders', partition, brokerIds: [1, 2] })),
+        );
+        const beganMs = fixture.nowMs;
+        while ((await cluster.listPartitionReassignments()).length > 0) {
+          const sentMs = fixture.nowMs;
+          await Promise.all(
+            partitions.map((partition) => producer.send({ topic: 'orders', partition, value: 'x' })),
+          );
+          expect(fixture.nowMs - sentMs).to.be.below(200);
+        }
+        expect(fixture.nowMs - beganMs, 'the time of the copy').to.be.above(2_000);
+        await producer.close();
+      },
+      { hasDefaultTimeouts: true, brokerSettings: ['follower.replication.throttled.rate=1000000'] },
+    ));
+});

@@ -256,7 +256,8 @@ export class FollowingReplica {
       nowMs,
     );
     const waitMs = quotas.follower.waitMs(nowMs);
-    if (waitMs === 0 || this.state !== 'fetching') return;
+    // Writes wait for a follower that has all committed records, so it must not pause.
+    if (waitMs === 0 || endOffset >= highWatermark || this.state !== 'fetching') return;
     this.#end.unsubscribe(this);
     this.#pauseUntil(nowMs + waitMs);
   }

@@ -283,7 +283,8 @@ export class LeaderFetchSession {
     const { quota, peer } = this.#options;
     if (!quota.isLimited || !replica.isThrottledFor(peer)) return true;
     const waitMs = quota.waitMs(this.#now);
-    if (waitMs === 0) return true;
+    // Writes wait for a follower that is about to join the ISR, so its reads are charged but not delayed.
+    if (waitMs === 0 || !replica.isCatchingUp(peer)) return true;
     this.#throttledUntilMs = this.#now + waitMs;
     return false;
   }
