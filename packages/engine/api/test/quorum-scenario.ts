@@ -76,6 +76,7 @@ export interface ImageScenario {
     readonly id: number;
     readonly fenced?: boolean;
     readonly leaving?: boolean;
+    readonly isFull?: boolean;
     readonly hostId?: string;
     readonly endpoints?: readonly Endpoint[];
   }[];
@@ -89,7 +90,7 @@ const brokerIds = (ids: readonly number[]) => ids as readonly BrokerId[];
 
 function* recordsOf({ brokers = [], topics = {}, configs = {} }: ImageScenario): Generator<MetadataRecord> {
   yield { type: 'featureLevel', feature: 'metadata.version', level: 1 };
-  for (const { id, fenced = false, leaving = false, hostId, endpoints } of brokers) {
+  for (const { id, fenced = false, leaving = false, isFull = false, hostId, endpoints } of brokers) {
     const brokerId = id as BrokerId;
     const brokerEpoch = (100 + id) as BrokerEpoch;
     yield {
@@ -107,6 +108,8 @@ function* recordsOf({ brokers = [], topics = {}, configs = {} }: ImageScenario):
       fenced,
       directoryId: directory(id),
     };
+    if (isFull)
+      yield { type: 'brokerChange', brokerId, brokerEpoch, impairments: [{ kind: 'disk', cause: '' }] };
     if (leaving) yield { type: 'brokerChange', brokerId, brokerEpoch, inControlledShutdown: true };
   }
   for (const [at, [name, partitions]] of Object.entries(topics).entries()) {

@@ -80,10 +80,12 @@ function stuckRepairReasons({ repair }: HealthInputs): HealthReason[] {
 
 function stuckMoveReasons({ image }: HealthInputs, moves: readonly OngoingReassignment[]): HealthReason[] {
   const stuck = moves.flatMap((move) => {
-    const away = awaitedReplicas(move.partition).filter((id) => !image.isActive(id));
-    return move.partition.repairCause === undefined && away.length > 0
-      ? [`${nameOf(move)} waits for ${listed('broker', away)}`]
-      : [];
+    if (move.partition.repairCause !== undefined) return [];
+    const awaited = awaitedReplicas(move.partition);
+    const away = awaited.filter((id) => !image.isActive(id));
+    if (away.length > 0) return `${nameOf(move)} waits for ${listed('broker', away)}`;
+    const full = awaited.filter((id) => image.impairments(id).some(({ kind }) => kind === 'disk'));
+    return full.length === 0 ? [] : `${nameOf(move)} waits for disk space on ${listed('broker', full)}`;
   });
   if (stuck.length === 0) return [];
   return [
@@ -91,7 +93,7 @@ function stuckMoveReasons({ image }: HealthInputs, moves: readonly OngoingReassi
       severity: 'warning',
       what: 'stuck-moves',
       detail: `${counted(stuck.length, 'move')} that an operator has started cannot finish: ${named(stuck)}`,
-      remedy: `start the broker, or cancel the move; the repair ends it after auto.replica.repair.delay.ms if the partition has a leader (${GUIDE})`,
+      remedy: `start the broker, free its disk, or run tidemark reassign cancel; the repair ends a move whose broker is away for auto.replica.repair.delay.ms (${GUIDE})`,
       command: 'tidemark reassign status',
     },
   ];
