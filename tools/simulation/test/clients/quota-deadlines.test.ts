@@ -64,6 +64,8 @@ describe('a throttle time beyond the deadline', () => {
 
   callerScenario('ends a fetch of jobs in time, without jobs', async (ann, fixture) => {
     await fixture.admin.queues.create(queue, { partitions: 1 });
+    // The member sends only one heartbeat.
+    await fixture.configureGroup(queue, { 'share.session.timeout.ms': '60000' });
     await add(ann, LARGE);
     await add(ann, 'next');
     await limit(ann, 1_000);
