@@ -13,7 +13,7 @@ const OTHER_FIELDS = new Set(
   command cron damage detail directoryId documentation exchangeId expression goneReaderIds groupInstanceId host hostId id ip
   key keys blockedBy lastError leader leaderDirectoryId listenerName lockedUsers mechanism member memberId memberIds message metadata namespace operation
   owner path queueId patternType pauseReason permission principal protocol protocolName protocolType rack rackId readerId readerIds reason remedy
-  removeUsers requestId resourceName resourceType result selectors serverAssignor softwareName softwareVersion state states subscribedPattern timeZone token
+  removeUsers repairCause requestId resourceName resourceType result selectors serverAssignor softwareName softwareVersion state states subscribedPattern timeZone token
   RestoreClusterRequest.configs backup deletedTopics notes BackupPart.name problems wholeBackup
   RestoreTopicRequest.configs RestoreTopicResponse.prefix generation sourceCluster storedTopic storedTopics warnings awaitedTopics acceptedLosses
   JobEvent.name JobEvent.stack JobEvent.text JobEvent.worker

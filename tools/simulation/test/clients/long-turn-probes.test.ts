@@ -11,7 +11,8 @@ describe('a node whose clients keep one turn of the event loop going', () => {
     ClientFixture.run(async (fixture) => {
       await fixture.admin.topics.list();
       await fixture.pause(100);
-      const { clock, metadata, scheduler } = contextsOf(fixture)[0]!;
+      const { metadata, scheduler } = contextsOf(fixture)[0]!;
+      const { clock } = fixture.hosts[0]!.node!.serving!.env;
       const respondAhead = mock.method(metadata.reachability, 'respondAhead');
       const startMs = clock.monotonicMs();
       const counts = [0, LONG_TURN_MS - 1, LONG_TURN_MS].map((elapsedMs) => {
