@@ -384,6 +384,8 @@ describe('the files of a cluster on several hosts', () => {
     expect(update('check 2')).to.deep.equal([1, 'check 1, apply a, check 2']);
     expect(update('apply a')).to.deep.equal([1, 'check 1, apply a']);
     expect(update('check s3://b', '--bucket', 's3://b')).to.deep.equal([1, 'check s3://b']);
+    const withOption = update('check s3://b', '--bucket', 's3://b', '--allow-unavailable');
+    expect(withOption).to.deep.equal([1, 'check s3://b']);
     expect(update('', 'a', '--bucket', 's3://b')).to.deep.equal([2, undefined]);
     expect(update('', '--certificates')).to.deep.equal([0, 'apply a, apply b, apply c']);
     expect(update('', '--image', 'example.com/tidemark:2', 'c')).to.deep.equal([0, 'check 3, apply c']);

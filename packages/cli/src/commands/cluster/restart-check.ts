@@ -46,7 +46,7 @@ export async function canRestart(
       'a restart causes downtime even when all nodes are healthy, so waiting does not help',
       {
         exitCode: exitCodes.unhealthy,
-        hint: 'add replicas or voters, lower min.insync.replicas, or accept the downtime with --allow-unavailable',
+        hint: 'add replicas or voters (`tidemark topic alter NAME -r 3`, `tidemark quorum add-voter`), lower min.insync.replicas, or accept the downtime with --allow-unavailable',
       },
     );
   }

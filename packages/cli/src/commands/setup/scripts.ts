@@ -49,7 +49,9 @@ while [ $# -gt 0 ]; do
   case $1 in
     --image) [[ \${2:-} =~ ^[[:alnum:]][[:alnum:]_./:@-]*$ ]] || refuse "$usage"; image=$2; shift ;;
     --certificates) certificates=yes ;;
-    --bucket) [[ \${2:-} == [!-]* && -z $image$certificates\${hosts[*]:-} ]] || refuse "$usage"; bucket=("\${@:2}"); break ;;
+    --bucket) [[ \${2:-} == [!-]* && -z $image$certificates\${hosts[*]:-} ]] || refuse "$usage"; shift
+      for word; do if [ "$word" = --allow-unavailable ]; then check+=("$word"); else bucket+=("$word"); fi; done
+      break ;;
     --allow-unavailable) check+=("$1") ;;
     -h | --help) echo "$usage"; exit ;;
     -*) refuse "$usage" ;;
