@@ -74,6 +74,7 @@ describe('a controller that lost its disk @extended', () => {
     expect(cluster.stderr).to.match(/last complete copy.*single-0|single-0.*last complete copy/);
     const preview = await cli('partition', 'accept-loss', '--dry-run');
     expect(preview.stdout).to.contain('broker 3 has another disk and would lose ALL records');
+    expect(preview.stderr).to.contain('tidemark restore TOPIC --as');
     const leader = async () => (await admin.topics.describe('single')).partitions[0]!.leaderId;
     expect(await leader()).to.equal(-1);
     expect(await cli('partition', 'accept-loss', '--yes')).to.include({ code: 0 });

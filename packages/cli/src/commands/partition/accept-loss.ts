@@ -6,6 +6,10 @@ import { renderList } from '../../output/report.ts';
 import { statusTimeoutMs } from '../cluster/cluster.ts';
 import { confirm } from '../confirmation.ts';
 
+const RESTORE_FIRST = `If a backup has these records, save them first, because later backups will lack them:
+  tidemark restore TOPIC --as TOPIC-saved
+`;
+
 /** Shows the loss of each partition, prompts for confirmation, and runs unclean elections. */
 export async function acceptLoss(
   context: CommandContext,
@@ -37,6 +41,7 @@ export async function acceptLoss(
       context.io.stderr.write(
         `Broker ${id} is stopped and may have more records. Start it first if you can.\n`,
       );
+    if (rows.length > 0) context.io.stderr.write(RESTORE_FIRST);
     if (dryRun || rows.length === 0) return;
     await confirm(context, 'Give up these records for good?');
     const partitions = rows.map(({ topic, partition }) => ({ topic, partition }));

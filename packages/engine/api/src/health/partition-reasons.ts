@@ -40,7 +40,7 @@ export function partitionReasons(
       what: 'lost-partitions',
       detail: `${counted(lost.count, 'partition')} offline, because the last complete copy was on a former disk of ${listed('broker', lostBrokerIds)}: ${named(lost.first, lost.count)}`,
       remedy:
-        'if that disk still exists, stop the broker and start it with that disk; otherwise, accept the loss',
+        'if that disk still exists, stop the broker and start it with that disk; otherwise, restore what a backup has, and then accept the loss (docs/operations/disk-failures.md)',
       command: 'tidemark partition accept-loss --dry-run',
     });
   }

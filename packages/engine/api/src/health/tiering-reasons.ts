@@ -40,7 +40,7 @@ const TIERING_REASONS = [
     what: 'held-back-backup',
     summary: (count: number) => `offline partitions hold back ${counted(count, 'part')} of the backup`,
     remedy:
-      'bring the partition back, or exclude its topic with backup.enable=false; all other parts are still backed up',
+      'bring the partition back, or exclude its topic with backup.enable=false; all other parts are still backed up. If it is back already, wait for the backup that follows within 30 s',
     command: BACKUP_STATUS,
   },
   {
