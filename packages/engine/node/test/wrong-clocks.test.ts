@@ -212,4 +212,16 @@ describe('the clock of a single node', () => {
     await host.advance(1);
     expect(isConfirmedAfter(0)).to.equal(true);
   });
+
+  it('is not confirmed by other nodes on the same host', async () => {
+    const { clock, machines } = await startCluster(3, 'host.id=only');
+    for (const [jumpMs, isConfirmed] of [
+      [MONTH_MS, false],
+      [-MONTH_MS, true],
+    ] as const) {
+      clock.jumpWall(jumpMs);
+      await clock.advance(SETTLE_MS);
+      for (const { node } of machines) expect(node.clock.confirmedWallMs() > 0).to.equal(isConfirmed);
+    }
+  });
 });

@@ -1,6 +1,13 @@
 import { expect } from 'chai';
-import { chooseClusterTime, wrongClocks, type ClusterTime, type TimeBasis } from '@tidemark/controller';
+import {
+  chooseClusterTime,
+  clockVotes,
+  wrongClocks,
+  type ClusterTime,
+  type TimeBasis,
+} from '@tidemark/controller';
 import type { BrokerId } from '@tidemark/core';
+import { TestCluster } from './cluster.ts';
 
 const FAR_MS = 1e9;
 
@@ -37,5 +44,15 @@ describe('the comparison of clocks', () => {
     expect(judge('majority', 1_900, 1_900)).to.deep.equal([1]);
     expect(judge('earlier', 0, FAR_MS)).to.deep.equal([1]);
     expect(wrongClocks(undefined, stored)).to.equal(stored);
+  });
+
+  it('does not wait for a fenced broker that has neither replicas nor a vote', () => {
+    const cluster = TestCluster.withBrokers(5);
+    cluster.create({ name: 'orders', assignments: [{ partition: 0, replicas: [1, 2] }] });
+    const readings = new Map([[1, { hostOriginMs: 0, time: undefined }]]);
+    const hostCount = (...voters: number[]) => clockVotes(cluster.image, voters, readings).hostCount;
+    expect(hostCount(1)).to.equal(5);
+    for (const id of [2, 3, 4, 5]) cluster.fence(id);
+    expect([hostCount(1), hostCount(1, 2, 3)]).to.deep.equal([2, 3]);
   });
 });

@@ -58,7 +58,7 @@ function noMajorityReason(offsets: Offsets): HealthReason {
 function jumpReason({ byMs, leftMs }: NonNullable<ClockReport['jump']>): HealthReason {
   const jump = `${Math.round(Math.abs(byMs) / 1_000)} s ${byMs > 0 ? 'ahead' : 'back'}`;
   return warning(
-    `the clock of the only node has jumped ${jump}, so nothing is deleted by age for ${counted(Math.ceil(leftMs / 60_000), 'more minute')}`,
+    `the clock of the only host has jumped ${jump}, so nothing is deleted by age for ${counted(Math.ceil(leftMs / 60_000), 'more minute')}`,
     'if the clock is wrong, correct it before then and before any restart; after a suspend of the host, no action is needed',
   );
 }

@@ -5,11 +5,12 @@ import { deferred, withTimeout } from '@tidemark/async';
 import {
   chooseClusterTime,
   clocksAgree,
+  clockVotes,
   isConfirmedBasis,
   type ClockReading,
   type ClusterTime,
 } from '@tidemark/controller';
-import type { NodeId, Timer } from '@tidemark/core';
+import { hostLookup, type NodeId, type Timer } from '@tidemark/core';
 import { peerChannels, type MetadataNode, type PeerChannel } from '@tidemark/quorum';
 import type { NodeLogger } from '../node-ports.ts';
 import { decodeClockMessage, encodeClockMessage, type ClockMessage } from './clock-codec.ts';
@@ -140,8 +141,8 @@ export class ClockExchange {
     // the own time best ensures that a slow response is never mistaken for a wrong clock.
     const ownMs = clock.wallMs() - nowMs;
     const originOf = (wallMs: number): number => Math.min(Math.max(ownMs, wallMs - nowMs), wallMs - sentMs);
-    // A node that was alone has company now, and has not compared the clocks yet.
-    const basis = response.basis === 'alone' ? 'earlier' : response.basis;
+    // A host that was alone has company now, and has not compared the clocks yet.
+    const basis = response.basis === 'alone' && !this.#sharesHost(from) ? 'earlier' : response.basis;
     const time = basis && { basis, originMs: originOf(response.clusterMs) };
     const round = this.#round;
     if (from === metadata.leader?.nodeId) {
@@ -152,18 +153,26 @@ export class ClockExchange {
       this.#add(round, from, { hostOriginMs: originOf(response.hostMs), time });
   }
 
+  #sharesHost(node: NodeId): boolean {
+    const hostOf = hostLookup(this.#options.metadata.image.brokers());
+    return hostOf(node) === hostOf(this.#channel.self);
+  }
+
   #add(round: Round, node: NodeId, reading: ClockReading): void {
     round.readings.set(node, reading);
     if (round.readings.size === round.nodes.size) this.#finish(round);
     else if (this.#options.clock.time === undefined) {
       // A start does not wait for stopped nodes if the others are enough.
       const time = this.#choose(round);
-      if (time.basis === 'majority') this.#set(time);
+      if (isConfirmedBasis(time.basis)) this.#set(time);
     }
   }
 
-  #choose({ readings, nodes, startMs }: Round): ClusterTime {
-    return chooseClusterTime([...readings.values()], nodes.size, this.#options.passedMs - startMs);
+  #choose(round: Round): ClusterTime {
+    const { metadata, passedMs } = this.#options;
+    const voters = metadata.quorum.voters.map(({ nodeId }) => nodeId);
+    const { readings, hostCount } = clockVotes(metadata.image, voters, round.readings);
+    return chooseClusterTime(readings, hostCount, passedMs - round.startMs);
   }
 
   #finish(round: Round): void {

@@ -2,15 +2,16 @@
 // as its origin: the wall time in ms at which the observer's monotonic clock was 0. So times that were read
 // at different moments can be compared.
 
-import type { BrokerId } from '@tidemark/core';
+import { hostLookup, type BrokerId, type HostKey } from '@tidemark/core';
+import type { MetadataImage } from '../image/metadata-image.ts';
 
 /** Clocks agree if they differ by no more than this, in ms. */
 export const MAX_CLOCK_OFFSET_MS = 2_000;
 
 /**
  * What the cluster time rests on. Only the first two allow deletions by age.
- * - `majority`: the clocks of most nodes agreed, and no clock has contradicted them since they last did.
- * - `alone`: the cluster has one node.
+ * - `majority`: the clocks of most hosts agreed, and no clock has contradicted them since they last did.
+ * - `alone`: the cluster has one host.
  * - `earlier`: no majority agrees now, and the time continues one that was confirmed earlier.
  * - `guess`: no running node has known a confirmed time.
  */
@@ -37,7 +38,7 @@ export interface ClockReport {
   readonly basis: TimeBasis;
   /** For each node that has responded, how far its host is ahead of the cluster time, in ms. */
   readonly offsetsMs: ReadonlyMap<number, number>;
-  /** Defined while the only node of a cluster delays deletions because its clock has jumped. */
+  /** Defined while the only host of a cluster delays deletions because its clock has jumped. */
   readonly jump?: { readonly byMs: number; readonly leftMs: number } | undefined;
 }
 
@@ -45,24 +46,46 @@ export const clocksAgree = (oneMs: number, otherMs: number): boolean =>
   Math.abs(oneMs - otherMs) <= MAX_CLOCK_OFFSET_MS;
 
 /**
- * `readings` begins with that of the observer, and `nodeCount` includes the nodes that have not responded.
+ * Returns one reading per host, because its nodes share a clock, and the number of hosts that have a vote. A
+ * silent broker has none once it is fenced and without replicas, because it may never return.
+ */
+export function clockVotes(
+  image: MetadataImage,
+  voters: readonly number[],
+  byNode: ReadonlyMap<number, ClockReading>,
+): { readonly readings: readonly ClockReading[]; readonly hostCount: number } {
+  const hostOf = hostLookup(image.brokers());
+  const byHost = new Map<HostKey, ClockReading>();
+  for (const [id, reading] of byNode) {
+    if (!knowsTime(byHost.get(hostOf(id)))) byHost.set(hostOf(id), reading);
+  }
+  const inUse = image.brokers().filter(({ id, fenced }) => !fenced || image.replicaCounts(id).replicas > 0);
+  const nodes = [...byNode.keys(), ...voters, ...inUse.map(({ id }) => id)];
+  return { readings: [...byHost.values()], hostCount: new Set(nodes.map(hostOf)).size };
+}
+
+const knowsTime = (reading: ClockReading | undefined): boolean =>
+  (reading?.time?.basis ?? 'guess') !== 'guess';
+
+/**
+ * `readings` begins with that of the observer, and `hostCount` includes the hosts that have not responded.
  * `passedOriginMs` is the latest time that is known to have passed before the observer started.
  */
 export function chooseClusterTime(
   readings: readonly ClockReading[],
-  nodeCount: number,
+  hostCount: number,
   passedOriginMs: number,
 ): ClusterTime {
   const hosts = readings.map(({ hostOriginMs }) => hostOriginMs).sort((one, other) => one - other);
   const medianMs = hosts[(hosts.length - 1) >> 1]!;
-  if (nodeCount === 1) return { basis: 'alone', originMs: medianMs };
-  const isMajority = ({ length }: readonly number[]): boolean => 2 * length > nodeCount;
+  if (hostCount === 1) return { basis: 'alone', originMs: medianMs };
+  const isMajority = ({ length }: readonly number[]): boolean => 2 * length > hostCount;
   if (isMajority(hosts.filter((each) => clocksAgree(each, medianMs))))
     return { basis: 'majority', originMs: medianMs };
 
   const nearestTo = (originMs: number): number =>
     hosts.reduce((best, each) => (Math.abs(each - originMs) < Math.abs(best - originMs) ? each : best));
-  const known = readings.find(({ time }) => time !== undefined && time.basis !== 'guess')?.time;
+  const known = readings.find(knowsTime)?.time;
   // A right clock is nearer to any past time than a clock that is ahead.
   if (known === undefined) return { basis: 'guess', originMs: nearestTo(passedOriginMs) };
   // If most clocks are right, any majority has a right one. It also counts the time in which the hosts were
