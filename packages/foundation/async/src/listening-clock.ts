@@ -2,7 +2,7 @@
 // paused or its event loop is blocked, because the process then reads no messages and sends no probes. So a
 // node that was itself delayed accuses no other (compare Lifeguard, arXiv:1707.00788).
 
-import { confirmedTime, type Clock, type Timer } from '@tidemark/core';
+import { confirmedTime, skippedSince, type Clock, type Timer } from '@tidemark/core';
 
 /** A gap between two ticks counts as this many intervals at most. */
 const MAX_COUNTED_TICKS = 1.5;
@@ -54,6 +54,10 @@ export class ListeningClock implements Clock {
 
   confirmedWallMs(): number {
     return confirmedTime(this.#clock);
+  }
+
+  skippedSince(wallMs: number): number {
+    return skippedSince(this.#clock, wallMs);
   }
 
   monotonicMs(): number {

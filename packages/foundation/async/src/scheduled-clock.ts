@@ -4,7 +4,7 @@
 // Contract: a timer can be cancelled until its callback starts. All timers of an owner share one lane, so
 // that they keep their order, and leave time for the owner's calls.
 
-import { confirmedTime, type Clock, type Timer } from '@tidemark/core';
+import { confirmedTime, skippedSince, type Clock, type Timer } from '@tidemark/core';
 import type { Flow, Priority, WorkScheduler } from './work-scheduler.ts';
 
 export class ScheduledClock implements Clock {
@@ -26,6 +26,10 @@ export class ScheduledClock implements Clock {
 
   confirmedWallMs(): number {
     return confirmedTime(this.#clock);
+  }
+
+  skippedSince(wallMs: number): number {
+    return skippedSince(this.#clock, wallMs);
   }
 
   monotonicMs(): number {

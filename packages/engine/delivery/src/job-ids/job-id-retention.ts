@@ -5,7 +5,7 @@
 
 import { Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
-import { isFailure, OffsetSet, type Clock, type Offset, type TopicName } from '@tidemark/core';
+import { isFailure, OffsetSet, wallTimeAgo, type Clock, type Offset, type TopicName } from '@tidemark/core';
 import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
 import { JOB_ID_STATE_GROUP } from '../share-partition/share-partitions.ts';
 import type { JobIds } from './job-ids.ts';
@@ -54,7 +54,7 @@ export class JobIdRetention implements RetentionHolder {
     if (!applies(partition, removal)) return undefined;
     const { clock, windowMs } = this.#options;
     const windowStart = partition.localLog.firstOffsetWrittenSince(
-      clock.wallMs() - windowMs(partition.topic),
+      wallTimeAgo(clock, windowMs(partition.topic)),
     );
     return OffsetSet.allFrom(Math.max(windowStart, this.#startOffsets.get(partition) ?? 0));
   }

@@ -9,6 +9,7 @@ import type { ScheduleForwarder, ScheduleClient, HeldState, StateMemory } from '
 import {
   failure,
   isFailure,
+  wallTimeAgo,
   type Clock,
   type Failure,
   type Offset,
@@ -247,7 +248,7 @@ export class PartitionJobIds {
   }
 
   get #windowStartMs(): number {
-    return this.#options.clock.wallMs() - this.#options.windowMs(this.#partition.topic);
+    return wallTimeAgo(this.#options.clock, this.#options.windowMs(this.#partition.topic));
   }
 
   get #destination() {

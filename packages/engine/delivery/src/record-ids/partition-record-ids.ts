@@ -4,7 +4,7 @@
 // Contract: after `isClosed`, it holds no memory, and another instance has to be created.
 
 import { Sleeper } from '@tidemark/async';
-import { isFailure, type Clock, type Failure } from '@tidemark/core';
+import { isFailure, wallTimeAgo, type Clock, type Failure } from '@tidemark/core';
 import {
   findStoredRecordId,
   fingerprintRecord,
@@ -93,7 +93,7 @@ export class PartitionRecordIds {
   }
 
   get #windowStartMs(): number {
-    return this.#options.clock.wallMs() - this.#windowMs;
+    return wallTimeAgo(this.#options.clock, this.#windowMs);
   }
 
   /**
@@ -129,11 +129,12 @@ export class PartitionRecordIds {
   #addBatch(batch: Uint8Array, origin: 'appended' | 'replayed'): void {
     const { clock, codecs } = this.#options;
     const [partition, nowMs, windowMs] = [this.#partition, clock.wallMs(), this.#windowMs];
+    const windowStartMs = this.#windowStartMs;
     const add = (key: Uint8Array | null, headers: readonly RecordHeader[]): void => {
       const stored = findStoredRecordId(headers, partition.topicId);
       // Ignore IDs that are older than the window. A scheduled record is appended a second time when it is
       // due, which can be long after its ID has expired.
-      if (stored === undefined || stored.storedMs < nowMs - windowMs) return;
+      if (stored === undefined || stored.storedMs < windowStartMs) return;
       this.#window.add(
         fingerprintRecord(this.#seed, key, stored.id),
         Math.min(stored.storedMs, nowMs),

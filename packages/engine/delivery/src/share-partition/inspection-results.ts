@@ -1,6 +1,7 @@
 // Collects what a share group must know about records before delivering them: filter matches, keys,
 // expiration times, priorities and per-job options.
 
+import type { Clock } from '@tidemark/core';
 import type { InspectedRecords, OffsetRange } from '@tidemark/queue';
 import { murmur2, type RecordCursor } from '@tidemark/record';
 import type { RecordSelector } from '@tidemark/replica';
@@ -47,6 +48,7 @@ export class InspectionResults {
   /** Number of records that the filter passed over. */
   filteredCount = 0;
   readonly #rules: InspectionRules;
+  readonly #clock: Clock;
   readonly #priority = new HeaderValueReader(PRIORITY_HEADER, 1);
   readonly #policies: JobPolicyReader | undefined;
   #next: number;
@@ -55,7 +57,8 @@ export class InspectionResults {
   /** The results collected since the last call of `take`. */
   #found = nothing();
 
-  constructor(rules: InspectionRules, firstOffset: number) {
+  constructor(rules: InspectionRules, firstOffset: number, clock: Clock) {
+    this.#clock = clock;
     this.#rules = rules;
     this.#policies = rules.hasPolicies === true ? new JobPolicyReader() : undefined;
     this.#next = firstOffset;
@@ -67,7 +70,7 @@ export class InspectionResults {
     const { filter, isOrdered, expiration, agingMs } = this.#rules;
     const { offset } = cursor;
     if (isOrdered) this.#addKey(offset, cursor.key());
-    if (expiration !== undefined) this.#addExpiration(offset, expiration.expiresAtMs(cursor));
+    if (expiration !== undefined) this.#addExpiration(offset, expiration.expiresAtMs(cursor, this.#clock));
     if (agingMs !== undefined) this.#addPriority(offset, cursor);
     this.#policies?.add(cursor);
     if (filter?.matches(cursor) === false) {

@@ -2,7 +2,7 @@
 // whichever is earlier.
 
 import { NO_LIMIT } from '@tidemark/config';
-import { EXPIRATION_HEADER } from '@tidemark/core';
+import { EXPIRATION_HEADER, skippedSince, type Clock } from '@tidemark/core';
 import type { RecordCursor } from '@tidemark/record';
 import { HeaderValueReader } from './header-value-reader.ts';
 
@@ -32,13 +32,14 @@ export class RecordExpiration {
    * Returns when the cursor's current record expires, in ms since the Unix epoch, or Infinity if it never
    * expires.
    */
-  expiresAtMs(cursor: RecordCursor): number {
+  expiresAtMs(cursor: RecordCursor, clock: Clock): number {
     const headerMs = this.#header?.numberIn(cursor) ?? -1;
     const { timestampMs } = cursor;
     // A header value of 0 is ignored, because it means "never" for some clients and "now" for others.
-    return Math.min(
+    const atMs = Math.min(
       headerMs > 0 ? headerMs : Infinity,
       timestampMs < 0 ? Infinity : timestampMs + this.#ttlMs,
     );
+    return atMs === Infinity ? atMs : atMs + skippedSince(clock, timestampMs);
   }
 }

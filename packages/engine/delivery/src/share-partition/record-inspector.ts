@@ -53,7 +53,7 @@ export class RecordInspector {
     if (begin === undefined || begin < readFrom || begin >= endOffset) return 0;
     const { clock, codecs } = this.#options;
     const cursor = checkedBatchCursor(codecs);
-    const findings = new InspectionResults(rules, begin);
+    const findings = new InspectionResults(rules, begin, clock);
     let step = new InspectionStep(clock);
     for (const { part, from, to, firstOffset, lastOffset } of batches) {
       if (lastOffset < begin) continue;

@@ -28,7 +28,7 @@ export async function findUndeliverable(
   const found = new Map<number, Failure | undefined>();
   const check = (record: RecordCursor): Failure | undefined => {
     if (!isSelected(selection, record)) return unmatched(record.offset);
-    const expiresAtMs = settings.rules?.expiration?.expiresAtMs(record) ?? Infinity;
+    const expiresAtMs = settings.rules?.expiration?.expiresAtMs(record, clock) ?? Infinity;
     return expiresAtMs > clock.wallMs() ? undefined : expired(record.offset);
   };
   const range = rangeOfOffsets({ ...selection, filter: undefined }, reached);

@@ -8,11 +8,20 @@ import type { Clock, Timer } from '@tidemark/core';
 /** How long the only node of a cluster deletes nothing by age after its clock has jumped, in ms. */
 export const JUMP_DOUBT_MS = 3_600_000;
 
+interface Jump {
+  readonly byMs: number;
+  /** The origin before the first of the jumps that are in doubt. */
+  readonly fromOriginMs: number;
+  /** The wall time just after the jump. */
+  readonly toMs: number;
+  readonly untilMs: number;
+}
+
 export class ClusterClock implements Clock {
   readonly host: Clock;
   #time: ClusterTime | undefined;
   /** The latest jump that this node has followed because it is alone. */
-  #jump: { readonly byMs: number; readonly fromOriginMs: number; readonly untilMs: number } | undefined;
+  #jump: Jump | undefined;
 
   constructor(host: Clock) {
     this.host = host;
@@ -56,6 +65,14 @@ export class ClusterClock implements Clock {
     return isConfirmedBasis(this.#time?.basis) && this.jump === undefined ? wallMs : 0;
   }
 
+  skippedSince(wallMs: number): number {
+    if (this.#time?.basis !== 'alone') return 0;
+    // This reading may notice a jump.
+    this.wallMs();
+    if (this.jump === undefined || wallMs >= this.#jump!.toMs) return 0;
+    return Math.max(0, Math.round(this.#time.originMs - this.#jump!.fromOriginMs));
+  }
+
   hostWallMs(): number {
     return this.host.wallMs();
   }
@@ -73,6 +90,9 @@ export class ClusterClock implements Clock {
     const fromOriginMs = this.jump === undefined ? beforeMs : this.#jump!.fromOriginMs;
     // A return from the past does not end the doubt, because the data written meanwhile now looks old.
     const isUndone = byMs < 0 && clocksAgree(afterMs, fromOriginMs);
-    this.#jump = isUndone ? undefined : { byMs, fromOriginMs, untilMs: this.monotonicMs() + JUMP_DOUBT_MS };
+    const nowMs = this.monotonicMs();
+    this.#jump = isUndone
+      ? undefined
+      : { byMs, fromOriginMs, toMs: Math.floor(afterMs + nowMs), untilMs: nowMs + JUMP_DOUBT_MS };
   }
 }

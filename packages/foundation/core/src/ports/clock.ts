@@ -23,6 +23,11 @@ export interface Clock {
    * because its wall time is the one on which the cluster agrees.
    */
   confirmedWallMs?(): number;
+  /**
+   * The part of the time since `wallMs` that may not have passed, because the clock has jumped ahead and is
+   * still in doubt, in ms. Only the clock of a server node has this method.
+   */
+  skippedSince?(wallMs: number): number;
   /** The wall time of the host. Only a clock whose `wallMs` can differ from it has this method. */
   hostWallMs?(): number;
   /** Milliseconds since an arbitrary fixed time. Never goes back. For timeouts, sessions and intervals. */
@@ -41,3 +46,12 @@ export interface Clock {
  */
 export const confirmedTime = (clock: Clock, wallMs = clock.wallMs()): number =>
   Math.min(wallMs, clock.confirmedWallMs?.() ?? Infinity);
+
+/** See `Clock.skippedSince`. A lifetime that began at `wallMs` ends this much later. */
+export const skippedSince = (clock: Clock, wallMs: number): number => clock.skippedSince?.(wallMs) ?? 0;
+
+/** The wall time of `durationMs` ago. A jump that is in doubt does not count as time that has passed. */
+export function wallTimeAgo(clock: Clock, durationMs: number): number {
+  const wallMs = clock.wallMs() - durationMs;
+  return wallMs - skippedSince(clock, wallMs);
+}
