@@ -85,7 +85,7 @@ export interface HostedPartitionsOptions {
 }
 
 const OPENING = failure('LEADER_NOT_AVAILABLE', 'the partition is being opened on this broker: try again');
-const NO_MEMORY = failure(
+export const NO_MEMORY = failure(
   'KAFKA_STORAGE_ERROR',
   `this broker has more replicas than fit into its memory: ${STATE_REMEDY}`,
 );

@@ -11,7 +11,7 @@ import type {
   ReportOfflineReplicasCommand,
 } from '@tidemark/controller';
 import { isFailure, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
-import type { LogOpenFailure } from './hosted-partitions.ts';
+import { NO_MEMORY, type LogOpenFailure } from './hosted-partitions.ts';
 import type { Partition } from './partition.ts';
 
 export interface OfflineReplicasOptions {
@@ -97,16 +97,22 @@ export class OfflineReplicas {
   #offline(): { readonly partitions: readonly OfflineReplica[]; readonly isDue: boolean } {
     const { self, image: imageOf, offline } = this.#options;
     const image = imageOf();
+    // These can always leave, whereas eligible replicas may be offline, too.
+    const withInSync: OfflineReplica[] = [];
     const due: OfflineReplica[] = [];
     const others: OfflineReplica[] = [];
     for (const { topicId, partition, failure } of offline()) {
       const { isr = [], elr = [] } = image.topicById(topicId)?.partitions[partition] ?? {};
       const holders = [...isr, ...elr];
       const isReplaceable = holders.includes(self) && holders.some((id) => id !== self && image.isActive(id));
-      const list = isReplaceable ? due : others;
+      const list = !isReplaceable ? others : isr.length > 1 && isr.includes(self) ? withInSync : due;
       const cause = failure.message.slice(0, MAX_CAUSE_CHARACTERS);
-      if (list.length < MAX_IN_ONE) list.push({ topicId, partition, cause });
+      if (list.length < MAX_IN_ONE)
+        list.push({ topicId, partition, cause, isUntouched: failure === NO_MEMORY });
     }
-    return { partitions: [...due, ...others].slice(0, MAX_IN_ONE), isDue: due.length > 0 };
+    return {
+      partitions: [...withInSync, ...due, ...others].slice(0, MAX_IN_ONE),
+      isDue: withInSync.length + due.length > 0,
+    };
   }
 }

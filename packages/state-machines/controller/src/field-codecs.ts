@@ -9,6 +9,7 @@ import {
   listOf,
   MalformedRecord,
   nullable,
+  optional,
   struct,
   text,
   uuid,
@@ -45,8 +46,13 @@ export const brokerIds = listOf(int32<BrokerId>());
 export const brokerIncarnation = { brokerId: int32<BrokerId>(), brokerEpoch: int64<BrokerEpoch>() };
 export const partitionId = { topicId: uuid<TopicId>(), partition: int32<PartitionIndex>() };
 
-/** `cause`: why the replica cannot be opened, for operators. */
-export const offlineReplica = struct({ ...partitionId, cause: text });
+export const offlineReplica = struct({
+  ...partitionId,
+  /** Why the replica cannot be opened, for operators. */
+  cause: text,
+  /** The broker has not tried to open the log, so nothing suggests that it lacks records. */
+  isUntouched: optional(flag),
+});
 export type OfflineReplica = CodecValue<typeof offlineReplica>;
 
 /**

@@ -39,6 +39,23 @@ describe('an offline replica', () => {
     expect(cluster.partition('a')).to.deep.include({ isr: [3], elr: [], leader: 3 });
   });
 
+  it('stays eligible if it only lacks memory, and leads as soon as it is open', () => {
+    const cluster = cluster3();
+    const topicId = cluster.image.topicByName('a')!.id;
+    const closed = [{ topicId, partition: 0 as PartitionIndex, cause: '', isUntouched: true }];
+    const send = (id: number, partitions = closed): number => {
+      const { id: brokerId, epoch: brokerEpoch } = cluster.image.broker(id)!;
+      const { changed } = cluster.must({ type: 'reportOfflineReplicas', brokerId, brokerEpoch, partitions });
+      cluster.sessions.reportOffline(brokerId, brokerEpoch, partitions);
+      return changed;
+    };
+    expect([1, 2, 3, 1, 2, 3].map((id) => send(id))).to.deep.equal([1, 1, 0, 0, 0, 0]);
+    expect(cluster.partition('a')).to.deep.include({ isr: [3], elr: [2], leader: 3 });
+    send(2, []);
+    send(3);
+    expect(cluster.partition('a')).to.deep.include({ isr: [2], elr: [3], leader: 2 });
+  });
+
   it('leaves the ISR as a follower without a new leader epoch', () => {
     const cluster = cluster3();
     expect(report(cluster, 3)).to.equal(1);

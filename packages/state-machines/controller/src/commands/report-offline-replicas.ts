@@ -8,6 +8,9 @@
 // An open replica with a damaged batch leaves in the same way, but only while an intact replica is in sync.
 // It has fetched in the current leader epoch, so the leader would add it to the ISR again while it replaces
 // its log. The change therefore begins a new epoch.
+//
+// A log that the broker has not touched, for lack of memory, stays eligible like that of a stopped broker.
+// It becomes the leader again only when its broker no longer reports it, or when the leader stops.
 
 import { listOf } from '@tidemark/codec';
 import type { BrokerId } from '@tidemark/core';
@@ -34,15 +37,21 @@ export const reportOfflineReplicas = defineCommand({
   optional: { damaged: listOf(damagedReplica) },
   /** Number of changed partitions. */
   response: { changed: int32() },
-  handle: ({ brokerId, brokerEpoch, partitions, damaged = [] }, { image, config }) => {
+  handle: ({ brokerId, brokerEpoch, partitions, damaged = [] }, { image, config, sessions }) => {
     const broker = checkBrokerEpoch(image, brokerId, brokerEpoch);
     if ('error' in broker) return broker;
     const isActive = (id: BrokerId): boolean => id !== brokerId && image.isActive(id);
     const rules = new TopicRules(config, image, isActive);
     const records: PartitionChangeRecord[] = [];
     const seen = new Set<string>();
-    const leaving = [...partitions.map((each) => ({ ...each, source: undefined })), ...damaged];
-    for (const { topicId, partition, source } of leaving) {
+    const offline = new Set(
+      sessions.offlineReplicas(image).map((each) => `${each.topicId}-${each.partition}@${each.brokerId}`),
+    );
+    const leaving = [
+      ...partitions.map((each) => ({ ...each, source: undefined })),
+      ...damaged.map((each) => ({ ...each, isUntouched: false })),
+    ];
+    for (const { topicId, partition, source, isUntouched } of leaving) {
       if (records.length >= MAX_CHANGED_PARTITIONS) break;
       const key = `${topicId}-${partition}`;
       const topic = image.topicById(topicId);
@@ -54,8 +63,12 @@ export const reportOfflineReplicas = defineCommand({
       const isr = before.isr.filter(isActive);
       const isOpen = source !== undefined;
       if (isOpen && (source === null || !isr.includes(source))) continue;
-      const wanted = { isr, unclean: brokerId, newEpoch: isOpen };
-      const record = changePartition(topicId, before, wanted, { ...rules.of(topic), mayElectUnclean: false });
+      const clean = { ...rules.of(topic), mayElectUnclean: false };
+      const mayLead = (id: BrokerId): boolean =>
+        isActive(id) && (isr.includes(id) || !offline.has(`${key}@${id}`));
+      const record = isUntouched
+        ? changePartition(topicId, before, { isr }, { ...clean, isActive: mayLead })
+        : changePartition(topicId, before, { isr, unclean: brokerId, newEpoch: isOpen }, clean);
       if (record !== undefined && holders.includes(applyPartitionChange(before, record).leader)) {
         records.push(record);
       }
