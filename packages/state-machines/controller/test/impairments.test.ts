@@ -86,4 +86,15 @@ describe('impaired brokers', () => {
     expect(causes).to.deep.equal(['the first cause', undefined, 'another cause']);
     expect(impairmentChanges(cluster, { clock, disk: none, link: none })).to.deep.equal([]);
   });
+
+  it('get new partitions on a full disk only if the others are too few', () => {
+    const cluster = TestCluster.withBrokers(5);
+    for (const id of [1, 2]) impair(cluster, id, 'disk');
+    const used = (name: string, replicationFactor: number) => {
+      cluster.create({ name, partitionCount: 10, replicationFactor });
+      return [...new Set(cluster.image.topicByName(name)!.partitions.flatMap(({ replicas }) => replicas))];
+    };
+    expect(used('narrow', 3)).to.have.members([3, 4, 5]);
+    expect(used('wide', 4)).to.have.length(5);
+  });
 });

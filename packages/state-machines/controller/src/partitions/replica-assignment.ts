@@ -26,8 +26,8 @@ export type ReplicaPlacementResult =
   | Failure;
 
 /**
- * Places partitions on registered brokers. Stopped, fenced and drained ones are used if the others are too
- * few.
+ * Places partitions on registered brokers. Stopped, fenced, drained and full ones are used if the others are
+ * too few.
  */
 export function automaticPlacement(
   { image, prng }: CommandContext,
@@ -37,8 +37,11 @@ export function automaticPlacement(
   // A broker that was stopped is as likely to return as one that has crashed, so both are treated alike.
   const registered = image.brokers().map((broker) => ({ ...broker, fenced: !image.isActive(broker.id) }));
   const undrained = registered.filter(({ id }) => !image.isDrained(id));
+  const withRoom = undrained.filter(({ id }) => !image.impairments(id).some(({ kind }) => kind === 'disk'));
   const isEnough = hostCount(undrained) >= replicationFactor && undrained.some(({ fenced }) => !fenced);
-  const brokers = isEnough ? undrained : registered;
+  // A full broker is still better than a stopped one.
+  const hasRoom = hostCount(withRoom.filter(({ fenced }) => !fenced)) >= replicationFactor;
+  const brokers = hasRoom ? withRoom : isEnough ? undrained : registered;
   if (replicationFactor > brokers.length) {
     return failure(
       'INVALID_REPLICATION_FACTOR',
