@@ -88,6 +88,8 @@ describe('a cluster with full disks', () => {
     await clock.advance(1_000);
     expect([await produce(), await commit(), fenced()]).to.deep.equal(['stored', true, []]);
     expect(state().isr).not.to.contain(one!.node.self);
+    const { leading } = leader().node.broker!.replicas.partition(TOPIC, FIRST)!;
+    expect(leading!.hasFollowerCatchingUp, 'compaction waits without a limit').to.equal(false);
     other!.disk.capacityBytes = 100 * MIB;
     await clock.advance(3_000);
     expect(await produce()).to.match(FULL);

@@ -223,7 +223,9 @@ export class PartitionLeader {
    * transaction markers, that follower may have to copy the partition again from the start.
    */
   get hasFollowerCatchingUp(): boolean {
-    return this.#followers.some(({ id, isEligible }) => isEligible && !this.#isr.isCommitted(id));
+    return this.#followers.some(
+      ({ id, isEligible, isLeftBehind }) => isEligible && !isLeftBehind && !this.#isr.isCommitted(id),
+    );
   }
 
   /**
