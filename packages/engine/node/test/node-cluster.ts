@@ -103,7 +103,7 @@ export async function startCluster(
   const controller = (): Machine => machines.find(({ node }) => node.metadata.isActive)!;
   const fenced = (): readonly number[] =>
     ids.filter((id) => controller().node.metadata.image.broker(id)!.fenced);
-  return { clock, aheadMs, machines, controller, fenced };
+  return { clock, network, aheadMs, machines, controller, fenced };
 }
 
 export const noClients = { stop: () => undefined, drained: () => Promise.resolve() };

@@ -1,7 +1,7 @@
 // Whole nodes on simulated ports, which run out of disk space or shut down, alone and all at once.
 
 import { expect } from 'chai';
-import type { PartitionIndex, TopicName } from '@tidemark/core';
+import type { Offset, PartitionIndex, TopicName } from '@tidemark/core';
 import { NO_GENERATION, NO_MEMBER_ID, type GroupId } from '@tidemark/group';
 import { BatchBuilder, type BuildOptions } from '@tidemark/record';
 import { noClients, startCluster } from './node-cluster.ts';
@@ -95,6 +95,42 @@ describe('a cluster with full disks', () => {
     expect(await produce()).to.match(FULL);
     expect(await commit()).to.equal(true);
   });
+
+  it('deletes records on a full follower that has stopped copying @extended', async () => {
+    const { clock, machines, leader, produce } = await start();
+    const full = machines.find((each) => each !== leader())!;
+    for (let count = 0; count < 3; count++) await produce();
+    full.disk.capacityBytes = 100 * MIB;
+    await clock.advance(3_000);
+    for (let count = 0; count < 3; count++) await produce();
+    for (const beforeOffset of [2, 5] as Offset[]) {
+      await clock.settle(
+        leader().node.broker!.replicas.deleteRecords([{ address, beforeOffset }], TIMEOUT_MS),
+      );
+      await clock.advance(5_000);
+      expect(full.node.broker!.replicas.partition(TOPIC, FIRST)!.log.logStartOffset).to.equal(beforeOffset);
+    }
+  });
+
+  for (const fault of ['one stops', 'their link is cut']) {
+    it(`commits with the full broker if, of the other two, ${fault} @extended`, async () => {
+      const { clock, network, machines, produce, commit } = await start();
+      const { disk } = machines[0]!;
+      disk.capacityBytes = 100 * MIB;
+      await clock.advance(3_000);
+      expect([await produce(), await commit()]).to.deep.equal(['stored', true]);
+      if (fault === 'one stops') await clock.settle(machines.pop()!.node.close(noClients));
+      else network.block(machines[1]!.node.metadata.self.nodeId, machines[2]!.node.metadata.self.nodeId);
+      await produce();
+      await commit();
+      await clock.advance(6_000);
+      expect(await produce()).to.match(FULL);
+      expect(await commit()).to.equal(true);
+      disk.capacityBytes = Infinity;
+      await clock.advance(5_000);
+      expect(await produce()).to.equal('stored');
+    });
+  }
 
   it('commits after other programs have taken all space, also after a restart @extended', async () => {
     const { clock, machines, fenced, produce, commit } = await start(true);
