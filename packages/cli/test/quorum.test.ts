@@ -103,6 +103,8 @@ describe('cluster info and cluster health', () => {
     fenced: false,
     inControlledShutdown: false,
     drained: false,
+    impairments: [],
+    leaderRank: 0,
     endpoints: [
       { name: 'PEER', host: `node-${id}`, port: 9291 },
       { name: 'CLIENT', host: `node-${id}`, port: 9290 },

@@ -139,9 +139,23 @@ describe('cluster rebalance --by leaders', () => {
       replicas: [1, 2, 3],
       leaderId: 2,
     }));
-    const states = { isDrained: (id: number) => id === 1, isFenced: (id: number) => id === 3 };
+    const states = {
+      isDrained: (id: number) => id === 1,
+      isFenced: (id: number) => id === 3,
+      leaderRank: (id: number) => Number(id === 1),
+    };
     const plan = balanceLeaderPlan(partitions, states);
     expect(plan).to.deep.equal([]);
     expect(leaderChanges(partitions, plan, states)).to.deep.equal([]);
+  });
+
+  it('announces no leader on an impaired broker', () => {
+    const partitions = [{ topic: 'orders', partition: 0, replicas: [1, 2], leaderId: 2 }];
+    const states = {
+      isDrained: () => false,
+      isFenced: () => false,
+      leaderRank: (id: number) => (id === 1 ? 2 : 0),
+    };
+    expect(leaderChanges(partitions, balanceLeaderPlan(partitions, states), states)).to.deep.equal([]);
   });
 });

@@ -31,6 +31,10 @@ export interface NodeInfo {
   readonly inControlledShutdown: boolean;
   /** The broker is drained: other brokers are preferred as leaders. */
   readonly drained: boolean;
+  /** Why others are better leaders: `clock` (it is wrong), `disk` (it is full) or `link` (one is cut). */
+  readonly impairments: readonly string[];
+  /** Elections prefer lower ranks. It is 0 unless the broker is drained or impaired. */
+  readonly leaderRank: number;
   readonly endpoints: readonly EndpointInfo[];
   readonly membership: 'voter' | 'observer' | 'unknown';
 }

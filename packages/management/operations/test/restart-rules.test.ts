@@ -75,4 +75,13 @@ describe('restart check', () => {
     expect(ready(restartRows([1, 2, 3], [single, pair([2, 3])], quorum, true))).to.deep.equal([2, 3, 1]);
     expect(ready(restartRows([1, 2, 3], [single, pair([2])], quorum, true))).to.deep.equal([3, 1]);
   });
+
+  it('keeps the nodes that make up for a full disk or a cut link', () => {
+    const readyWith = (full: number[], cut: number[], partitions = [partition([1, 2, 3])]) =>
+      ready(restartRows([1, 2, 3], partitions, quorum, false, undefined, { full, cut }));
+    expect(readyWith([3], [])).to.deep.equal([3]);
+    expect(readyWith([1, 2, 3], [])).to.deep.equal([2, 3, 1]);
+    expect(readyWith([], [2, 3])).to.deep.equal([2, 3]);
+    expect(readyWith([], [2, 3], [])).to.deep.equal([2, 3]);
+  });
 });

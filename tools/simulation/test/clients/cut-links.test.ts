@@ -167,6 +167,8 @@ describe('a cut link', () => {
       await scene.fixture.pause(LASTING_MS);
       expect(scene.epochs).to.deep.equal(epochs);
       expect(scene.partitions[0]).to.include({ leader: 1, partitionEpoch: 1 });
+      const { nodes } = await admin.cluster.describe();
+      expect(nodes.map(({ impairments }) => impairments.join())).to.deep.equal(['', 'link', 'link']);
       const { reasons } = await admin.cluster.health({ timeoutMs: 5_000 });
       expect(reasons.map(({ what }) => what)).to.deep.equal(['broken-links']);
       expect(reasons[0]!.detail).to.contain('has moved the leaders away from broker 2');

@@ -97,7 +97,7 @@ async function showLeaders(
   );
   if (state === 'up' || leaderCount === 0) return undefined;
   context.io.stderr.write(
-    `broker ${brokerId} still leads ${leaderCount} partitions that have no other in-sync replica; see \`tidemark partition list\`\n`,
+    `broker ${brokerId} still leads ${leaderCount} partitions that have no other in-sync replica on a healthy broker; see \`tidemark partition list\` and \`tidemark cluster health\`\n`,
   );
   return exitCodes.unhealthy;
 }

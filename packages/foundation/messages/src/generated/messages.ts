@@ -655,6 +655,8 @@ export interface ClusterNode {
   'membership'?: (QuorumMembership);
   'drained'?: (boolean);
   'hostId'?: (string);
+  'impairments'?: (string)[];
+  'leaderRank'?: (number);
 }
 
 export interface ClusterNodeOutput {
@@ -668,6 +670,8 @@ export interface ClusterNodeOutput {
   'membership': (QuorumMembershipOutput);
   'drained': (boolean);
   'hostId': (string);
+  'impairments': (string)[];
+  'leaderRank': (number);
 }
 
 export interface ClusterSummary {

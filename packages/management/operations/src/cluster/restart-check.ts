@@ -21,7 +21,12 @@ export async function checkRestart(
   const statuses = await admin.topics.describePartitions([], { timeoutMs });
   const quorum = await admin.cluster.describeQuorum({ timeoutMs });
   const nodeIds = nodes.map(({ id }) => id);
-  return restartRows(nodeIds, statuses.map(explainPartition), quorum, allowUnavailable, hostLookup(nodes));
+  const impaired = (kind: string) =>
+    nodes.filter(({ impairments }) => impairments.includes(kind)).map(({ id }) => id);
+  return restartRows(nodeIds, statuses.map(explainPartition), quorum, allowUnavailable, hostLookup(nodes), {
+    full: impaired('disk'),
+    cut: impaired('link'),
+  });
 }
 
 interface RestartWait {

@@ -27,6 +27,12 @@ type Replicated = Pick<
 >;
 type Quorum = Pick<QuorumDescription, 'voters' | 'leaderId'>;
 
+/** The brokers with a full disk, and those at an end of a cut link. */
+interface Impaired {
+  readonly full: readonly number[];
+  readonly cut: readonly number[];
+}
+
 interface Obstacles {
   /** Obstacles that end when other nodes return or catch up. */
   readonly temporary: readonly string[];
@@ -50,11 +56,16 @@ export function restartRows(
   quorum: Quorum,
   allowUnavailable = false,
   hostOf: HostLookup = hostLookup([]),
+  impaired: Impaired = { full: [], cut: [] },
 ): readonly RestartRow[] {
   return [...new Set(nodeIds.map(hostOf))]
     .map((host): RestartRow => {
       const stopped = nodeIds.filter((id) => hostOf(id) === host);
-      const found = [partitionObstacles(stopped, partitions), quorumObstacles(stopped, quorum)];
+      const found = [
+        partitionObstacles(stopped, partitions),
+        quorumObstacles(stopped, quorum),
+        impairmentObstacles(stopped, partitions, quorum, impaired),
+      ];
       const temporary = found.flatMap((each) => each.temporary);
       const permanent = found.flatMap((each) => each.permanent);
       const isPermanent = permanent.length > 0 && !allowUnavailable;
@@ -101,6 +112,39 @@ function quorumObstacles(stopped: readonly number[], { voters, leaderId }: Quoru
   return {
     temporary: left < Math.min(majority, others.length) ? [tooFew] : [],
     permanent: others.length < majority ? [tooMany] : [],
+  };
+}
+
+/**
+ * Finds what works now and would keep enough nodes, but too few that have room and reach each other. What
+ * fails already is no obstacle, because its repair may need a restart.
+ */
+function impairmentObstacles(
+  stopped: readonly number[],
+  partitions: readonly Replicated[],
+  { voters }: Quorum,
+  { full, cut }: Impaired,
+): Obstacles {
+  type Count = (ids: readonly number[]) => number;
+  // The ends of a cut link work together only through a leader that reaches both.
+  const connected: Count = (ids) =>
+    ids.every((id) => cut.includes(id)) ? Math.min(1, ids.length) : ids.length;
+  const writable: Count = (ids) => connected(ids.filter((id) => !full.includes(id)));
+  const breaks = (ids: readonly number[], needed: number, count: Count): boolean => {
+    const left = ids.filter((id) => !stopped.includes(id));
+    return count(ids) >= needed && left.length >= needed && count(left) < needed;
+  };
+  const refusing = partitions.filter((each) =>
+    breaks(each.inSyncReplicas, Math.max(1, each.minInsyncReplicas), writable),
+  );
+  const voterIds = voters.map(({ nodeId }) => nodeId);
+  const isSplit = breaks(voterIds, Math.floor(voters.length / 2) + 1, connected);
+  return {
+    temporary: [
+      ...listed('a full disk or a cut link would stop writes', refusing),
+      ...(isSplit ? ['the other controllers cannot reach each other'] : []),
+    ],
+    permanent: [],
   };
 }
 

@@ -8,6 +8,8 @@ import type { PlannedPartition } from './reassignment-plan.ts';
 export interface BrokerStates {
   readonly isDrained: (id: number) => boolean;
   readonly isFenced: (id: number) => boolean;
+  /** See `NodeInfo.leaderRank`. */
+  readonly leaderRank: (id: number) => number;
 }
 
 /** A partition with its current leader, which is -1 if there is none. */
@@ -25,9 +27,9 @@ export interface LeaderChange {
   readonly to: readonly number[];
 }
 
-const ALL_UP: BrokerStates = { isDrained: () => false, isFenced: () => false };
+const ALL_UP: BrokerStates = { isDrained: () => false, isFenced: () => false, leaderRank: () => 0 };
 
-/** The controller elects the first replica on a broker that is not drained. */
+/** The first replica that is not drained. Impairments pass, so they do not affect the order of replicas. */
 const preferredLeader = (replicas: readonly number[], { isDrained }: BrokerStates): number =>
   replicas.find((id) => !isDrained(id)) ?? replicas[0]!;
 
@@ -89,7 +91,7 @@ export function leaderChanges(
   const planned = new Map(plan.map((each) => [formatPartition(each), each.replicas]));
   return partitions.flatMap(({ topic, partition, leaderId, replicas: from }) => {
     const to = planned.get(formatPartition({ topic, partition })) ?? from;
-    const preferred = preferredLeader(to, states);
+    const preferred = to.reduce((best, id) => (states.leaderRank(id) < states.leaderRank(best) ? id : best));
     const newLeaderId = states.isFenced(preferred) ? leaderId : preferred;
     if (to === from && newLeaderId === leaderId) return [];
     return [{ topic, partition, leaderId, newLeaderId, from, to }];

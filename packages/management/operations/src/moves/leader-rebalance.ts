@@ -23,7 +23,9 @@ export async function planLeaderRebalance(admin: Admin): Promise<LeaderPlan> {
   const { nodes } = await admin.cluster.describe();
   const drained = new Set(nodes.filter((node) => node.drained).map(({ id }) => id));
   const fenced = new Set(nodes.filter((node) => node.fenced).map(({ id }) => id));
+  const ranks = new Map(nodes.map(({ id, leaderRank }) => [id, leaderRank]));
   const states = {
+    leaderRank: (id: number): number => ranks.get(id) ?? 0,
     isDrained: (id: number): boolean => drained.has(id),
     isFenced: (id: number): boolean => fenced.has(id),
   };

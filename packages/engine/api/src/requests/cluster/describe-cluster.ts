@@ -102,6 +102,8 @@ function nodeResponses({ metadata }: QuorumContext): ClusterNode[] {
         inControlledShutdown: broker?.inControlledShutdown ?? false,
         endpoints: endpointsOf(broker, peer),
         drained: broker !== undefined && image.isDrained(broker.id),
+        impairments: broker?.impairments?.map(({ kind }) => kind) ?? [],
+        leaderRank: broker === undefined ? 0 : image.leaderRank(broker.id),
         membership: voter === undefined ? 'QUORUM_MEMBERSHIP_OBSERVER' : 'QUORUM_MEMBERSHIP_VOTER',
       };
     });
