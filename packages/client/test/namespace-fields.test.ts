@@ -11,7 +11,7 @@ const OTHER_FIELDS = new Set(
   ListRecurringRecordsRequest.name ListSchedulesRequest.filter NamespaceDefault.name NamespaceDefault.value NewRecurringRecord.name NodeEndpoint.name
   QuotaValue.name RecurringRecord.name RecurringRecordId.name aclsReason addUsers anonymousListeners clientHost clientId clusterId
   command cron damage detail directoryId documentation exchangeId expression goneReaderIds groupInstanceId host hostId id ip
-  key keys blockedBy lastError leader leaderDirectoryId listenerName lockedUsers mechanism member memberId memberIds message metadata namespace operation
+  impairments key keys blockedBy lastError leader leaderDirectoryId listenerName lockedUsers mechanism member memberId memberIds message metadata namespace operation
   owner path queueId patternType pauseReason permission principal protocol protocolName protocolType rack rackId readerId readerIds reason remedy
   removeUsers repairCause requestId resourceName resourceType result selectors serverAssignor softwareName softwareVersion state states subscribedPattern timeZone token
   RestoreClusterRequest.configs backup deletedTopics notes BackupPart.name problems wholeBackup
