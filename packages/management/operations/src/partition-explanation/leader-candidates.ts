@@ -106,7 +106,10 @@ function lossOf(
     return { committed: null, uncommitted: null, mayBeMore: false, text: 'is the current leader' };
   }
   if (lostReplicas.includes(brokerId))
-    return { ...nothingKnown, text: 'has another disk and would lose ALL records' };
+    return {
+      ...nothingKnown,
+      text: 'has another disk and would lose ALL records that are not in tiered storage',
+    };
   if (role === 'absent') {
     const all =
       highWatermark === undefined ? '' : `, at least up to the high watermark ${highWatermark.offset}`;
