@@ -1,6 +1,6 @@
 // Reads the state of the cluster, and plans moves that balance, empty or replace brokers. Changes nothing.
 import { setTimeout } from 'node:timers/promises';
-import type { Admin, BrokerInfo } from '@tidemark/client/admin';
+import type { Admin, BrokerInfo, ClusterDescription } from '@tidemark/client/admin';
 import { hostLookup, jobEventsTopicName, parseQueueTopicName } from '@tidemark/core';
 import { availableBrokers } from '../cluster/brokers.ts';
 import { OperationError } from '../operation-error.ts';
@@ -21,6 +21,12 @@ import {
 
 /** Measurement period in ms, long enough to distinguish busy partitions from idle ones. */
 const SAMPLE_MS = 5_000;
+
+/** The available brokers whose disks are not full. A move to any other would not finish. */
+const receivers = (cluster: ClusterDescription): readonly BrokerInfo[] =>
+  availableBrokers(cluster).filter(
+    ({ id }) => !cluster.nodes.some((node) => node.id === id && node.impairments.includes('disk')),
+  );
 
 /**
  * Write rate of each partition in bytes per second, measured by its growth. A partition that shrank counts as
@@ -56,11 +62,14 @@ export async function planRebalance(
       ? weightBySize(placement)
       : { ...placement, weight: loads.get(formatPartition(placement)) ?? 0 },
   );
+  const withRoom = receivers(cluster).map(({ id }) => id);
+  const available = availableBrokers(cluster);
   const plan = balanceReplicaPlan(
     weighed,
-    availableBrokers(cluster),
+    available,
     options.maxMoves,
     hostLookup(cluster.nodes),
+    withRoom.length < available.length ? { receivers: withRoom, mayMove: () => true } : undefined,
   );
   return { places: placements, plan };
 }
@@ -72,7 +81,7 @@ export async function planEvacuation(
   timeoutMs: number,
 ): Promise<MovePlan> {
   const cluster = await admin.cluster.describe();
-  const others = availableBrokers(cluster).filter(({ id }) => !ids.includes(id));
+  const others = receivers(cluster).filter(({ id }) => !ids.includes(id));
   const placements = await fetchPartitionPlacements(admin, timeoutMs);
   const planned = new Map<string, PlannedPartition>();
   for (const id of ids) {
@@ -109,7 +118,7 @@ export async function planReplacement(
     );
   }
   const placements = await fetchPartitionPlacements(admin, timeoutMs);
-  const others = available.filter(({ id }) => id !== old.id);
+  const others = receivers(cluster).filter(({ id }) => id !== old.id);
   const plan = replacementPlan(
     placements.map(weightBySize),
     old.id,
@@ -138,7 +147,7 @@ export async function planReplicationFactor(
   const plan = replicationFactorPlan(
     places.map(weightBySize),
     count,
-    availableBrokers(cluster),
+    receivers(cluster),
     hostLookup(cluster.nodes),
   );
   return { places, plan };
