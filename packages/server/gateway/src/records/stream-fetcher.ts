@@ -143,7 +143,10 @@ export class StreamFetcher implements FeedOwner {
     if (this.#due.size === 0 || this.awaitsClient) return 0;
     const windowBytes = this.#windowBytes();
     const activeCount = this.#due.size + this.fetched.size + this.#pendingCount;
-    const shareBytes = Math.floor(windowBytes / Math.min(MAX_SHARES, Math.max(2, activeCount)));
+    const shareBytes = Math.min(
+      Math.floor(windowBytes / Math.min(MAX_SHARES, Math.max(2, activeCount))),
+      this.#readAhead.memory.maxBytes,
+    );
     let count = 0;
     // A partition that is due again after its read comes last, and waits for the next call.
     for (let left = this.#due.size; left > 0 && this.#mayRead(windowBytes, nowMs); left--, count++) {
