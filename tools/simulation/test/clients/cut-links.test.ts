@@ -198,6 +198,8 @@ describe('a cut link', () => {
         ]);
         for (const id of [3, 4]) scene.cut(5, id);
         expect(await write()).to.be.below(LIMIT_MS);
+        // The second cut can be confirmed a round of probes after the first.
+        await scene.fixture.pause(1_000);
         expect(scene.impaired).to.deep.equal([5]);
       },
       { observers: 2 },
