@@ -328,7 +328,11 @@ describe('the transaction of a job', () => {
         worker.kill();
       });
       const first = connected(worker);
-      first.queue('jobs').process(({ transaction }) => first.topic('effects').send('first', { transaction }));
+      first.queue('jobs').process(async ({ transaction }) => {
+        // The attempt counts only after the worker has reported its start.
+        await worker.pause(200);
+        await first.topic('effects').send('first', { transaction });
+      });
       await queue.add('photo', { id: 'a' });
       await fixture.until(() => pinnedMs);
       void sendHeartbeatsInstead(fixture);
