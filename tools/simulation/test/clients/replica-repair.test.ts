@@ -54,7 +54,8 @@ describe('the throttle of a repair @extended', () => {
       ClientFixture.run(
         async (fixture) => {
           const value = 'x'.repeat(100_000);
-          await createOrders(fixture, [1, 5], 60, value);
+          // The leader does not throttle the last 3 s of lag, because writes then wait for the copy.
+          await createOrders(fixture, [1, 5], 140, value);
           const producer = new Producer(fixture.main.options);
           const write = () => Promise.all([producer.send({ topic: 'orders', value }), fixture.pause(30)]);
           expect(await timeReplacement(fixture, write)).to.be.within(3_000, 20_000);
