@@ -99,9 +99,9 @@ export class HostReplacementTrial {
     await this.#refuse(duplicate, owner);
     owner.end('kill');
     await this.#refuse(duplicate, owner);
-    duplicate.wipe();
     owner.start();
     await this.#until(`node ${owner.id} to be ready again`, () => isReady(owner));
+    duplicate.wipe();
   }
 
   async #goBack(old: SimHost, successor: SimHost): Promise<void> {
