@@ -3,7 +3,7 @@ import type { Admin } from '@tidemark/client/admin';
 import { executeMoves } from '../src/moves/partition-moves.ts';
 
 describe('a command that moves partitions', () => {
-  it('waits only for its own moves and those that its plan counts on, and names a receiver that is away', async () => {
+  it('waits only for the moves that its plan depends on, and names a target broker that is away', async () => {
     const moves = [
       { topic: 'own', partition: 0, addingReplicas: [2], repairCause: '' },
       { topic: 'earlier', partition: 0, addingReplicas: [3], repairCause: 'absent-broker' },

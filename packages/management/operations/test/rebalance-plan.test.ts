@@ -35,7 +35,7 @@ describe('a plan for another replication factor', () => {
     expect(planned([[1], [1], [2], [2], [3, 4]], 2)).to.deep.equal(['13', '14', '23', '24']);
   });
 
-  it('gives up unavailable replicas first, and then those that share a rack', () => {
+  it('removes unavailable replicas before replicas that share a rack', () => {
     const racked = brokers.map(({ id }) => ({ id, rack: id < 3 ? 'a' : 'b' }));
     expect(
       planned(

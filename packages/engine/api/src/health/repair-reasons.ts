@@ -1,5 +1,4 @@
-// Reports the replicas that the controller is moving, those that cannot move, and internal state that has
-// only one copy.
+// Reports running repairs, stuck moves, and internal state that has only one copy.
 
 import { brokerConfigWith } from '@tidemark/config';
 import {

@@ -108,8 +108,8 @@ export class PeerLinks {
   ): CallStream<Request, Response> {
     const peer = this.#peers.get(address) ?? { streams: new Set(), links: {} };
     this.#peers.set(address, peer);
-    const refusal = this.#refusal(address);
-    const connection = refusal === undefined ? this.#options.connect(caller, address) : undefined;
+    const error = this.#connectError(address);
+    const connection = error === undefined ? this.#options.connect(caller, address) : undefined;
     const stream = new PeerStream({
       stream: connection?.stream(method),
       defer: (work) => this.scheduler.enqueue(flowOf(caller), 'begun', work),
@@ -121,11 +121,11 @@ export class PeerLinks {
       },
     });
     peer.streams.add(stream);
-    if (refusal !== undefined) stream.abort(refusal);
+    if (error !== undefined) stream.abort(error);
     return stream;
   }
 
-  #refusal(address: string): TidemarkError | undefined {
+  #connectError(address: string): TidemarkError | undefined {
     if (this.#fenced.has(address)) return fencedError(address);
     const id = this.#cut.get(address);
     return id !== undefined && this.#options.metadata.reachability.isLinkCut(id)

@@ -4,7 +4,7 @@
 //
 // The ISR may become empty. Its last members are then eligible replicas. If those are lost too, the last
 // leader is remembered. If it has lost its disk, the partition stays offline, because any other leader would
-// lose acknowledged records without anybody's consent.
+// lose acknowledged records although no operator has accepted that.
 
 import type { BrokerId, TopicId } from '@tidemark/core';
 import { NO_LEADER, type LeaderId, type RepairCause } from '../field-codecs.ts';
@@ -28,7 +28,7 @@ export interface RequestedPartitionChange {
   readonly repairCause?: RepairCause | undefined;
   /** A replica that may have lost records after an unclean restart. It leaves the ISR and ELR. */
   readonly unclean?: BrokerId;
-  /** Its broker must be one of the replicas. */
+  /** The broker whose disk has changed. It must be one of the partition's replicas. */
   readonly diskChange?: DiskChange | undefined;
   /** Begins a new leader epoch even if the leader stays, so that it forgets the progress of its followers. */
   readonly newEpoch?: boolean;

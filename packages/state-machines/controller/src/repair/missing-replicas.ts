@@ -1,5 +1,5 @@
-// Plans new replicas for partitions that have too few: those of absent brokers, and those that the internal
-// topics lack. A partition that cannot get one is recorded with the reason.
+// Plans replacements for the replicas of absent brokers, and further replicas for the internal topics.
+// A partition that cannot get one is recorded with the reason.
 
 import type { BrokerId } from '@tidemark/core';
 import { isReassigning } from '../image/replica-index.ts';
@@ -30,7 +30,7 @@ export function replaceAbsentReplicas(
         spare: partition.isr.length - minInSync(partition.replicas.length),
       }));
   });
-  // So many absences suggest a divided network, and the remaining brokers may not bear all replicas.
+  // If half of the brokers are away, the network may be split, and the rest may lack room for all replicas.
   const away = image
     .brokers()
     .filter(({ id }) => !image.isActive(id) && image.replicaCounts(id).replicas > 0);

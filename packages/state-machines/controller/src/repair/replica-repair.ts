@@ -112,7 +112,7 @@ export function dueRepairs(
   return planRound(inputs, config, state);
 }
 
-/** `settings` include those that were changed at run time. */
+/** `settings` is the controller's config with the dynamic settings applied. */
 function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairState): DueRepairs {
   const { image, nowMs, config } = inputs;
   const delayMs = settings.get('auto.replica.repair.delay.ms');

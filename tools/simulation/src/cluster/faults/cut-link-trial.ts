@@ -10,9 +10,9 @@ import type { SimWorld } from '../nodes/sim-world.ts';
 import { shuffle } from '../shuffle.ts';
 import { waitUntilAllBrokersServe } from './reachability-trial.ts';
 
-/** Has replicas at both ends and on a third broker, and needs all of them. */
+/** This topic has replicas at both ends and on a third broker, and needs all of them. */
 const WIDE_TOPIC = 'cut-link' as TopicName;
-/** Has replicas only at both ends, and needs one. */
+/** This topic has replicas only at both ends, and needs one. */
 const NARROW_TOPIC = 'cut-link-ends' as TopicName;
 const TOPICS = [WIDE_TOPIC, NARROW_TOPIC];
 /** The limits in multiples of `broker.unreachable.timeout.ms`. With its default, they are 6 and 9.6 s. */
