@@ -132,7 +132,7 @@ type Call = CallOptions & { readonly path?: string; readonly on?: RemoteConnecti
 
 function imageOf(fenced: boolean): object {
   const endpoints = [{ name: 'PEER', host: 'other', port: 9093 }];
-  return { parts: { brokers: {} }, brokers: () => [{ fenced, endpoints }], impairments: () => [] };
+  return { parts: { brokers: {} }, brokers: () => [{ fenced, endpoints }], hasImpairment: () => false };
 }
 
 describe('the unary calls to another node', () => {

@@ -31,7 +31,7 @@ type Offsets = readonly (readonly [nodeId: number, offsetMs: number])[];
 
 function wrongClockReasons(offsets: Offsets, image: MetadataImage): HealthReason[] {
   return offsets.flatMap(([id, offsetMs]) => {
-    const isImpaired = image.impairments(id as BrokerId).some(({ kind }) => kind === 'clock');
+    const isImpaired = image.hasImpairment(id as BrokerId, 'clock');
     if (clocksAgree(offsetMs, 0) && !isImpaired) return [];
     const leads = isImpaired ? ', and leads only partitions that no other replica can lead' : '';
     return warning(

@@ -83,7 +83,7 @@ function stuckMoveReasons({ image }: HealthInputs, moves: readonly OngoingReassi
     const awaited = awaitedReplicas(move.partition);
     const away = awaited.filter((id) => !image.isActive(id));
     if (away.length > 0) return `${nameOf(move)} waits for ${listed('broker', away)}`;
-    const full = awaited.filter((id) => image.impairments(id).some(({ kind }) => kind === 'disk'));
+    const full = awaited.filter((id) => image.hasImpairment(id, 'disk'));
     return full.length === 0 ? [] : `${nameOf(move)} waits for disk space on ${listed('broker', full)}`;
   });
   if (stuck.length === 0) return [];

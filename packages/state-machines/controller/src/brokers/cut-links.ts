@@ -121,4 +121,4 @@ export function brokersWithCutLinks(
 
 /** Whether the controller has found the node to be a broker at an end of a cut link. */
 export const hasCutLink = (image: MetadataImage, id: number): boolean =>
-  image.impairments(id as BrokerId).some(({ kind }) => kind === 'link');
+  image.hasImpairment(id as BrokerId, 'link');

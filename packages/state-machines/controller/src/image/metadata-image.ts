@@ -42,7 +42,7 @@ import {
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
 import type { ImageTables } from './image-table.ts';
-import { severityOf, type Impairment } from './impairment.ts';
+import { severityOf, type Impairment, type ImpairmentKind } from './impairment.ts';
 import { missedDeletionKey, missedDeletionTable } from './missed-deletions.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { PersistentMap } from './persistent-map.ts';
@@ -419,6 +419,10 @@ export class MetadataImage {
   /** Why the controller prefers other brokers as leaders. Empty for a healthy or unknown broker. */
   impairments(id: BrokerId): readonly Impairment[] {
     return this.parts.brokers.get(id)?.impairments ?? [];
+  }
+
+  hasImpairment(id: BrokerId, kind: ImpairmentKind): boolean {
+    return this.impairments(id).some((each) => each.kind === kind);
   }
 
   /** Elections prefer lower ranks: 0 for most brokers, 1 for drained ones, and more for impaired ones. */

@@ -37,7 +37,7 @@ export function automaticPlacement(
   // A broker that was stopped is as likely to return as one that has crashed, so both are treated alike.
   const registered = image.brokers().map((broker) => ({ ...broker, fenced: !image.isActive(broker.id) }));
   const undrained = registered.filter(({ id }) => !image.isDrained(id));
-  const withRoom = undrained.filter(({ id }) => !image.impairments(id).some(({ kind }) => kind === 'disk'));
+  const withRoom = undrained.filter(({ id }) => !image.hasImpairment(id, 'disk'));
   const isEnough = hostCount(undrained) >= replicationFactor && undrained.some(({ fenced }) => !fenced);
   // A full broker is still better than a stopped one.
   const hasRoom = hostCount(withRoom.filter(({ fenced }) => !fenced)) >= replicationFactor;
