@@ -67,6 +67,16 @@ interface HostedTopic {
   readonly partitions: Map<number, Partition | Failure | Opening>;
 }
 
+interface RetiredLog {
+  readonly topicId: TopicId;
+  readonly index: number;
+  /** Since when the metadata has allowed its deletion, in monotonic time. */
+  deletableSinceMs?: number | undefined;
+}
+
+/** The leader that a returning broker finds may be dead. The controller fences it within this time. */
+const LEADER_DOUBT_MS = 10_000;
+
 export interface HostedPartitionsOptions {
   readonly context: ReplicaContext;
   readonly leaderships: LeadershipListener;
@@ -103,8 +113,8 @@ export class HostedPartitions {
   readonly #damaged = new WeakSet<Failure>();
   /** The replicas that count against `maxReplicas`, by topic ID and partition. */
   readonly #admitted = new Set<string>();
-  /** The closed logs of partitions that have moved away, by directory, until `#mayDelete` holds. */
-  readonly #retired = new Map<string, { readonly topicId: TopicId; readonly index: number }>();
+  /** The closed logs of partitions that have moved away, by directory. */
+  readonly #retired = new Map<string, RetiredLog>();
   #image: MetadataImage;
   /** Whether `#topics` reflects `#image`. */
   #isApplied = false;
@@ -171,7 +181,7 @@ export class HostedPartitions {
     const previous = this.#image;
     this.#image = image;
     // This comes first, because a new topic may need the name of a retired directory.
-    this.#releaseRetired();
+    this.releaseRetired();
     // Apply the remote log states before any role changes, so that a new leader knows what its predecessors
     // have uploaded.
     for (const { topicId, partition } of changedRemoteLogs(image, previous)) {
@@ -410,20 +420,16 @@ export class HostedPartitions {
       `${name} was moved to other brokers; its leader is broker ${leader}`,
     );
     if (open instanceof Partition) open.close(why);
-    if (!this.retire(name, topic.id, index)) this.#deleteFolder(name);
+    if (this.#mayDelete(this.#partitionImage(topic.id, index))) this.#deleteFolder(name);
+    else this.retire(name, topic.id, index);
   }
 
-  /**
-   * Keeps the log of a partition that has moved away for as long as it may be the last copy. Returns false if
-   * the caller can delete it now.
-   */
-  retire(name: string, topicId: TopicId, index: number): boolean {
-    if (this.#mayDelete(this.#partitionImage(topicId, index))) return false;
+  /** Keeps the log of a partition that has moved away for as long as it may be the last copy. */
+  retire(name: string, topicId: TopicId, index: number): void {
     this.#retired.set(name, { topicId, index });
     void this.#tasks.run(name, async () => {
       await this.#options.logManager.partition(name)?.close();
     });
-    return true;
   }
 
   /**
@@ -436,11 +442,15 @@ export class HostedPartitions {
     return partition.leader >= 0 && (!isFenced || this.#options.context.space.level !== 'free');
   }
 
-  #releaseRetired(): void {
-    for (const [name, { topicId, index }] of this.#retired) {
-      const partition = this.#partitionImage(topicId, index);
+  /** Deletes the retired logs that are no longer needed. Call this periodically. */
+  releaseRetired(): void {
+    const nowMs = this.#options.context.clock.monotonicMs();
+    for (const [name, log] of this.#retired) {
+      const partition = this.#partitionImage(log.topicId, log.index);
       const hasReturned = partition?.replicas.includes(this.#self) === true;
-      if (!hasReturned && !this.#mayDelete(partition)) continue;
+      log.deletableSinceMs = this.#mayDelete(partition) ? (log.deletableSinceMs ?? nowMs) : undefined;
+      const isInDoubt = nowMs < (log.deletableSinceMs ?? Infinity) + LEADER_DOUBT_MS;
+      if (partition !== undefined && !hasReturned && isInDoubt) continue;
       this.#retired.delete(name);
       if (!hasReturned) this.#deleteFolder(name);
     }

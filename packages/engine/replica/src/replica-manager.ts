@@ -263,6 +263,7 @@ export class ReplicaManager implements TransactionPartitions {
     every(REPORT_OFFLINE_MS, 'checking for replicas that are damaged or not open', () => {
       for (const { repair } of this.#hosted.all()) repair.check();
       this.#offline.report();
+      this.#hosted.releaseRetired();
       return Promise.resolve();
     });
     every(OPEN_AGAIN_MS, 'opening replicas again', () => {
@@ -647,7 +648,10 @@ export class ReplicaManager implements TransactionPartitions {
       if (this.#isEnded()) return;
       const topicId = this.image.topicByName(topic)?.id;
       const hasMoved = topicId !== undefined && topicId === logManager.topicIdOf(stray);
-      if (hasMoved && this.#hosted.retire(stray, topicId, partition)) continue;
+      if (hasMoved) {
+        this.#hosted.retire(stray, topicId, partition);
+        continue;
+      }
       try {
         const [what, doing] = (await logManager.deletePartition(stray))
           ? [`${stray} does not belong to any topic`, 'removing a stray partition']

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
 import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
 import { application } from './distant-cluster.ts';
-import { TIERED } from './lost-cluster.ts';
+import { BackedUpCluster, TIERED } from './lost-cluster.ts';
 
 /** Brokers 4 and 5 are no controllers, so the quorum survives the loss of both. */
 const withSettings = (...settings: readonly string[]): FixtureOptions => ({
@@ -68,7 +68,11 @@ describe('the throttle of a repair @extended', () => {
 
 describe('a broker that returns after its replica was replaced @extended', () => {
   /** Replaces broker 5, and then leaves broker 4 with the only replica and kills it. */
-  async function loseSuccessors(fixture: ClientFixture, absence: 'killed' | 'cut off'): Promise<void> {
+  async function loseSuccessors(
+    fixture: ClientFixture,
+    absence: 'killed' | 'cut off',
+    isFenced = true,
+  ): Promise<void> {
     const [last, old] = [fixture.hosts[3]!, fixture.hosts[4]!];
     await createOrders(fixture, [4, 5], 2, 'kept');
     if (absence === 'killed') old.end('kill');
@@ -80,10 +84,10 @@ describe('a broker that returns after its replica was replaced @extended', () =>
     });
     await fixture.admin.cluster.reassignPartitions([{ topic: 'orders', partition: 0, brokerIds: [4] }]);
     last.end('kill');
-    await fixture.until(async () => (await stateOf(fixture)).inSyncReplicas.length === 0);
+    if (isFenced) await fixture.until(async () => (await stateOf(fixture)).inSyncReplicas.length === 0);
     fixture.healLinks();
     old.start();
-    await fixture.pause(10_000);
+    await fixture.pause(15_000);
   }
   const hasCopy = ({ hosts }: ClientFixture) => hosts[4]!.fileSizes('orders-0', '.log').writtenBytes > 0;
 
@@ -99,6 +103,12 @@ describe('a broker that returns after its replica was replaced @extended', () =>
         await fixture.until(async () => (await cluster.listPartitionReassignments()).length === 0);
       }, withSettings()));
   }
+
+  it('keeps its copy if the last leader is dead, but not fenced yet', () =>
+    ClientFixture.run(async (fixture) => {
+      await loseSuccessors(fixture, 'killed', false);
+      expect(hasCopy(fixture)).to.equal(true);
+    }, withSettings('broker.unreachable.timeout.ms=0')));
 
   it('deletes its copy when the partition has a leader again', () =>
     ClientFixture.run(async (fixture) => {
@@ -150,6 +160,21 @@ describe('the replacement of all replicas, one after the other @extended', () =>
       },
       { ...withSettings(), hasStore: true },
     ));
+
+  it('leaves a backup from which another cluster restores the topic without the move', async () => {
+    const lost = await BackedUpCluster.run(async (cluster) => {
+      const { fixture } = cluster;
+      await createOrders(fixture, [1, 5], 10, 'x'.repeat(500_000));
+      fixture.hosts[4]!.end('kill');
+      await fixture.until(async () => (await stateOf(fixture)).addingReplicas.length > 0);
+      await cluster.backUp();
+      expect((await stateOf(fixture)).replicas).to.have.length(3);
+    }, withSettings('leader.replication.throttled.rate=100000'));
+    await lost.restored(async ({ fixture }) => {
+      expect((await stateOf(fixture)).replicas).to.have.length(2);
+      expect(await fixture.values('orders')).to.have.length(10);
+    });
+  });
 
   it('ends when the topic is created again during a copy', () =>
     ClientFixture.run(async (fixture) => {
