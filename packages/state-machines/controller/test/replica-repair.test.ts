@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { listReassignments, MAX_REPAIR_MOVES } from '@tidemark/controller';
-import { TRANSACTIONS_TOPIC, type BrokerId } from '@tidemark/core';
+import { listReassignments, MAX_REPAIR_MOVES, type PartitionImage } from '@tidemark/controller';
+import { TRANSACTIONS_TOPIC, type BrokerId, type PartitionIndex, type TopicId } from '@tidemark/core';
 import { TestCluster } from './cluster.ts';
 
 const DELAY_MS = 60_000;
@@ -84,6 +84,28 @@ class Scene {
     });
   }
 
+  /** The leader drops a follower of a topic. */
+  shrink(topic: string, id: number): void {
+    const { id: topicId, partitions } = this.cluster.image.topicByName(topic)!;
+    for (const state of partitions)
+      this.#setIsr(
+        topicId,
+        state,
+        state.isr.filter((each) => each !== id),
+      );
+  }
+
+  #setIsr(topicId: TopicId, state: PartitionImage, isr: readonly BrokerId[]): void {
+    if (state.leader === -1 || isr.length === state.isr.length) return;
+    const { image } = this.cluster;
+    const incarnation = (id: BrokerId) => ({ brokerId: id, brokerEpoch: image.broker(id)!.epoch });
+    this.cluster.must({
+      type: 'alterPartition',
+      ...incarnation(state.leader),
+      partitions: [{ ...state, topicId, newIsr: isr.map(incarnation) }],
+    });
+  }
+
   /** Lets time pass, in which no replica catches up. */
   wait(ms = DELAY_MS + 2 * STEP_MS): void {
     this.cluster.pass(ms, ...this.#running);
@@ -94,18 +116,13 @@ class Scene {
     for (let passedMs = 0; passedMs < ms; passedMs += STEP_MS) {
       this.wait(STEP_MS);
       const { image } = this.cluster;
-      const incarnation = (id: BrokerId) => ({ brokerId: id, brokerEpoch: image.broker(id)!.epoch });
-      for (const { id: topicId, partitions } of image.topics()) {
-        for (const state of partitions) {
-          const newIsr = state.replicas.filter((id) => image.isActive(id)).map(incarnation);
-          if (state.leader === -1 || newIsr.length === state.isr.length) continue;
-          this.cluster.must({
-            type: 'alterPartition',
-            ...incarnation(state.leader),
-            partitions: [{ ...state, topicId, newIsr }],
-          });
-        }
-      }
+      for (const { id: topicId, partitions } of image.topics())
+        for (const state of partitions)
+          this.#setIsr(
+            topicId,
+            state,
+            state.replicas.filter((id) => image.isActive(id)),
+          );
     }
   }
 
@@ -145,12 +162,28 @@ describe('the repair of replicas', () => {
       const scene = afterOneDeath();
       scene.work(0.8 * DELAY_MS);
       scene.start(3);
-      scene.work(STEP_MS);
+      scene.work(2 * STEP_MS);
       scene.kill(3);
       scene.work(0.8 * DELAY_MS);
       scene.cluster.failOver();
       scene.work(0.8 * DELAY_MS);
       expect(scene.startedMoves).to.equal(0);
+    });
+
+    it('adds up the absences of a broker that crashes before it has caught up', () => {
+      for (const [upMs, moving] of [
+        [STEP_MS, ['a to 4']],
+        [DELAY_MS + 2 * STEP_MS, []],
+      ] as const) {
+        const scene = afterOneDeath();
+        for (let crashes = 0; crashes < 3; crashes++) {
+          scene.wait(0.4 * DELAY_MS);
+          scene.start(3);
+          scene.wait(upMs);
+          scene.kill(3);
+        }
+        expect(scene.moving).to.deep.equal(moving);
+      }
     });
 
     it('can be turned off', () => {
@@ -270,6 +303,56 @@ describe('the repair of replicas', () => {
       expect(scene.counts).to.deep.equal([6, 6, 12, 6, 6, 0]);
       scene.expectNoMoreMoves();
     });
+  });
+
+  describe('of a running broker', () => {
+    it('replaces the one that stays offline, but not one that only lags', () => {
+      const scene = new Scene(4);
+      for (const name of ['offline', 'lagging']) {
+        scene.create(name, [1, 2, 3]);
+        scene.shrink(name, 3);
+      }
+      const { image, sessions } = scene.cluster;
+      const { id, epoch } = image.broker(3)!;
+      const topicId = image.topicByName('offline')!.id;
+      sessions.reportOffline(id, epoch, [{ topicId, partition: 0 as PartitionIndex, cause: 'EACCES' }]);
+      scene.wait(DELAY_MS);
+      expect(scene.moving).to.deep.equal([]);
+      scene.wait();
+      expect(scene.moving).to.deep.equal(['offline to 4']);
+    });
+
+    it('relieves a full disk until it has room, and moves nothing back', () => {
+      const scene = new Scene(4);
+      scene.create('a', [1, 2, 3], 30);
+      scene.setFreePercent(3, 0);
+      scene.wait(2 * DELAY_MS);
+      expect(scene.moving, 'while the replicas are in sync').to.deep.equal([]);
+      scene.shrink('a', 3);
+      scene.wait();
+      scene.setFreePercent(3, 50);
+      scene.work();
+      expect(scene.counts).to.deep.equal([30, 30, 30 - MAX_REPAIR_MOVES, MAX_REPAIR_MOVES]);
+      scene.expectNoMoreMoves();
+    });
+  });
+
+  it('does not apply a plan to a topic that was created again', () => {
+    const scene = new Scene(2);
+    scene.create('a', [1]);
+    const topicId = scene.cluster.image.topicByName('a')!.id;
+    scene.cluster.must({ type: 'deleteTopics', topics: [{ name: 'a' }] });
+    scene.create('a', [1]);
+    const move = {
+      ...scene.cluster.partition('a'),
+      topic: 'a',
+      topicId,
+      replicas: [2 as BrokerId],
+      reason: '',
+    };
+    expect(() =>
+      scene.cluster.must({ type: 'repairReplicas', moves: [{ ...move, cause: 'racks' }] }),
+    ).to.throw('has changed');
   });
 
   describe('in a growing cluster', () => {

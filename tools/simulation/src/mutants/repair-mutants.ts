@@ -13,9 +13,9 @@ export const repairMutants: readonly Mutant[] = [
   },
   {
     name: 'the replica repair starts its wait again in every round',
-    file: 'controller/dist/repair/replica-repair.js',
-    find: 'before.awaySinceMs.get(id) ?? nowMs',
-    replace: 'nowMs',
+    file: 'controller/dist/repair/absences.js',
+    find: 'before.awaySinceMs.get(id)',
+    replace: 'undefined',
     expected: ['repair-incomplete'],
     profile: 'repair',
   },

@@ -16,7 +16,7 @@ import { counted, listed, MAX_NAMED, named, type HealthInputs, type HealthReason
 const GUIDE = 'docs/operations/replica-repair.md';
 
 const ACTIVITIES: Readonly<Record<RepairCause, string>> = {
-  'absent-broker': 'replacing the replicas of brokers that have stayed away',
+  'absent-broker': 'replacing the replicas of brokers that have stayed away or cannot store them',
   'internal-topic': 'raising the internal topics to their replication factor',
   'new-broker': 'giving new or returned brokers their share of the replicas',
   racks: 'spreading replicas over more racks',

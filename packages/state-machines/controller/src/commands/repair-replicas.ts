@@ -1,8 +1,8 @@
 // RepairReplicas and SetAwaitsReplicas: the active controller carries out what `repair/replica-repair.ts` has
 // planned. Its moves are ordinary reassignments that also store their cause.
 
-import { flag, listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
-import { failure, partitionName, type PartitionEpoch } from '@tidemark/core';
+import { flag, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
+import { failure, partitionName, type PartitionEpoch, type TopicId } from '@tidemark/core';
 import { brokerIds, int32, repairCause } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { changePartition } from '../partitions/partition-change.ts';
@@ -14,7 +14,8 @@ import { planReassignment } from './reassign-partitions.ts';
 
 const move = struct({
   ...topicPartition,
-  /** The epoch for which the move was planned. */
+  /** The topic and the epoch for which the move was planned. */
+  topicId: uuid<TopicId>(),
   partitionEpoch: int32<PartitionEpoch>(),
   /** Undefined cancels the ongoing move. */
   replicas: optional(brokerIds),
@@ -33,8 +34,8 @@ export const repairReplicas = defineCommand({
   handle: ({ moves }, { image, config }) => {
     const rules = new TopicRules(config, image, (id) => image.isActive(id));
     const records: MetadataRecord[] = [];
-    for (const { topic: name, partition, partitionEpoch, replicas, cause } of moves) {
-      const topic = image.topicByName(name);
+    for (const { topic: name, topicId: id, partition, partitionEpoch, replicas, cause } of moves) {
+      const topic = image.topicById(id);
       const before = topic?.partitions[partition];
       if (topic === undefined || before?.partitionEpoch !== partitionEpoch)
         return failure(

@@ -1,4 +1,4 @@
-// Plans replacements for the replicas of absent brokers, and further replicas for the internal topics.
+// Plans replacements for unusable replicas, and further replicas for the internal topics.
 // A partition that cannot get one is recorded with the reason.
 
 import type { BrokerId } from '@tidemark/core';
@@ -6,29 +6,31 @@ import { isReassigning } from '../image/replica-index.ts';
 import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import type { TopicRules } from '../partitions/topic-rules.ts';
 import { rankTargets, swapReplica } from '../placement/replica-planner.ts';
+import type { UnusableReplicas } from './absences.ts';
 import { nameOf, type RepairRound, type TopicPartitionImage } from './repair-round.ts';
 
 const MAX_NAMED_OBSTACLES = 3;
 
 /** Begins with the partitions that are furthest below `min.insync.replicas`. */
-export function replaceAbsentReplicas(
+export function replaceReplicas(
   round: RepairRound,
-  absent: readonly BrokerId[],
+  { brokers, faultOf }: UnusableReplicas,
   rules: TopicRules,
 ): void {
   const { image } = round;
-  const topics = new Set(absent.flatMap((id) => [...topicsOf(image, image.replicaCounts(id).topics)]));
+  const topics = new Set([...brokers].flatMap((id) => [...topicsOf(image, image.replicaCounts(id).topics)]));
   const places = [...topics].flatMap((topic) => {
     const { minInSync } = rules.of(topic);
-    return topic.partitions
-      .filter(
-        (partition) => !isReassigning(partition) && partition.replicas.some((id) => absent.includes(id)),
-      )
-      .map((partition) => ({
-        topic,
-        partition,
-        spare: partition.isr.length - minInSync(partition.replicas.length),
-      }));
+    return topic.partitions.flatMap((partition) => {
+      const { replicas, isr } = partition;
+      if (isReassigning(partition)) return [];
+      for (const from of replicas.filter((id) => !isr.includes(id)).sort((a, b) => a - b)) {
+        const fault = faultOf({ topicId: topic.id, partition: partition.partition, brokerId: from });
+        if (fault !== undefined)
+          return { topic, partition, from, fault, spare: isr.length - minInSync(replicas.length) };
+      }
+      return [];
+    });
   });
   // If half of the brokers are away, the network may be split, and the rest may lack room for all replicas.
   const away = image
@@ -38,7 +40,7 @@ export function replaceAbsentReplicas(
   for (const place of places.sort((a, b) => a.spare - b.spare)) {
     if (round.freeSlots('absent-broker') === 0) return;
     const { replicas } = place.partition;
-    const from = Math.min(...replicas.filter((id) => absent.includes(id)));
+    const { from, fault } = place;
     const to = chooseTarget(
       round,
       place,
@@ -46,7 +48,7 @@ export function replaceAbsentReplicas(
       outage,
     );
     if (to === undefined) continue;
-    const reason = `broker ${from} has been away for longer than auto.replica.repair.delay.ms`;
+    const reason = `broker ${from} ${fault} for longer than auto.replica.repair.delay.ms`;
     round.move(place, swapReplica(replicas, from, to), 'absent-broker', reason);
   }
 }
@@ -83,7 +85,8 @@ function chooseTarget(
   outage?: string,
 ): BrokerId | undefined {
   const blocked = round.sourceObstacle(place) ?? outage;
-  const ranked = blocked === undefined ? rankTargets(kept, round.active, round) : [];
+  const others = round.active.filter((id) => !place.partition.replicas.includes(id));
+  const ranked = blocked === undefined ? rankTargets(kept, others, round) : [];
   const partner = round.partnerOf(place);
   const partnerReplicas = partner === undefined ? [] : round.plannedReplicas(partner);
   const isPaired = place.partition.isr.every((id) => partnerReplicas.includes(id));

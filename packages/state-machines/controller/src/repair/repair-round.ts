@@ -174,6 +174,7 @@ export class RepairRound implements BrokerLayout {
     const target = replicas as readonly BrokerId[] | undefined;
     this.moves.set(place.partition, {
       topic: place.topic.name,
+      topicId: place.topic.id,
       partition,
       partitionEpoch,
       replicas: target,
@@ -209,5 +210,5 @@ export class RepairRound implements BrokerLayout {
   }
 }
 
-const replicaKey = ({ topicId, partition, brokerId }: Omit<ReportedReplica, 'cause'>): string =>
+export const replicaKey = ({ topicId, partition, brokerId }: Omit<ReportedReplica, 'cause'>): string =>
   `${topicId}-${partition}@${brokerId}`;

@@ -1,4 +1,4 @@
-// Decides when the active controller moves replicas by itself: it replaces those of absent brokers, raises
+// Decides when the active controller moves replicas by itself: it replaces those that stay unusable, raises
 // the internal topics, and fills new brokers, in this order. It changes the move of an operator only if that
 // waits for an absent broker.
 //
@@ -15,8 +15,15 @@ import type { MetadataImage } from '../image/metadata-image.ts';
 import { listReassignments } from '../partitions/reassignment.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { endAbandonedMoves } from './abandoned-moves.ts';
+import {
+  observeAbsences,
+  observeStorageFaults,
+  unusableReplicas,
+  type Absences,
+  type StorageFaults,
+} from './absences.ts';
 import { fillBrokers } from './broker-filling.ts';
-import { addInternalReplicas, replaceAbsentReplicas, shortInternalPartitions } from './missing-replicas.ts';
+import { addInternalReplicas, replaceReplicas, shortInternalPartitions } from './missing-replicas.ts';
 import { nameOf, RepairRound, type FailedCopy, type StuckRepair } from './repair-round.ts';
 
 const ROUND_INTERVAL_MS = 1000;
@@ -38,8 +45,8 @@ export interface RepairStatus {
 }
 
 /** This state is not replicated, so a new controller begins every wait again. All times are monotonic. */
-export interface RepairState extends RepairStatus {
-  readonly awaySinceMs: ReadonlyMap<BrokerId, number>;
+export interface RepairState extends RepairStatus, Absences {
+  readonly storageFaults: StorageFaults;
   /** When a broker was last starting or briefly away, or an operator was moving partitions. */
   readonly disturbedMs: number;
   /** Since when internal partitions have had too few replicas. */
@@ -65,10 +72,14 @@ interface DueRepairs {
   readonly state: RepairState;
 }
 
+const NO_STORAGE_FAULTS: StorageFaults = { fullSinceMs: new Map(), offline: new Map() };
+
 const initialState = (nowMs: number): RepairState => ({
   stuck: [],
   causes: [],
   awaySinceMs: new Map(),
+  returns: new Map(),
+  storageFaults: NO_STORAGE_FAULTS,
   disturbedMs: nowMs,
   shortSinceMs: undefined,
   failedCopies: [],
@@ -90,15 +101,13 @@ export function dueRepairs(
   const config = brokerConfigWith(inputs.config, image.brokerConfigs(''), new Map());
   const delayMs = config.get('auto.replica.repair.delay.ms');
   const ids = image.brokers().map(({ id }) => id);
-  const awaySinceMs = new Map(
-    ids.filter((id) => !image.isActive(id)).map((id) => [id, before.awaySinceMs.get(id) ?? nowMs]),
-  );
+  const { awaySinceMs, returns } = observeAbsences(image, nowMs, delayMs, before);
   const isDisturbed =
     awaySinceMs.size !== before.awaySinceMs.size ||
     [...awaySinceMs.values()].some((sinceMs) => nowMs - sinceMs < delayMs);
-  const state = { ...before, awaySinceMs, disturbedMs: isDisturbed ? nowMs : before.disturbedMs };
+  const state = { ...before, awaySinceMs, returns, disturbedMs: isDisturbed ? nowMs : before.disturbedMs };
   if (!config.get('auto.replica.repair.enable'))
-    return { commands: [], state: { ...state, stuck: [], causes: [] } };
+    return { commands: [], state: { ...state, stuck: [], causes: [], storageFaults: NO_STORAGE_FAULTS } };
 
   const emptied = ids.filter(
     (id) => image.isDrained(id) && image.partitionCount > 0 && image.replicaCounts(id).replicas === 0,
@@ -114,7 +123,7 @@ export function dueRepairs(
 
 /** `settings` is the controller's config with the dynamic settings applied. */
 function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairState): DueRepairs {
-  const { image, nowMs, config } = inputs;
+  const { image, sessions, nowMs, config } = inputs;
   const delayMs = settings.get('auto.replica.repair.delay.ms');
   const minFreeBytes = settings.get('auto.replica.repair.min.free.bytes');
   const hasLasted = (sinceMs: number, limitMs = delayMs): boolean =>
@@ -127,8 +136,11 @@ function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairSt
   failedCopies.push(...cancelHopelessMoves(round, awayFor(RESTART_MS), nowMs));
 
   const absent = awayFor(delayMs);
-  if (absent.length > 0)
-    replaceAbsentReplicas(round, absent, new TopicRules(config, image, (id) => image.isActive(id)));
+  const storageFaults = observeStorageFaults(image, sessions, nowMs, state.storageFaults);
+  const unusable = unusableReplicas(absent, storageFaults, hasLasted);
+  if (unusable.brokers.size > 0)
+    replaceReplicas(round, unusable, new TopicRules(config, image, (id) => image.isActive(id)));
+  // A broker that was full is not filled again, because its replicas would move back and forth.
   const replaced = [...round.moves].flatMap(([{ replicas }, move]) =>
     replicas.filter((id) => absent.includes(id) && move.replicas?.includes(id) === false),
   );
@@ -159,7 +171,7 @@ function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairSt
       ...moves.map(({ cause }) => cause),
     ]),
   ];
-  const hasSearched = isFilling || round.stuck.length > 0;
+  const hasSearched = isFilling || round.stuck.length > 0 || unusable.brokers.size > absent.length;
   return {
     commands: [
       ...(moves.length > 0 ? [{ type: 'repairReplicas', moves } as const] : []),
@@ -167,9 +179,10 @@ function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairSt
       ...setAwaiting(image, filled, false),
     ],
     state: {
+      ...state,
       stuck: round.stuck,
       causes,
-      awaySinceMs: state.awaySinceMs,
+      storageFaults,
       disturbedMs,
       shortSinceMs,
       failedCopies,
