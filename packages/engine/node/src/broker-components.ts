@@ -115,7 +115,10 @@ export function createReplicaManager(
     submit: (command, timeoutMs) => metadata.submit(command, timeoutMs),
     isIsolated: () => lifecycle.isIsolated,
     isCutOff: () => lifecycle.isCutOff,
-    isLinkCut: (broker) => metadata.reachability.isLinkCut(broker),
+    // A better leader stays in the ISR, so that the controller can hand the partition over to it.
+    isLinkCut: (broker) =>
+      metadata.reachability.isLinkCut(broker) &&
+      metadata.image.leaderRank(broker) >= metadata.image.leaderRank(self),
     readBarrier: (timeoutMs) => metadata.readBarrier(timeoutMs),
     observer: observer.replicas,
     onError: (cause, doing) => log.error({ err: cause }, doing),

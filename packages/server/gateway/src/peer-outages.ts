@@ -11,6 +11,8 @@ import type { Clock, ErrorName } from '@tidemark/core';
  * crashed broker well within this time, so longer failures point to the network between the two brokers.
  */
 export const UNREACHABLE_MS = 10_000;
+/** The same time for a link that is known to be cut. The controller needs it to move the leaders. */
+const CUT_MS = 2_000;
 /**
  * Failures that are further apart than this count as separate outages. A time limit is needed because an idle
  * fetch stream receives no response that would show a recovery.
@@ -23,6 +25,8 @@ export interface Peer {
   readonly registration: { readonly fenced: boolean };
   /** This is also false if this node does not probe the peer. */
   readonly answersProbes: boolean;
+  /** See `Reachability.isLinkCut`. */
+  readonly isLinkCut: boolean;
 }
 
 interface Outage {
@@ -62,6 +66,7 @@ export class PeerOutages {
     if (outage?.registration !== registration || nowMs > outage.lastMs + SAME_OUTAGE_MS)
       this.#outages.set(address, (outage = { registration, sinceMs: nowMs, lastMs: nowMs, failureCount: 0 }));
     outage.lastMs = nowMs;
-    return ++outage.failureCount >= MIN_FAILURES && nowMs >= outage.sinceMs + UNREACHABLE_MS;
+    const limitMs = peer.isLinkCut ? CUT_MS : UNREACHABLE_MS;
+    return ++outage.failureCount >= MIN_FAILURES && nowMs >= outage.sinceMs + limitMs;
   }
 }

@@ -15,7 +15,6 @@ import {
 import { errorFromDetail, throwFromDetail, type CallDefinition } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
 import type { ClusterAccess, GatewayContext } from './context.ts';
-import { UNREACHABLE_MS } from './peer-outages.ts';
 
 export interface CallLimits {
   /** The time, on the monotonic clock, after which requests time out and are no longer retried. */
@@ -225,11 +224,9 @@ export class RoutedCalls {
     const registration = image.broker(id);
     const answersProbes =
       reachability.silentMs(id as NodeId) !== undefined && !reachability.isDown(id as NodeId);
-    if (
-      !this.#context.gateway.outages.onError(address, error, registration && { registration, answersProbes })
-    )
-      return;
-    const text = `this broker has not reached the broker at ${address} for ${UNREACHABLE_MS} ms; resume on another one`;
+    const peer = registration && { registration, answersProbes, isLinkCut: reachability.isLinkCut(id) };
+    if (!this.#context.gateway.outages.onError(address, error, peer)) return;
+    const text = `this broker cannot reach the broker at ${address}; resume on another one`;
     this.#onUnreachable(new TidemarkError('NETWORK_EXCEPTION', text));
   }
 }

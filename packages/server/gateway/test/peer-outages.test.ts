@@ -7,7 +7,11 @@ const ADDRESS = 'broker-2:9291';
 describe('the outages of peers', () => {
   let nowMs: number;
   let outages: PeerOutages;
-  const peerOf = (fenced: boolean): Peer => ({ registration: { fenced }, answersProbes: true });
+  const peerOf = (fenced: boolean): Peer => ({
+    registration: { fenced },
+    answersProbes: true,
+    isLinkCut: false,
+  });
   const alive = peerOf(false);
 
   beforeEach(() => {
@@ -31,6 +35,10 @@ describe('the outages of peers', () => {
     expect(failFor(UNREACHABLE_MS, alive)).to.equal(false);
     expect(failFor(1_000, alive)).to.equal(true);
     expect(outages.onError('broker-3:9291', 'NETWORK_EXCEPTION', alive)).to.equal(false);
+  });
+
+  it('are confirmed sooner across a cut link', () => {
+    expect(failFor(UNREACHABLE_MS / 2, { ...alive, isLinkCut: true })).to.equal(true);
   });
 
   it('do not include a busy peer that responds to some requests', () => {

@@ -4,6 +4,7 @@ import { Producer } from '@tidemark/client';
 import { hasCutLink } from '@tidemark/controller';
 import type { SimHost } from '../../src/cluster/nodes/sim-host.ts';
 import { ClientFixture, type FixtureOptions } from './client-fixture.ts';
+import { application } from './distant-cluster.ts';
 import { TimedDeliveries } from './timed-deliveries.ts';
 
 const LIMIT_MS = 10_000;
@@ -77,26 +78,33 @@ class Scene {
   }
 
   /**
-   * Starts all kinds of clients, with stubs at both `ends`. These two brokers lead all partitions in turn.
+   * Starts all kinds of clients. The two `ends` lead all partitions in turn. Stubs connect to both, or, if
+   * the partitions have no other replica, to the third broker.
    */
-  async deliveries(ends: readonly number[]): Promise<TimedDeliveries> {
+  async deliveries(ends: readonly number[], hasThirdReplica = true): Promise<TimedDeliveries> {
     const { admin, network } = this.fixture;
     const deliveries = new TimedDeliveries(this.fixture);
     deliveries.addNodeClients();
-    for (const id of ends)
+    const third = [1, 2, 3].find((id) => !ends.includes(id))!;
+    for (const id of hasThirdReplica ? ends : [third])
       await deliveries.addStubs(`at-${id}`, network.addresses[id - 1]!, network.addresses[id - 1]!);
     await deliveries.measure(1);
-    const third = [1, 2, 3].find((id) => !ends.includes(id))!;
+    if (!hasThirdReplica)
+      for (const { name } of this.#metadata.image.topics())
+        await this.fixture.configureTopic(name, { 'min.insync.replicas': '1' });
+    const others = hasThirdReplica ? [third] : [];
     await admin.cluster.reassignPartitions(
       [...this.#metadata.image.topics()].flatMap(({ name: topic, partitions }, at) =>
         partitions.map(({ partition }) => ({
           topic,
           partition,
-          brokerIds: [...((at + partition) % 2 === 0 ? ends : ends.toReversed()), third],
+          brokerIds: [...((at + partition) % 2 === 0 ? ends : ends.toReversed()), ...others],
         })),
       ),
     );
-    await this.fixture.until(() => this.partitions.every(({ replicas }) => replicas.length === 3));
+    await this.fixture.until(() =>
+      this.partitions.every(({ replicas }) => replicas.length === 2 + others.length),
+    );
     await admin.cluster.electLeaders('preferred');
     await deliveries.measure(1_000);
     return deliveries;
@@ -186,7 +194,30 @@ describe('a cut link', () => {
       scene.cut(2, 3);
       expect(await write()).to.be.below(LIMIT_MS / 2);
       await scene.fixture.pause(LIMIT_MS);
-      expect(scene.partitions.map(({ partitionEpoch }) => partitionEpoch)).to.deep.equal([1, 1]);
+      expect(scene.partitions.map(({ partitionEpoch }) => partitionEpoch)).to.deep.equal([2, 1]);
+    }));
+
+  it('delays nothing by more than 10 s if all replicas are at its ends @extended', () =>
+    Scene.run(async (scene) => {
+      const deliveries = await scene.deliveries([2, 3], false);
+      scene.cut(2, 3);
+      await expectWithin(LIMIT_MS, deliveries, 6_000);
+      expect(scene.partitions.filter(({ leader }) => leader !== 3)).to.deep.equal([]);
+    }));
+
+  it('lets workers finish their jobs if the third broker is full @extended', () =>
+    Scene.run(async (scene) => {
+      const { fixture } = scene;
+      const queue = application(fixture, 'worker').queue('jobs', { partitions: 6 });
+      const ids = Array.from({ length: 12 }, (_, at) => `job-${at}`);
+      for (const id of ids) await queue.add(id, { id });
+      scene.host(1).leaveSpace(2 ** 29);
+      await fixture.until(() => scene.partitions.every(({ leader }) => leader !== 1));
+      scene.cut(2, 3);
+      const startMs = fixture.nowMs;
+      queue.process(({ data }) => data, { concurrency: 12 });
+      expect(await Promise.all(ids.map((id) => queue.wait(id)))).to.deep.equal(ids);
+      expect(fixture.nowMs - startMs).to.be.below(LIMIT_MS);
     }));
 
   it('is blamed on the end that has a second one @extended', () =>

@@ -117,7 +117,7 @@ describe('ReadRecords', () => {
       await s.until(() => reader.told('caughtUp').length);
       s.fixture.network.cut(`gateway of ${s.brokers[0]}`, s.brokers[1]);
       await s.until(() => reader.end);
-      expect(String(reader.end)).to.contain(`has not reached the broker at ${s.brokers[1]}`);
+      expect(String(reader.end)).to.contain(`cannot reach the broker at ${s.brokers[1]}`);
     }),
   );
 });

@@ -3,7 +3,7 @@
 
 import type { BrokerConfig } from '@tidemark/config';
 import { brokerIncarnation, int32 } from '../field-codecs.ts';
-import { impairmentList, severityOf } from '../image/impairment.ts';
+import { impairmentList } from '../image/impairment.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition } from '../partitions/partition-change.ts';
@@ -38,7 +38,7 @@ export const handOverLeaders = defineCommand({
 });
 
 /**
- * Returns up to `limit` changes of partitions that have a less impaired in-sync replica than their leader.
+ * Returns up to `limit` changes of partitions that have an impaired leader and a better in-sync replica.
  */
 export function handovers(
   image: MetadataImage,
@@ -48,12 +48,11 @@ export function handovers(
   const active = image.brokers().filter(({ id }) => image.isActive(id));
   const records: PartitionChangeRecord[] = [];
   for (const { id } of active) {
-    const severity = severityOf(image.impairments(id));
     const { leads, topics } = image.replicaCounts(id);
-    if (severity === 0 || leads === 0) continue;
+    if (image.impairments(id).length === 0 || leads === 0) continue;
     const better = active
       .map((each) => each.id)
-      .filter((each) => severityOf(image.impairments(each)) < severity);
+      .filter((each) => image.leaderRank(each) < image.leaderRank(id));
     const rules = new TopicRules(config, image, (each) => image.isActive(each));
     for (const topic of topicsOf(image, topics)) {
       for (const partition of topic.partitions) {

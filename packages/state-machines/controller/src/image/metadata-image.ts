@@ -425,9 +425,17 @@ export class MetadataImage {
     return this.impairments(id).some((each) => each.kind === kind);
   }
 
-  /** Elections prefer lower ranks: 0 for most brokers, 1 for drained ones, and more for impaired ones. */
+  /**
+   * Elections prefer lower ranks: 0 for most brokers, 1 for drained ones, and more for impaired ones.
+   *
+   * The ends of a cut link never rank equally. The partitions that no third broker can lead thus gather at
+   * one end, where queues and transactions reach all of them. That is the end with the highest ID, because it
+   * learns first that the other end is impaired, and then removes it from its ISRs.
+   */
   leaderRank(id: BrokerId): number {
-    return 2 * severityOf(this.impairments(id)) + (this.isDrained(id) ? 1 : 0);
+    const isCut = (each: BrokerId): boolean => this.hasImpairment(each, 'link');
+    const yields = isCut(id) && this.brokers().some((other) => other.id > id && isCut(other.id));
+    return 4 * severityOf(this.impairments(id)) + (yields ? 2 : 0) + (this.isDrained(id) ? 1 : 0);
   }
 
   /** The first producer id that was not assigned to a broker yet. */
