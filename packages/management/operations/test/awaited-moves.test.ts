@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { Admin } from '@tidemark/client/admin';
+import { emptyBrokers } from '../src/cluster/scaling.ts';
 import { executeMoves } from '../src/moves/partition-moves.ts';
 
 describe('a command that moves partitions', () => {
@@ -36,5 +37,23 @@ describe('a command that moves partitions', () => {
       },
     );
     expect(away).to.deep.equal([2, 3]);
+  });
+
+  it('empties a broker while a move between others is stuck', async () => {
+    const stuck = { topic: 'offline', partition: 0, replicas: [1, 2], addingReplicas: [1], repairCause: '' };
+    const admin = {
+      configs: { alter: () => Promise.resolve() },
+      topics: {
+        list: () => Promise.resolve([]),
+        describeMany: () => Promise.resolve([]),
+        describeReplicas: () => Promise.resolve({ replicas: [] }),
+      },
+      cluster: {
+        listPartitionReassignments: () => Promise.resolve([stuck]),
+        describe: () => Promise.resolve({ brokers: [], nodes: [] }),
+      },
+    } as unknown as Admin;
+    const { signal } = new AbortController();
+    await emptyBrokers(admin, [3], { signal, brokerTimeoutMs: 1, onProgress: () => expect.fail('it waits') });
   });
 });

@@ -1,7 +1,7 @@
 // Empties brokers before a cluster shrinks. It starts from the state of the cluster, so it can be repeated
 // after an interruption.
-import type { Admin } from '@tidemark/client/admin';
-import { executeMoves, followMoves, type MoveOptions } from '../moves/partition-moves.ts';
+import type { Admin, OngoingMove } from '@tidemark/client/admin';
+import { executeMoves, followMoves, listManualMoves, type MoveOptions } from '../moves/partition-moves.ts';
 import { hasThrottle, removeThrottle } from '../moves/reassignment-throttle.ts';
 import { planEvacuation } from '../moves/replica-rebalance.ts';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
@@ -23,13 +23,15 @@ export async function emptyBrokers(
   const plan = () => planEvacuation(admin, ids, options.brokerTimeoutMs);
   await plan();
   for (const id of ids) await setDrained(admin, id, true);
+  // Moves between other brokers do not matter, and may never end.
+  const isAwaited = ({ replicas }: OngoingMove) => replicas.some((id) => ids.includes(id));
   // Repeats because an operator can cancel a move or start another one.
   for (;;) {
     await cancelMovesTo(admin, ids);
-    await finishMoves(admin, options);
+    await finishMoves(admin, isAwaited, options);
     const moves = await plan();
     if (moves.plan.length === 0) return;
-    await executeMoves(admin, moves, { ...options, inWaves: true });
+    await executeMoves(admin, moves, { ...options, isAwaited, inWaves: true });
   }
 }
 
@@ -44,11 +46,16 @@ async function cancelMovesTo(admin: Admin, ids: readonly number[]): Promise<void
   }
 }
 
-/** Waits for the moves of an interrupted run, and removes their throttle. */
-async function finishMoves(admin: Admin, options: MoveOptions): Promise<void> {
-  const { length } = await admin.cluster.listPartitionReassignments();
-  if (length > 0) await followMoves(admin, length, options);
+/** Waits for the moves of an interrupted run, and removes their throttle unless other moves need it. */
+async function finishMoves(
+  admin: Admin,
+  isAwaited: (move: OngoingMove) => boolean,
+  options: MoveOptions,
+): Promise<void> {
+  const { length } = (await admin.cluster.listPartitionReassignments()).filter(isAwaited);
+  if (length > 0) await followMoves(admin, length, { ...options, isAwaited });
   options.signal.throwIfAborted();
+  if ((await listManualMoves(admin)).length > 0) return;
   const topics = (await describeLatestTopics(admin)).map(({ name }) => name);
   if (await hasThrottle(admin, topics)) await removeThrottle(admin, topics);
 }

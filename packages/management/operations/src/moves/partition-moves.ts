@@ -103,6 +103,8 @@ export interface FollowMovesOptions {
   readonly onProgress?: (moved: number, total: number) => void;
   /** Called once for each fenced broker that is to get a replica. */
   readonly onBrokerAway?: (brokerId: number) => void;
+  /** Selects the moves to wait for. */
+  readonly isAwaited?: (move: OngoingMove) => boolean;
 }
 
 export interface MoveOptions extends FollowMovesOptions {
@@ -149,7 +151,7 @@ export async function executeMoves(
       places.filter(({ addingReplicas }) => addingReplicas.length > 0).map(formatPartition),
     );
     const isAwaited = (move: OngoingMove) => move.repairCause === '' || assumed.has(formatPartition(move));
-    if (started > 0 && !(await followMoves(admin, started, options, isAwaited))) {
+    if (started > 0 && !(await followMoves(admin, started, { isAwaited, ...options }))) {
       isThrottled = false;
       return { status: 'aborted' };
     }
@@ -271,8 +273,7 @@ export async function misplacedPartitions(
 export async function followMoves(
   admin: Admin,
   total: number,
-  { signal, onProgress, onBrokerAway }: FollowMovesOptions,
-  isAwaited: (move: OngoingMove) => boolean = () => true,
+  { signal, onProgress, onBrokerAway, isAwaited = () => true }: FollowMovesOptions,
 ): Promise<boolean> {
   let shown = -1;
   const reported = new Set<number>();
