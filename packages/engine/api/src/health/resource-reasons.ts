@@ -1,6 +1,7 @@
 // Reports nodes whose disk, memory or connection limit keeps them from serving clients.
 
 import { brokerConfigWith, minInsyncReplicas, topicConfigOf } from '@tidemark/config';
+import { establishedReplicaCount } from '@tidemark/controller';
 import { groupBy, type NodeId } from '@tidemark/core';
 import { counted, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 
@@ -89,10 +90,11 @@ function needsFullNodes({ image, config }: HealthInputs, full: readonly number[]
   const common = brokerConfigWith(config, image.brokerConfigs(''), new Map());
   for (const { partitions, configs } of image.topics()) {
     const topic = topicConfigOf(common, configs);
-    for (const { leader, isr, replicas } of partitions) {
+    for (const partition of partitions) {
+      const { leader, isr } = partition;
+      const required = minInsyncReplicas(topic, establishedReplicaCount(partition));
       const withRoom = isr.filter((id) => !full.includes(id)).length;
-      if (full.includes(leader) || withRoom < Math.min(isr.length, minInsyncReplicas(topic, replicas.length)))
-        return true;
+      if (full.includes(leader) || withRoom < Math.min(isr.length, required)) return true;
     }
   }
   return false;
