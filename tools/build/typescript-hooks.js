@@ -7,12 +7,17 @@ import { transform, transformSync, version } from 'esbuild';
 
 const OPTIONS = { loader: 'ts', target: 'es2023', sourcemap: 'inline', sourcesContent: false };
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/tidemark-tests/', import.meta.url));
+/** A mistake that tools/simulation/test/rule-mutants.test.ts plants into one file. */
+const MUTANT = JSON.parse(process.env.TIDEMARK_SOURCE_MUTANT ?? 'null');
 mkdirSync(CACHE, { recursive: true });
 
 /** Returns the source of a file, the options for esbuild, and the path of the result in the cache. */
 function locate(path) {
   const options = { ...OPTIONS, sourcefile: path };
-  const source = readFileSync(path);
+  const source =
+    path === MUTANT?.path
+      ? readFileSync(path, 'utf8').replace(MUTANT.find, MUTANT.replace)
+      : readFileSync(path);
   const hash = createHash('sha256')
     .update(JSON.stringify([version, options]))
     .update(source);

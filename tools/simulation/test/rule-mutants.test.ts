@@ -1,0 +1,161 @@
+// Mutants of the rules that random runs do not reach. Each is planted into its source file while a scripted
+// test runs, and that test must fail.
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+
+const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
+const CONTROLLER = 'packages/state-machines/controller';
+const REPAIR = `${CONTROLLER}/src/repair`;
+
+interface RuleMutant {
+  readonly name: string;
+  readonly file: string;
+  readonly find: string;
+  readonly replace: string;
+  /** A part of the title of the test that must fail. */
+  readonly title: string;
+}
+
+const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
+  [`${CONTROLLER}/test/replica-repair.test.ts`]: [
+    {
+      name: 'the repair ignores disk space',
+      file: `${REPAIR}/repair-round.ts`,
+      find: 'freeBytes < neededBytes',
+      replace: 'false',
+      title: 'skips brokers',
+    },
+    {
+      name: 'the repair ignores memory',
+      file: `${REPAIR}/repair-round.ts`,
+      find: '!this.#hasMemory(place, id)',
+      replace: 'false',
+      title: 'skips brokers',
+    },
+    {
+      name: 'the repair ignores a drain',
+      file: `${REPAIR}/repair-round.ts`,
+      find: 'this.image.isDrained(id)',
+      replace: 'false',
+      title: 'skips brokers',
+    },
+    {
+      name: 'the repair ignores racks',
+      file: `${REPAIR}/repair-round.ts`,
+      find: '[id, rack]',
+      replace: "[id, '']",
+      title: 'stays in the rack',
+    },
+    {
+      name: 'the repair overrides a move by hand',
+      file: `${REPAIR}/missing-replicas.ts`,
+      find: 'if (isReassigning(partition))',
+      replace: 'if (partition.repairCause)',
+      title: 'leaves the move of an operator',
+    },
+    {
+      name: 'the repair goes on without half of the brokers',
+      file: `${REPAIR}/missing-replicas.ts`,
+      find: 'away.length >= round.active.length',
+      replace: 'false',
+      title: 'stops while half',
+    },
+    {
+      name: 'the repair forgets earlier crashes',
+      file: `${REPAIR}/absences.ts`,
+      find: 'back?.awayMs ?? 0',
+      replace: '0',
+      title: 'adds up the absences',
+    },
+    {
+      name: 'the repair replaces an in-sync replica',
+      file: `${REPAIR}/missing-replicas.ts`,
+      find: '!isr.includes(id)',
+      replace: 'true',
+      title: 'relieves a full disk',
+    },
+  ],
+  'tools/simulation/test/clients/replica-repair.test.ts': [
+    {
+      name: 'a returning broker trusts a dead leader',
+      file: 'packages/engine/replica/src/hosted-partitions.ts',
+      find: '+ LEADER_DOUBT_MS',
+      replace: '',
+      title: 'not fenced yet',
+    },
+  ],
+  [`${CONTROLLER}/test/cut-links.test.ts`]: [
+    {
+      name: 'a link is trusted as soon as it works',
+      file: `${CONTROLLER}/src/brokers/cut-links.ts`,
+      find: 'nowMs - lastMs >= holdMs',
+      replace: 'nowMs - lastMs >= timeoutMs',
+      title: 'until they have worked',
+    },
+  ],
+  'tools/simulation/test/clients/cut-links.test.ts': [
+    {
+      name: 'both ends of a cut link keep leading',
+      file: `${CONTROLLER}/src/image/metadata-image.ts`,
+      find: 'yields ? 2 : 0',
+      replace: '0',
+      title: 'if the third broker is full',
+    },
+  ],
+  'packages/state-machines/replication/test/follower-pace.test.ts': [
+    {
+      name: 'equal load shrinks the ISR',
+      file: 'packages/state-machines/replication/src/follower-pace.ts',
+      find: 'isSteady && lagMs * FASTER_FACTOR <= slowMs',
+      replace: 'true',
+      title: 'not much faster',
+    },
+  ],
+  'packages/engine/node/test/wrong-clocks.test.ts': [
+    {
+      name: 'a single node deletes after a jump of its clock',
+      file: 'packages/engine/node/src/clock/cluster-clock.ts',
+      find: '&& this.jump === undefined',
+      replace: '',
+      title: 'on a single node',
+    },
+  ],
+  'packages/engine/log/test/disk-space.test.ts': [
+    {
+      name: 'compaction uses the headroom of a disk',
+      file: 'packages/engine/log/src/compaction/cleaned-segment.ts',
+      find: 'this.#context.space.chargeSpare',
+      replace: 'void',
+      title: 'gives compaction at most',
+    },
+  ],
+};
+
+/** Returns the output of the test. `tools/build/typescript-hooks.js` plants the mutant. */
+function runWith({ file, find, replace, title }: RuleMutant, test: string): Promise<string> {
+  const args = ['node_modules/mocha/bin/mocha.js', '--reporter=dot', '--fgrep', title, test];
+  const env = {
+    ...process.env,
+    TIDEMARK_SOURCE_MUTANT: JSON.stringify({ path: ROOT + file, find, replace }),
+  };
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, { cwd: ROOT, env }, (_, stdout, stderr) => resolve(stdout + stderr));
+  });
+}
+
+describe('a test fails @extended', function () {
+  this.timeout(300_000);
+  for (const [test, mutants] of Object.entries(MUTANTS_BY_TEST)) {
+    for (const mutant of mutants) {
+      it(`if ${mutant.name}`, async () => {
+        const parts = readFileSync(ROOT + mutant.file, 'utf8').split(mutant.find);
+        expect(parts.length - 1, 'the number of places that the mutant changes').to.equal(1);
+        const output = await runWith(mutant, test);
+        expect(output).to.match(/\d+ failing/);
+        expect(output).not.to.match(/(Reference|Syntax)Error/);
+      });
+    }
+  }
+});
