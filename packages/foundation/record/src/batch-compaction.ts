@@ -28,7 +28,7 @@ import {
   rewriteProducerState,
   type BatchHeader,
 } from './batch-header.ts';
-import { compressionFromCode, type Codecs } from './compression-type.ts';
+import { compressionCode, compressionFromCode, type Codecs } from './compression-type.ts';
 import { RecordFrame } from './record-frame.ts';
 import { byteView } from './record-header.ts';
 import { decompressStored } from './stored-batch.ts';
@@ -212,14 +212,22 @@ export function toEmptyBatch(batch: Uint8Array): Uint8Array {
 }
 
 /**
- * An ordinary batch with the same offsets, but without records and without a producer. Every consumer moves
- * past it.
+ * An ordinary batch with the same offsets, but without records and without a producer.
  */
 export function toBlankBatch(batch: Uint8Array): Uint8Array {
   const fields = { attributes: 0, baseTimestamp: -1, maxTimestamp: -1, recordCount: 0 };
   const blank = withHeader(batch, new Uint8Array(0), fields);
   rewriteProducerState(blank, 0, -1 as ProducerId, -1 as ProducerEpoch, -1);
   return blank;
+}
+
+/** A gzip member without content (RFC 1952): a header, an empty final block, a CRC and a size. */
+const EMPTY_GZIP = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+
+/** Like `toBlankBatch`, but the empty list of records is compressed with gzip. */
+export function toGzipBlankBatch(batch: Uint8Array): Uint8Array {
+  const fields = { attributes: compressionCode('gzip'), baseTimestamp: -1, maxTimestamp: -1, recordCount: 0 };
+  return withHeader(toBlankBatch(batch), EMPTY_GZIP, fields);
 }
 
 /**

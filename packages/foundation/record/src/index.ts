@@ -36,6 +36,7 @@ export {
   sliceBatch,
   toBlankBatch,
   toEmptyBatch,
+  toGzipBlankBatch,
   forEachRecord,
   inflateBatch,
   withoutHeaders,

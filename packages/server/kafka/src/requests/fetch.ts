@@ -4,16 +4,27 @@
 import { mayRepeatPartition, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import type { FetchPartitionResponse, FetchPartitionOutput, FetchRequestOutput } from '@tidemark/messages';
+import type {
+  FetchPartitionResponse,
+  FetchPartitionOutput,
+  FetchRequestOutput,
+  FetchResponseData,
+} from '@tidemark/messages';
 import type { FetchedPartition, FetchResult } from '../server/fetch-session.ts';
-import { groupByTopic, errorCode, errorCodeReplacing, defineHandler } from '../server/handler.ts';
+import {
+  groupByTopic,
+  errorCode,
+  errorCodeReplacing,
+  defineHandler,
+  type KafkaCall,
+} from '../server/handler.ts';
 import { defineApi, type RequestOf } from '../wire/api.ts';
 import { checkDivergingEpochs, hasLastFetchedEpoch, OUT_OF_RANGE_OFFSET } from './diverging-epochs.ts';
 import { dedupeKeepingLast, partitionKey } from './duplicate-items.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { leaderEndpoints } from './leaders.ts';
 import { needsNewBrokerNotice, withNewBrokerNotice } from './new-broker-notice.ts';
-import { withoutOwnRecords } from './own-records.ts';
+import { skipsMarkers, withoutOwnRecords } from './own-records.ts';
 import { partitionError } from './partition-error.ts';
 
 const { array, int16, int32, int64, int8, records, string, struct, uuid } = kafkaTypes;
@@ -127,7 +138,7 @@ const partitionResponse = (isCommitted: boolean, version: number) => (result: Fe
   abortedTransactions: isCommitted ? abortedResponse(result) : null,
   currentLeader: result.currentLeader,
   preferredReadReplica: result.preferredReadReplica ?? -1,
-  records: withoutOwnRecords(result),
+  records: result.parts,
 });
 
 function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
@@ -157,10 +168,24 @@ function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
   return mayRepeatPartition(named) ? dedupeKeepingLast(named, partitionKey) : named;
 }
 
+/** Reads the partitions, and leaves out Tidemark's own records. */
+async function fetchVisible(
+  { run, version, knownGaps }: KafkaCall,
+  request: FetchRequestOutput,
+): Promise<FetchResponseData> {
+  if (!skipsMarkers(version)) {
+    const read = (partitions: FetchPartitionOutput[]) => run(requests.fetch, { ...request, partitions });
+    return knownGaps.fetch(request.partitions, version, read);
+  }
+  const { results, throttleMs } = await run(requests.fetch, request);
+  return { results: results.map((result) => withoutOwnRecords(result, version)), throttleMs };
+}
+
 const NOTHING = { errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] };
 
 export const fetchHandler = defineHandler(fetch, {
-  async handle({ context, run, version, fetchSessions, caller, connection, knownBrokers }, request) {
+  async handle(call, request) {
+    const { context, run, version, fetchSessions, caller, connection, knownBrokers } = call;
     const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes, rackId } = request;
     const now = (): number => context.clock.monotonicMs();
     const partitions = partitionsOf(request);
@@ -194,7 +219,7 @@ export const fetchHandler = defineHandler(fetch, {
       isolationLevel: isolationLevel(request.isolationLevel),
       partitions: (checked ?? fetching).partitions as FetchPartitionOutput[],
     };
-    const { results: read, throttleMs } = await run(requests.fetch, requested);
+    const { results: read, throttleMs } = await fetchVisible(call, requested);
     const results = needsNewBrokerNotice(requested)
       ? await withNewBrokerNotice({ context, knownBrokers }, read)
       : read;

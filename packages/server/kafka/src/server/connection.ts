@@ -51,6 +51,7 @@ import type { ByteStream } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { FrameDecoder } from './frame-decoder.ts';
 import type { Handler, KafkaCall } from './handler.ts';
+import { KnownGaps } from '../requests/known-gaps.ts';
 import { KnownBrokers } from './known-brokers.ts';
 import { itemLimit } from './item-limit.ts';
 import { ProducerStream } from './producer-stream.ts';
@@ -114,6 +115,7 @@ export class Connection {
   readonly #stream: ByteStream;
   readonly #frames: FrameDecoder;
   readonly #knownBrokers = new KnownBrokers();
+  readonly #knownGaps: KnownGaps;
   readonly #responses: ResponseQueue;
   readonly #endListeners = new Set<() => void>();
   /** The last request that was passed to a handler. */
@@ -144,6 +146,7 @@ export class Connection {
     this.#stream = options.stream;
     this.#caller = options.caller;
     this.memory = options.context.memory.open(ownerOf(options.caller), { end: (error) => this.fail(error) });
+    this.#knownGaps = new KnownGaps(options.context, this.memory);
     this.#received = new MemoryMeter(this.memory, SMALL_MESSAGE);
     this.#responses = new ResponseQueue(options.stream, this.memory, {
       onResponse: () => (this.#activeAtMs = options.context.clock.monotonicMs()),
@@ -512,6 +515,7 @@ export class Connection {
       shareSessions,
       connection: this,
       knownBrokers: this.#knownBrokers,
+      knownGaps: this.#knownGaps,
       caller: call.caller,
       version: apiVersion,
       run: (definition, request) => runRequest(context, definition, request, call, onDenied),

@@ -4,6 +4,7 @@
 import type { BrokerContext, Caller, RequestDefinition } from '@tidemark/api';
 import { errorTable, type ErrorName } from '@tidemark/core';
 import type { ResponseError } from '@tidemark/messages';
+import type { KnownGaps } from '../requests/known-gaps.ts';
 import type { Api } from '../wire/api.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import type { KnownBrokers } from './known-brokers.ts';
@@ -18,6 +19,7 @@ export interface KafkaCall {
   readonly shareSessions: ShareSessionCache;
   readonly connection: SessionConnection;
   readonly knownBrokers: KnownBrokers;
+  readonly knownGaps: KnownGaps;
   /** Undefined if the listener has no SASL. */
   readonly sasl: SaslSession | undefined;
   /** The version of the request, which is also that of the response. */
