@@ -214,7 +214,7 @@ const groups: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: 'Consumer groups read a [recreated topic](groups.md#recreated-topics) from its start, whatever `auto.offset.reset` says: OffsetFetch returns 0 for it instead of -1. The same holds for a topic that is created after the group has subscribed to it by name. Partitions that are added to other topics are read as in Kafka: with `latest`, consumers skip the records written before they discover the partition.',
+    text: 'Consumer groups read a [recreated topic](groups.md#recreated-topics) from its start, whatever `auto.offset.reset` says: OffsetFetch returns 0 for it instead of -1. The same holds for a topic that is created after the group has subscribed to it by name. As in Kafka, a consumer that runs while its topic is recreated can still commit its old position. Partitions that are added to other topics are read as in Kafka: with `latest`, consumers skip the records written before they discover the partition.',
   },
   {
     text: "If the leader of a classic group assigns no partition of a subscribed topic, e.g. because it may not describe the topic, the coordinator cannot tell that topic from a missing one. After a change of the coordinator or of the topic's partition count, a group without offsets for the topic reads it from its start.",
