@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { cleanEnvironment, startServer, type ServerProcess } from '../start-server.ts';
 import { ROOT } from './installed-project.ts';
+import { examplesIn } from './markdown-examples.ts';
 
 const GUIDES = ['consumer-groups', 'job-queues', 'flows', 'routing', 'scheduled-records'];
 const PROGRAM = /^`([\w-]+\.js)`:\n\n```js\n([^]*?)^```$/gm;
@@ -59,6 +60,23 @@ describe('the programs in the guides @extended', function () {
       }
     });
   }
+
+  it('write one invoice for each order with the program of transactions.md', async () => {
+    const page = await readFile(join(ROOT, 'docs/guides/transactions.md'), 'utf8');
+    const { code } = examplesIn('transactions.md', page)[0]!;
+    for (const topic of ['orders', 'invoices'])
+      await server.cli(['topic', 'create', topic, '--partitions', '1']);
+    const read = ['consume', 'invoices', '-X', 'isolation.level=read_committed'];
+    for (const order of ['1', '2']) {
+      await server.cli(['produce', 'orders'], `${order}\n`);
+      const ended = run(code.replace('localhost:9290', server.address), Infinity);
+      await server.cli([...read, '--num', order]);
+      child!.kill('SIGINT');
+      await ended;
+    }
+    const { stdout } = await server.cli([...read, '--to', 'end']);
+    expect(stdout.match(/invoice for \d/g)).to.eql(['invoice for 1', 'invoice for 2']);
+  });
 });
 
 function countLines(text: string): number {
