@@ -1,4 +1,4 @@
-// The jars of Apache Kafka, for the benchmarks and the differential test. Maven downloads them once, unless
+// The jars of Apache Kafka, for the benchmarks and the suites. Maven downloads them once, unless
 // `KAFKA_LIBS` names a folder that has them.
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +9,8 @@ import { outputOf } from './child.ts';
 export const KAFKA_VERSION = '4.3.1';
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
-const LIBS = process.env['KAFKA_LIBS'] ?? pathOf(`../../../node_modules/.cache/kafka-${KAFKA_VERSION}/libs`);
+export const KAFKA_LIBS =
+  process.env['KAFKA_LIBS'] ?? pathOf(`../../../node_modules/.cache/kafka-${KAFKA_VERSION}/libs`);
 const DOWNLOAD_MS = 600_000;
 
 /** The options with which Kafka's own scripts start a JVM, except for the heap size. */
@@ -23,7 +24,9 @@ export const KAFKA_JVM_OPTIONS: readonly string[] = [
 ];
 
 const isInstalled = (): boolean =>
-  ['kafka_2.13', 'kafka-tools'].every((name) => existsSync(join(LIBS, `${name}-${KAFKA_VERSION}.jar`)));
+  ['kafka_2.13', 'kafka-tools', 'connect-mirror', 'kafka-streams'].every((name) =>
+    existsSync(join(KAFKA_LIBS, `${name}-${KAFKA_VERSION}.jar`)),
+  );
 
 /** Throws `Skipped` if a program that Kafka needs is not installed. */
 export function requireKafka(): void {
@@ -38,10 +41,10 @@ export function requireKafka(): void {
 export async function installKafka(): Promise<readonly string[]> {
   if (!isInstalled()) {
     const project = ['-f', pathOf('../kafka/pom.xml'), `-Dkafka.version=${KAFKA_VERSION}`];
-    const goal = ['dependency:copy-dependencies', `-DoutputDirectory=${LIBS}`];
+    const goal = ['dependency:copy-dependencies', `-DoutputDirectory=${KAFKA_LIBS}`];
     await outputOf('mvn', ['-q', '-B', ...project, ...goal], DOWNLOAD_MS);
   }
-  return [`-Dlog4j2.configurationFile=${pathOf('../kafka/log4j2.properties')}`, '-cp', join(LIBS, '*')];
+  return [`-Dlog4j2.configurationFile=${pathOf('../kafka/log4j2.properties')}`, '-cp', join(KAFKA_LIBS, '*')];
 }
 
 /**

@@ -131,6 +131,7 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   suite('grpc-pipeline', { ...DOCKER, ...GRPC_TOOLS, ...programs('haproxy') }),
   suite('rolling-restart', {}, /\d+ of \d+ sent/, /slowest acknowledgement [\d.]+ s/),
   suite('fuzz'),
+  suite('migration', programs('java', 'javac', 'mvn'), /\d+ planted differences found/),
   ...OPTIONAL.map((check) => ({ ...check, isOptional: true })),
   seeds,
   mutants,
