@@ -24,6 +24,8 @@ export const MAX_FETCHED_PARTITIONS = 32;
 const FETCHED_PARTITION_BYTES = 1536;
 /** The name of a topic that a stream reads, and its entries in the subscription. */
 export const WATCHED_TOPIC_BYTES = KIB;
+/** An entry in the set of partitions that a consumer has paused. */
+const PAUSED_PARTITION_BYTES = 64;
 /** What all readers of a partition share. */
 export const SOURCE_BYTES = KIB;
 /** A request for the batches of a partition, until the leader has responded. */
@@ -34,6 +36,13 @@ export const WORKED_PARTITION_BYTES = 2 * KIB;
 /** Returns the price of the partitions that a stream reads. */
 export const readPartitionsBytes = (role: 'consumer' | 'reader', count: number): number =>
   count * READ_PARTITION_BYTES[role] + Math.min(count, MAX_FETCHED_PARTITIONS) * FETCHED_PARTITION_BYTES;
+
+/** Returns the price of the numbers of paused partitions, by topic. */
+export const pausedBytes = (paused: ReadonlyMap<string, ReadonlySet<number>>): number =>
+  [...paused.values()].reduce(
+    (sum, { size }) => sum + WATCHED_TOPIC_BYTES + size * PAUSED_PARTITION_BYTES,
+    0,
+  );
 
 /** Returns the price of finding the offsets of `count` partitions. */
 export const startingBytes = (role: 'consumer' | 'reader', count: number, brokerCount: number): number =>

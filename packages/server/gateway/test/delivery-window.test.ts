@@ -13,7 +13,13 @@ function heldAfter(steps: number, pace: Pace, limits: Partial<WindowLimits> = {}
   const held: SentRecords[] = [];
   for (let step = 0, nowMs = 0; ; step++) {
     for (let { records } = window.room; records > 0 && window.room.bytes > 0; records--) {
-      held.push({ count: 1, bytes: 100, sentMs: nowMs, acknowledgedBefore: window.acknowledgedCount });
+      held.push({
+        count: 1,
+        bytes: 100,
+        sentMs: nowMs,
+        standing: 'queued',
+        acknowledgedBefore: window.acknowledgedCount,
+      });
       window.add(held.at(-1)!);
     }
     if (step === steps) return held.length;

@@ -4,7 +4,11 @@
 import { Consumer } from '@tidemark/client';
 import { decodeUtf8, encodeUtf8, TidemarkError, type ErrorName } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
-import type { CommitTransactionRequest, ReceivedRecordOutput } from '@tidemark/messages';
+import type {
+  CommitTransactionRequest,
+  ConsumeRecordsRequest,
+  ReceivedRecordOutput,
+} from '@tidemark/messages';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { ApplicationLoad, CLIENT_CONFIG, unless } from './application-load.ts';
 import type { ClientProcess } from './client-process.ts';
@@ -77,9 +81,18 @@ export class CommitTransactionLoad extends ApplicationLoad {
   /** Copies the records of one stream, in batches of any size. Resolves with the last token. */
   #copy(process: ClientProcess, firstToken: Uint8Array): Promise<Uint8Array> {
     const stream = this.#connect(process).stream(recordService.ConsumeRecords);
-    const received: ReceivedRecordOutput[] = [];
+    let received: ReceivedRecordOutput[] = [];
     let resumeToken = firstToken;
     let isCommitting = false;
+    let isLeaving = false;
+    const send = (request: ConsumeRecordsRequest): void => {
+      if (!isLeaving) stream.write(request);
+    };
+    const release = (partitions: readonly number[]): void => {
+      const released = received.filter(({ partition }) => partitions.includes(partition));
+      received = received.filter(({ partition }) => !partitions.includes(partition));
+      send({ release: { deliveryIds: released.map(({ deliveryId }) => deliveryId) } });
+    };
     return new Promise((resolve) => {
       const end = (): void => resolve(resumeToken);
       const commitReceived = async (): Promise<void> => {
@@ -101,7 +114,12 @@ export class CommitTransactionLoad extends ApplicationLoad {
       };
       stream.on('error', end);
       stream.on('end', end);
-      stream.on('data', ({ joined, records }) => {
+      stream.on('data', ({ joined, records, recalled }) => {
+        if (recalled) release(recalled.partitions.map(({ partition }) => partition));
+        if (records && !this.faultsStopped && this.prng.chance(4)) {
+          send({ pause: { partitions: [{ topic: INPUT, partition: records.records[0]!.partition }] } });
+          process.clock.after(this.prng.below(100), () => send({ pause: {} }));
+        }
         resumeToken = joined?.resumeToken ?? resumeToken;
         received.push(...(records?.records ?? []));
         if (!isCommitting) void commitReceived();
@@ -109,6 +127,7 @@ export class CommitTransactionLoad extends ApplicationLoad {
       stream.write({ join: { group: 'gateway-steps', topics: [INPUT], member: process.name, resumeToken } });
       process.clock.after(this.prng.below(4 * this.options.workerMs), () => {
         if (this.faultsStopped) return;
+        isLeaving = true;
         if (this.prng.chance(2)) end();
         else stream.end();
       });

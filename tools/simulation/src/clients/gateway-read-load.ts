@@ -1,6 +1,7 @@
 // Two readers and two consumers that have nothing but the protos. They resume on a random broker when a
 // stream ends or is silent, and at random times. The consumers finish records or messages in any order, and
-// also crash or leave. A third reader begins anew each time, so that it meets the end of the log in a read.
+// also pause, release, crash or leave. A third reader begins anew each time, so that it meets the end of the
+// log in a read.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
 import { recordService } from '@tidemark/grpc';
@@ -31,6 +32,7 @@ export class GatewayReadLoad extends ApplicationLoad {
   readonly #delivered = new Map<string, readonly Location[]>();
   /** The offset after the last stored acknowledgement, by partition. */
   readonly #acknowledged = new Map<number, number>();
+  readonly #released = new WeakSet<ReceivedRecordOutput>();
   readonly #committedReads = new CommittedReads(this.world);
 
   start(): void {
@@ -106,6 +108,7 @@ export class GatewayReadLoad extends ApplicationLoad {
       const join = { group: GROUP, topics: [TOPIC], member, resumeTimeoutMs: 2_000, liveness: LIVENESS };
       const consumer = new ResumingConsumer(process, join);
       consumer.usesMessageIds = this.prng.chance(2);
+      if (!consumer.usesMessageIds) consumer.hasBegun = () => this.prng.chance(4);
       do {
         consumer.cancel();
         this.#observe(consumer);
@@ -126,6 +129,11 @@ export class GatewayReadLoad extends ApplicationLoad {
     const acknowledgedBefore = new Map(this.#acknowledged);
     const brought = new Set([...consumer.held, ...consumer.processed].map(locate));
     const next = new Map<number, number>();
+    consumer.onReleased = (record) => {
+      this.#released.add(record);
+      brought.delete(locate(record));
+      next.set(record.partition, Math.min(next.get(record.partition)!, record.offset));
+    };
     consumer.onResponse = ({ assigned, revoked, records, acknowledged, lost }) => {
       for (const { partition, offset } of assigned?.positions ?? []) {
         next.set(partition, offset);
@@ -143,10 +151,15 @@ export class GatewayReadLoad extends ApplicationLoad {
         if (brought.has(locate(record)))
           violations.report('duplicate', `${name} resumed with ${locate(record)}, and got it again`);
       }
+      if (records && this.prng.chance(2)) {
+        consumer.pause([{ topic: TOPIC, partition: records.records[0]!.partition }]);
+        clock.after(this.prng.below(this.prng.pick([5, 300])), () => consumer.pause([]));
+      }
       for (const part of records ? consumer.partsOf(records) : []) {
         this.#delivered.set(part.deliveryId.join(), part.records);
         // Some records take much longer than the ones after them.
         clock.after(this.prng.below(this.prng.chance(10) ? 400 : 30), () => {
+          if (this.#released.has(part.records[0]!)) return;
           for (const record of part.records) this.#finished.set(locate(record), decodeUtf8(record.value!));
           consumer.acknowledge([part]);
         });

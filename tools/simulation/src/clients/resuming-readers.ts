@@ -8,6 +8,7 @@ import type {
   ConsumeJoin,
   ConsumeRecordsRequest,
   ConsumeRecordsResponseOutput,
+  ConsumerPartitionOutput,
   ReadRecordsRequest,
   ReadRecordsResponseOutput,
   ReceivedRecordOutput,
@@ -109,6 +110,10 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
   readonly #processed = new Map<string, Delivered>();
   /** Whether the consumer holds and acknowledges messages instead of records. */
   usesMessageIds = false;
+  /** Says which records the consumer keeps after a recall. By default, it ignores recalls. */
+  hasBegun: (record: ReceivedRecordOutput) => boolean = () => true;
+  onReleased: (record: ReceivedRecordOutput) => void = () => undefined;
+  #paused: ConsumerPartitionOutput[] = [];
   #isLeaving = false;
 
   constructor(process: ClientProcess, join: ConsumeJoin) {
@@ -130,6 +135,7 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
     const heldDeliveryIds = [...this.#held.values()].map(({ deliveryId }) => deliveryId);
     const processedDeliveryIds = [...this.#processed.values()].map(({ deliveryId }) => deliveryId);
     const join = {
+      paused: this.#paused,
       ...this.#join,
       resumeToken: this.token,
       streamNumber: this.ends.length,
@@ -148,8 +154,33 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
       this.#held.delete(idKey(each.deliveryId));
       this.#processed.set(idKey(each.deliveryId), each);
     }
-    if (held.length > 0 && this.end === undefined && !this.#isLeaving)
-      this.stream?.write({ acknowledge: { deliveryIds: held.map(({ deliveryId }) => deliveryId) } });
+    if (held.length > 0)
+      this.#send({ acknowledge: { deliveryIds: held.map(({ deliveryId }) => deliveryId) } });
+  }
+
+  pause(partitions: ConsumerPartitionOutput[]): void {
+    this.#paused = partitions;
+    this.#send({ pause: { partitions } });
+  }
+
+  #send(request: ConsumeRecordsRequest): void {
+    if (this.end === undefined && !this.#isLeaving) this.stream?.write(request);
+  }
+
+  /** Releases the records after the last one that has begun. They must be held by their own IDs. */
+  #release({ topic, partition }: ConsumerPartitionOutput): void {
+    const isOwn = (record: ReceivedRecordOutput): boolean =>
+      record.topic === topic && record.partition === partition;
+    const held = this.held.filter(isOwn).sort((one, other) => one.offset - other.offset);
+    const begun = [...held.filter(this.hasBegun), ...this.processed.filter(isOwn)];
+    const lastOffset = Math.max(...begun.map(({ offset }) => offset));
+    const released = held.filter(({ offset }) => offset > lastOffset);
+    if (released.length === 0) return;
+    for (const record of released) {
+      this.#held.delete(idKey(record.deliveryId));
+      this.onReleased(record);
+    }
+    this.#send({ release: { deliveryIds: [released[0]!.deliveryId] } });
   }
 
   /** Returns what the consumer acknowledges separately. */
@@ -163,7 +194,15 @@ export class ResumingConsumer extends ResumingStream<ConsumeRecordsRequest, Cons
     this.#isLeaving = true;
   }
 
-  protected receive({ joined, records, acknowledged, lost, revoked }: ConsumeRecordsResponseOutput): void {
+  protected receive({
+    joined,
+    records,
+    acknowledged,
+    lost,
+    revoked,
+    recalled,
+  }: ConsumeRecordsResponseOutput): void {
+    for (const each of recalled?.partitions ?? []) this.#release(each);
     this.token = joined?.resumeToken ?? this.token;
     for (const each of records ? this.partsOf(records) : []) this.#held.set(idKey(each.deliveryId), each);
     for (const id of (acknowledged ?? lost)?.deliveryIds ?? []) {

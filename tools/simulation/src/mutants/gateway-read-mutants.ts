@@ -28,6 +28,14 @@ export const gatewayReadMutants: readonly Mutant[] = [
     expected: ['duplicate'],
   },
   {
+    name: 'gateway reads: a partition continues after its released records',
+    file: 'gateway/dist/records/open-deliveries.js',
+    find: 'ledger.rewind(first);',
+    replace: '',
+    clients: 'gateway',
+    expected: ['client-order', 'input-skipped', 'commit-not-once'],
+  },
+  {
     name: 'gateway reads: a reader resumes at its last record',
     file: 'gateway/dist/records/read-records.js',
     find: 'partition, offset, leaderEpoch }, endOffset',

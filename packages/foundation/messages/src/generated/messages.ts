@@ -6724,6 +6724,7 @@ export interface ConsumeJoin {
   'resumeTimeoutMs'?: (number);
   'omitOversized'?: (boolean);
   'streamNumber'?: (number);
+  'paused'?: (ConsumerPartition)[];
 }
 
 export interface ConsumeJoinOutput {
@@ -6743,20 +6744,25 @@ export interface ConsumeJoinOutput {
   'resumeTimeoutMs': (number);
   'omitOversized': (boolean);
   'streamNumber': (number);
+  'paused': (ConsumerPartitionOutput)[];
 }
 
 export interface ConsumeRecordsRequest {
   'join'?: (ConsumeJoin | null);
   'acknowledge'?: (DeliveryIds | null);
   'heartbeat'?: (Heartbeat | null);
-  'kind'?: "join"|"acknowledge"|"heartbeat";
+  'release'?: (DeliveryIds | null);
+  'pause'?: (ConsumerPartitions | null);
+  'kind'?: "join"|"acknowledge"|"heartbeat"|"release"|"pause";
 }
 
 export interface ConsumeRecordsRequestOutput {
   'join'?: (ConsumeJoinOutput | null);
   'acknowledge'?: (DeliveryIdsOutput | null);
   'heartbeat'?: (HeartbeatOutput | null);
-  'kind'?: "join"|"acknowledge"|"heartbeat";
+  'release'?: (DeliveryIdsOutput | null);
+  'pause'?: (ConsumerPartitionsOutput | null);
+  'kind'?: "join"|"acknowledge"|"heartbeat"|"release"|"pause";
 }
 
 export interface ConsumeRecordsResponse {
@@ -6771,7 +6777,8 @@ export interface ConsumeRecordsResponse {
   'topicDeleted'?: (TopicDeleted | null);
   'warning'?: (ItemError | null);
   'heartbeat'?: (Heartbeat | null);
-  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat";
+  'recalled'?: (ConsumerPartitions | null);
+  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat"|"recalled";
 }
 
 export interface ConsumeRecordsResponseOutput {
@@ -6786,7 +6793,8 @@ export interface ConsumeRecordsResponseOutput {
   'topicDeleted'?: (TopicDeletedOutput | null);
   'warning'?: (ItemErrorOutput | null);
   'heartbeat'?: (HeartbeatOutput | null);
-  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat";
+  'recalled'?: (ConsumerPartitionsOutput | null);
+  'kind'?: "joined"|"records"|"assigned"|"revoked"|"acknowledged"|"lost"|"caughtUp"|"gap"|"topicDeleted"|"warning"|"heartbeat"|"recalled";
 }
 
 export interface ConsumedRecords {
@@ -6838,6 +6846,24 @@ export interface ConsumerJoined {
 
 export interface ConsumerJoinedOutput {
   'resumeToken': (Uint8Array);
+}
+
+export interface ConsumerPartition {
+  'topic'?: (string);
+  'partition'?: (number);
+}
+
+export interface ConsumerPartitionOutput {
+  'topic': (string);
+  'partition': (number);
+}
+
+export interface ConsumerPartitions {
+  'partitions'?: (ConsumerPartition)[];
+}
+
+export interface ConsumerPartitionsOutput {
+  'partitions': (ConsumerPartitionOutput)[];
 }
 
 export interface CreateTopicRequest {

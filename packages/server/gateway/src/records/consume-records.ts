@@ -17,9 +17,14 @@ import {
 } from '@tidemark/api';
 import { sleep, withTimeout } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
-import type { ConsumeJoinOutput, ConsumeRecordsRequestOutput } from '@tidemark/messages';
+import type {
+  ConsumeJoinOutput,
+  ConsumeRecordsRequestOutput,
+  ConsumerPartitionOutput,
+} from '@tidemark/messages';
+import { pausedBytes } from '../client-memory.ts';
 import { invalidRequest } from '../invalid-request.ts';
-import { parseDeliveryIds, parseJoin } from './consumer-join.ts';
+import { NONE_PAUSED, parseDeliveryIds, parseJoin, parsePaused } from './consumer-join.ts';
 import { GroupConsumer, isReplaced } from './group-consumer.ts';
 import { ReadingClient, type ReadingContext } from './reading-client.ts';
 import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
@@ -52,6 +57,8 @@ class ConsumerStream implements StreamHandler {
    * still being checked.
    */
   #acknowledged: Delivery[] = [];
+  #topics: readonly string[] = [];
+  #paused = NONE_PAUSED;
   #error: TidemarkError | undefined;
   #ending: Promise<void> | undefined;
 
@@ -72,16 +79,20 @@ class ConsumerStream implements StreamHandler {
     await this.#ending;
   }
 
-  #receive({ join, acknowledge }: ConsumeRecordsRequestOutput): void {
+  #receive({ join, acknowledge, release, pause }: ConsumeRecordsRequestOutput): void {
     if (this.#ending !== undefined) return;
     try {
-      if (join && !acknowledge && this.#client === undefined) this.#join(join);
-      else if (acknowledge && !join && this.#client !== undefined)
-        this.#acknowledge(parseDeliveryIds('acknowledge.delivery_ids', acknowledge.deliveryIds));
-      else
+      const kindCount = [join, acknowledge, release, pause].filter(Boolean).length;
+      if (kindCount !== 1 || Boolean(join) !== (this.#client === undefined))
         throw invalidRequest(
-          'this request is out of place; send `join` first, and then only `acknowledge` and `heartbeat`',
+          'this request is out of place; send `join` first and only once, and one kind in each request',
         );
+      if (join) this.#join(join);
+      else if (acknowledge)
+        this.#acknowledge(parseDeliveryIds('acknowledge.delivery_ids', acknowledge.deliveryIds));
+      else if (release)
+        this.#consumer?.release(parseDeliveryIds('release.delivery_ids', release.deliveryIds));
+      else if (pause) this.#pause('pause.partitions', pause.partitions);
     } catch (thrown) {
       this.#fail(thrown);
     }
@@ -95,6 +106,8 @@ class ConsumerStream implements StreamHandler {
     const client = (this.#client = new ReadingClient(this.#context, this.#stream, 'consumer', (thrown) =>
       this.#fail(thrown),
     ));
+    this.#topics = join.topics;
+    this.#pause('join.paused', request.paused);
     const start = (): void => {
       // Do not join if the stream ended while its topics were being checked. The client may already have
       // resumed on another broker, and a late join would fence that newer stream.
@@ -109,10 +122,19 @@ class ConsumerStream implements StreamHandler {
         outbox: this.#outbox,
         onExpelled: (error) => this.#end(true, error),
       });
+      this.#consumer.pause(this.#paused);
       this.#consumer.addHeldDeliveries(held.splice(0));
       this.#consumer.acknowledge(this.#acknowledged.splice(0));
     };
     this.#starting = client.supervise(client.requireTopics(join.topics).then(start));
+  }
+
+  #pause(field: string, partitions: readonly ConsumerPartitionOutput[]): void {
+    const paused = parsePaused(field, partitions, this.#topics);
+    if (paused === this.#paused) return;
+    this.#client!.memory.resize('paused', pausedBytes(paused));
+    this.#paused = paused;
+    this.#consumer?.pause(paused);
   }
 
   #acknowledge(ids: readonly Delivery[]): void {

@@ -10,7 +10,7 @@ import {
   type Delivery,
 } from '@tidemark/api';
 import { parseStreamMember, TidemarkError } from '@tidemark/core';
-import type { ConsumeJoinOutput } from '@tidemark/messages';
+import type { ConsumeJoinOutput, ConsumerPartitionOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
 import type { WindowLimits } from './delivery-window.ts';
 import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
@@ -41,6 +41,7 @@ export interface ConsumerJoin extends ConsumerIdentity, MessageLimit, WindowLimi
 /** A consumer can hold this many unacknowledged records, plus as many that are not committed yet. */
 const MAX_RECORDS = MAX_DELIVERED_RECORDS / 2;
 const MAX_TOPICS = 1_000;
+const MAX_PAUSED_PARTITIONS = 10_000;
 const MAX_MEMBER_LENGTH = 249;
 const MIB = 1024 * 1024;
 
@@ -56,6 +57,32 @@ export function parseDeliveryIds(field: string, ids: readonly Uint8Array[]): Del
     if (count <= MAX_DELIVERED_RECORDS) return delivery;
     throw invalidRequest(`${field} names more than ${MAX_DELIVERED_RECORDS} records; send fewer IDs`);
   });
+}
+
+/** The numbers of partitions, by topic. */
+export type PausedPartitions = ReadonlyMap<string, ReadonlySet<number>>;
+
+export const NONE_PAUSED: PausedPartitions = new Map();
+
+/** Throws INVALID_REQUEST if the list is too long, or names another topic than `topics`. */
+export function parsePaused(
+  field: string,
+  partitions: readonly ConsumerPartitionOutput[],
+  topics: readonly string[],
+): PausedPartitions {
+  if (partitions.length === 0) return NONE_PAUSED;
+  if (partitions.length > MAX_PAUSED_PARTITIONS)
+    throw invalidRequest(
+      `${field} has ${partitions.length} partitions; name at most ${MAX_PAUSED_PARTITIONS}`,
+    );
+  const subscribed = new Set(topics);
+  const paused = new Map<string, Set<number>>();
+  for (const [at, { topic, partition }] of partitions.entries()) {
+    if (!subscribed.has(topic) || partition < 0)
+      throw invalidRequest(`${field}[${at}] is not a partition of join.topics; correct its topic or number`);
+    paused.set(topic, (paused.get(topic) ?? new Set<number>()).add(partition));
+  }
+  return paused;
 }
 
 /**

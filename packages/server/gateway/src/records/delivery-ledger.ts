@@ -2,10 +2,10 @@
 // computes the offset that may be committed. Records can be acknowledged in any order, but that offset never
 // passes an unacknowledged record.
 
-import type { RecordDelivery } from '@tidemark/api';
+import type { DeliveryRange, RecordDelivery } from '@tidemark/api';
 import type { PendingResponse } from './delivery-responses.ts';
 import type { DeliveryRun, RecordState } from './delivery-run.ts';
-import type { SentRecords } from './delivery-window.ts';
+import type { DeliveryWindow, SentRecords, Standing } from './delivery-window.ts';
 import type { LogPosition, PartitionPosition } from './reading-client.ts';
 
 /** The records of an ID in this partition, which end before `endOffset`. */
@@ -29,7 +29,7 @@ export class DeliveryLedger {
    * The live read position of the partition. It also advances over transaction markers and filtered records,
    * which are never delivered.
    */
-  readonly position: PartitionPosition;
+  position: PartitionPosition;
   committedOffset: number;
   /**
    * The position to which the log was truncated. The field is set until the group's committed offset is known
@@ -38,6 +38,12 @@ export class DeliveryLedger {
   truncatedTo: LogPosition | undefined;
   /** The number of uncommitted records. */
   count = 0;
+  /** The number and size of the unacknowledged records, and how many of them are overtaken. */
+  openCount = 0;
+  openBytes = 0;
+  overtakenCount = 0;
+  /** The offset after the highest acknowledged record. */
+  #reachedOffset = 0;
   /** The value of `nextFromOffset` while there are no runs. */
   #idleFromOffset: number;
   /** The uncommitted deliveries, sorted by offset. An idle ledger has no arrays. */
@@ -67,7 +73,17 @@ export class DeliveryLedger {
   }
 
   get oldestUnacknowledgedOffset(): number | undefined {
-    return this.runs.find(({ openOffset, endOffset }) => openOffset < endOffset)?.openOffset;
+    return this.#firstOpenRun()?.openOffset;
+  }
+
+  /** When the oldest unacknowledged record was sent, or Infinity if there is none. */
+  get openSinceMs(): number {
+    return this.#firstOpenRun()?.sentMs ?? Infinity;
+  }
+
+  /** The client has acknowledged a record after one that is still open. */
+  get isOutOfOrder(): boolean {
+    return this.#reachedOffset > (this.oldestUnacknowledgedOffset ?? Infinity);
   }
 
   get isDue(): boolean {
@@ -92,9 +108,10 @@ export class DeliveryLedger {
     return offset > this.committedOffset ? { offset, leaderEpoch } : undefined;
   }
 
-  add(run: DeliveryRun): void {
+  /** Adds a new run, whose only record has the size `bytes`. */
+  add(run: DeliveryRun, bytes: number): void {
     (this.#runs ??= []).push(run);
-    this.count += run.count;
+    this.#onOpened(bytes);
   }
 
   /** Adds a record to the last run, which must exist. Returns false if the record does not continue it. */
@@ -102,8 +119,47 @@ export class DeliveryLedger {
     const last = this.#runs!.at(-1)!;
     if (last.endOffset !== offset || last.leaderEpoch !== leaderEpoch) return false;
     last.push(bytes);
-    this.count += 1;
+    this.#onOpened(bytes);
     return true;
+  }
+
+  /** Acknowledges records in one of the ledger's runs. Returns those that were open. */
+  acknowledge(
+    run: DeliveryRun,
+    offset: number,
+    endOffset: number,
+    state: Exclude<RecordState, 'open'>,
+  ): SentRecords {
+    this.#reachedOffset = Math.max(this.#reachedOffset, endOffset);
+    return this.#onClosed(run.acknowledge(offset, endOffset, state));
+  }
+
+  /** Changes the standing of one of the ledger's runs, here and in the window. */
+  move(run: DeliveryRun, to: Standing, window: DeliveryWindow): void {
+    const { openCount, standing } = run;
+    if (standing === 'overtaken') this.overtakenCount -= openCount;
+    if (to === 'overtaken') this.overtakenCount += openCount;
+    run.standing = to;
+    window.move(openCount, standing, to);
+  }
+
+  /** Returns the first delivery in `ranges` that no commit in flight can pass. */
+  firstReleasable(ranges: readonly DeliveryRange[]): RecordDelivery | undefined {
+    const openOffset = this.oldestUnacknowledgedOffset ?? Infinity;
+    let first: RecordDelivery | undefined;
+    for (const range of ranges) {
+      const offset = Math.max(range.offset, openOffset);
+      if (offset < Math.min(range.offset + range.count, first?.offset ?? Infinity))
+        first = this.find(offset, range.leaderEpoch)?.idAt(offset) ?? first;
+    }
+    return first;
+  }
+
+  /** Returns to the position before a delivery that `takeFrom` has just removed. */
+  rewind({ offset, fromOffset, leaderEpoch }: RecordDelivery): void {
+    const { topic, topicId, partition } = this.position;
+    this.position = { topic, topicId, partition, offset, leaderEpoch };
+    this.#idleFromOffset = fromOffset;
   }
 
   /** Makes `response` wait for the records before `endOffset`, of which the last must be in this ledger. */
@@ -133,7 +189,26 @@ export class DeliveryLedger {
   /** Moves the deliveries from `offset` on to `removed`. */
   takeFrom(offset: number, removed: Removed): void {
     this.#idleFromOffset = Math.min(this.nextFromOffset, offset);
+    this.#reachedOffset = Math.min(this.#reachedOffset, offset);
     this.#take(offset, Infinity, removed);
+  }
+
+  #firstOpenRun(): DeliveryRun | undefined {
+    if (this.openCount === 0) return undefined;
+    return this.runs.find(({ openOffset, endOffset }) => openOffset < endOffset);
+  }
+
+  #onOpened(bytes: number): void {
+    this.count += 1;
+    this.openCount += 1;
+    this.openBytes += bytes;
+  }
+
+  #onClosed(records: SentRecords): SentRecords {
+    this.openCount -= records.count;
+    this.openBytes -= records.bytes;
+    if (records.standing === 'overtaken') this.overtakenCount -= records.count;
+    return records;
   }
 
   #take(offset: number, endOffset: number, removed: Removed): void {
@@ -141,7 +216,7 @@ export class DeliveryLedger {
     for (const run of this.runs) {
       const [from, to] = [Math.max(offset, run.offset), Math.min(endOffset, run.endOffset)];
       if (from >= to) continue;
-      removed.open.push(run.remove(from, to, visit));
+      removed.open.push(this.#onClosed(run.remove(from, to, visit)));
       this.count -= to - from;
     }
     this.#runs = unlessEmpty(this.#runs?.filter(({ count }) => count > 0));

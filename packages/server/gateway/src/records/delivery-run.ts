@@ -2,7 +2,7 @@
 // not committed yet. A run keeps one number for each record, and no object.
 
 import type { DeliveryRange, RecordDelivery } from '@tidemark/api';
-import type { SentRecords } from './delivery-window.ts';
+import type { SentRecords, Standing } from './delivery-window.ts';
 
 /**
  * `single` means that the client has acknowledged the record with the ID that `idAt` returns. With `covered`,
@@ -23,6 +23,7 @@ export class DeliveryRun {
   readonly leaderEpoch: number;
   readonly sentMs: number;
   readonly acknowledgedBefore: number;
+  standing: Standing = 'queued';
   offset: number;
   fromOffset: number;
   readonly #entries: number[];
@@ -55,6 +56,10 @@ export class DeliveryRun {
     while (this.#openFrom < entries.length && stateOf(entries[this.#openFrom]!) !== 'open')
       this.#openFrom += 1;
     return this.offset + this.#openFrom;
+  }
+
+  get openCount(): number {
+    return this.#entries.reduce((sum, entry) => sum + Number(stateOf(entry) === 'open'), 0);
   }
 
   get range(): DeliveryRange {
@@ -98,7 +103,8 @@ export class DeliveryRun {
       }
       if (isOpen || state === 'single') entries[at] = entryOf(bytesOf(entry), stateIndex);
     }
-    return { count, bytes, sentMs: this.sentMs, acknowledgedBefore: this.acknowledgedBefore };
+    const { sentMs, standing, acknowledgedBefore } = this;
+    return { count, bytes, sentMs, standing, acknowledgedBefore };
   }
 
   /**

@@ -25,26 +25,26 @@ import type { Trailer } from '@tidemark/grpc';
 import type { RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
 import { isRetriable, REQUEST_TIMEOUT_MS, RETRY_BACKOFF } from '../routed-calls.ts';
-import type { ConsumerJoin } from './consumer-join.ts';
+import type { ConsumerJoin, PausedPartitions } from './consumer-join.ts';
 import { GroupCalls } from './group-calls.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { OffsetCommitter } from './offset-committer.ts';
 import { MAX_DELIVERY_BYTES, OpenDeliveries } from './open-deliveries.ts';
 import { OwnedPartitions } from './owned-partitions.ts';
 import type { PartitionFeed } from './partition-feed.ts';
+import { PartitionShares } from './partition-shares.ts';
 import { ProgressWatch } from './progress-watch.ts';
 import type { ReadingClient } from './reading-client.ts';
-import { RecordFeed, type RecordSink, type Room } from './record-feed.ts';
+import { NO_ROOM, RecordFeed, type RecordSink, type Room } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 import { checkStartPartitions } from './start-position.ts';
 
 /** Deliveries are charged in blocks of this size. The price of a consumer includes the first block. */
 const BLOCK_BYTES = 8 * 1024;
-/** Sending stops at this many uncommitted records, as a multiple of `max_unacknowledged`. */
-const MAX_UNCOMMITTED = 2;
 /**
- * From this multiple on, a commit does not wait for its pause. A fast client always holds nearly a full
- * window, so a value of 1 would make it commit back to back.
+ * From this many uncommitted records on, as a multiple of `max_unacknowledged`, a commit does not wait for
+ * its pause. A fast client always holds nearly a full window, so a value of 1 would make it commit back to
+ * back.
  */
 const URGENT_UNCOMMITTED = 1.6;
 
@@ -59,7 +59,6 @@ export interface GroupConsumerOptions {
   readonly onExpelled: (error: TidemarkError) => void;
 }
 
-const NO_ROOM: Room = { records: 0, bytes: 0 };
 /**
  * Delay before committing a position that has advanced only over transaction markers and filtered records. No
  * acknowledgement would trigger that commit.
@@ -67,7 +66,7 @@ const NO_ROOM: Room = { records: 0, bytes: 0 };
 const SKIPPED_COMMIT_MS = 1_000;
 /**
  * The coordinator's rebalance timeout is effectively disabled, because the coordinator cannot see whether the
- * client is making progress. `ProgressWatch` expels a stalled client instead.
+ * client is making progress. `ProgressWatch` and `RevocationDeadline` end the wait instead.
  */
 const REBALANCE_TIMEOUT_MS = 2 ** 31 - 1;
 /** A message has at most this many records, for each of which the consumer first reserves memory. */
@@ -90,6 +89,7 @@ export class GroupConsumer implements RecordSink {
   readonly #instanceId: string;
   readonly #feed: RecordFeed;
   readonly #deliveries: OpenDeliveries;
+  readonly #shares: PartitionShares;
   /** The heap for uncommitted deliveries that is paid for. */
   #paidBytes = BLOCK_BYTES;
   readonly #partitions: OwnedPartitions;
@@ -128,11 +128,13 @@ export class GroupConsumer implements RecordSink {
     this.#confirmedMs = clock.monotonicMs();
     this.#feed = feed;
     this.#deliveries = deliveries;
+    this.#shares = new PartitionShares(deliveries, join);
     this.#partitions = new OwnedPartitions({
       client,
       outbox,
       feed,
       deliveries,
+      processingTimeoutMs: timeoutMs,
       offsets: () => this.#offsets,
     });
     this.#membership = this.#createMembership(calls, clock);
@@ -176,6 +178,17 @@ export class GroupConsumer implements RecordSink {
     this.#feed.onRoom();
   }
 
+  /** Takes back records of recalled partitions. */
+  release(ids: readonly Delivery[]): void {
+    this.#deliveries.release(ids, (at) => this.#partitions.isRecalled(at));
+    this.#onProgress();
+  }
+
+  /** Replaces the set of paused partitions. */
+  pause(paused: PausedPartitions): void {
+    this.#partitions.pause(paused);
+  }
+
   /** Called when a CommitTransaction call has committed these offsets for the consumer. */
   onCommitted(positions: readonly StoredPosition[]): void {
     this.#deliveries.onStored(positions);
@@ -183,25 +196,30 @@ export class GroupConsumer implements RecordSink {
   }
 
   room(): Room {
-    const { client, join } = this.#options;
-    const { window, ledgers } = this.#deliveries;
+    const { client } = this.#options;
+    const { ledgers } = this.#deliveries;
     const nowMs = client.context.clock.monotonicMs();
     this.#sendingMs = client.context.publicCalls.listening.monotonicMs();
     this.#partitions.announce();
     if (this.#mayHaveExpired(nowMs) || ledgers.some(({ truncatedTo }) => truncatedTo !== undefined))
       return NO_ROOM;
-    // Stop sending if a revocation has lasted longer than the processing timeout. Otherwise, a client could
-    // block the rebalance forever by keeping one record of a revoked partition, while its acknowledgements in
-    // other partitions keep resetting the timeout.
-    if (nowMs >= this.#partitions.revokingSinceMs + join.processingTimeoutMs) return NO_ROOM;
-    const { records, bytes } = window.room;
-    const { count, heapBytes } = this.#deliveries.totals;
-    const wanted = Math.min(records, MAX_UNCOMMITTED * join.maxRecords - count, MESSAGE_RECORDS);
+    const { records, bytes } = this.#shares.room(this.#sendingMs);
+    const { heapBytes } = this.#deliveries.totals;
+    const wanted = Math.min(records, MESSAGE_RECORDS);
     this.#lacksMemory = wanted > 0 && this.#payFor(heapBytes + wanted * MAX_DELIVERY_BYTES) !== undefined;
     return {
       records: Math.min(wanted, Math.floor((this.#paidBytes - heapBytes) / MAX_DELIVERY_BYTES)),
       bytes,
     };
+  }
+
+  roomOf(partition: PartitionFeed, taken: Room): Room {
+    return this.#shares.roomOf(this.#deliveries.ledger(partition)!, taken);
+  }
+
+  isStuck(partition: PartitionFeed): boolean {
+    const deliveries = this.#deliveries;
+    return this.#sendingMs >= deliveries.ledger(partition)!.openSinceMs + deliveries.window.workMs;
   }
 
   get trailerBytes(): number {
@@ -229,6 +247,8 @@ export class GroupConsumer implements RecordSink {
   }
 
   onIdle(): void {
+    if (this.#shares.update(this.#options.client.context.publicCalls.listening.monotonicMs()))
+      this.#feed.wake();
     this.#partitions.update();
     this.#progress.update();
     this.#payFor(this.#deliveries.totals.heapBytes);
@@ -307,7 +327,7 @@ export class GroupConsumer implements RecordSink {
     const isFull =
       this.#lacksMemory ||
       this.#deliveries.totals.count >= URGENT_UNCOMMITTED * this.#options.join.maxRecords;
-    if (isFull || this.#partitions.revokingSinceMs < Infinity) void this.#committer.commit();
+    if (isFull || this.#partitions.isRevoking) void this.#committer.commit();
     else this.#committer.commitUnlessBusy();
   }
 

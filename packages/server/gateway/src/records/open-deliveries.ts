@@ -41,6 +41,8 @@ const nothingRemoved = (): Removed => ({ open: [], records: [], responses: [] })
 export class OpenDeliveries {
   readonly window: DeliveryWindow;
   readonly earlier = new EarlierDeliveries();
+  /** The number of ledgers, including the idle ones. */
+  partitionCount = 0;
   readonly #clock: Clock;
   readonly #responses: DeliveryResponses;
   readonly #idWriter = new RecordIdWriter();
@@ -126,6 +128,7 @@ export class OpenDeliveries {
     const ledger = new DeliveryLedger(position, committedOffset);
     const ofTopic = this.#ledgers.get(position.topicId) ?? new Map<number, DeliveryLedger>();
     this.#ledgers.set(position.topicId, ofTopic.set(position.partition, ledger));
+    this.partitionCount += 1;
     if (!ledger.isIdle) this.#active.add(ledger);
     if (this.earlier.size === 0) return;
     // Prefer the current entry in `earlier`, because the client may have acknowledged the record since `kept`
@@ -140,6 +143,7 @@ export class OpenDeliveries {
     const ledger = this.ledger(at);
     if (ledger !== undefined) {
       this.#abandon(ledger, 0);
+      this.partitionCount -= 1;
       this.#active.delete(ledger);
       const ofTopic = this.#ledgers.get(at.topicId)!;
       if (ofTopic.delete(at.partition) && ofTopic.size === 0) this.#ledgers.delete(at.topicId);
@@ -179,7 +183,7 @@ export class OpenDeliveries {
       heldBytes: bytes,
     };
     const run = new DeliveryRun(first, sentMs, this.window.acknowledgedCount);
-    ledger.add(run);
+    ledger.add(run, bytes);
     this.#sending.push(run);
     this.#extending = ledger;
     this.#idWriter.use(first);
@@ -201,9 +205,10 @@ export class OpenDeliveries {
   acknowledge(ids: readonly Delivery[]): void {
     const finished: SentRecords[] = [];
     for (const id of ids) {
-      const run = 'ranges' in id ? undefined : this.ledger(id)?.find(id.offset, id.leaderEpoch);
+      const ledger = 'ranges' in id ? undefined : this.ledger(id);
+      const run = 'ranges' in id ? undefined : ledger?.find(id.offset, id.leaderEpoch);
       if (run !== undefined && !('ranges' in id) && run.hasId(id))
-        finished.push(run.acknowledge(id.offset, id.offset + 1, 'single'));
+        finished.push(ledger!.acknowledge(run, id.offset, id.offset + 1, 'single'));
       else {
         const response = this.#responses.open(id);
         for (const range of rangesOf(id)) this.#acknowledgeRange(range, response, finished);
@@ -212,6 +217,37 @@ export class OpenDeliveries {
     }
     this.window.acknowledge(finished, this.#clock.monotonicMs());
     this.#responses.flush();
+  }
+
+  /**
+   * Takes back the named records and all later ones, in the partitions for which `isRecalled` is true. IDs
+   * that name no open record are ignored, because their partition may have been lost meanwhile.
+   */
+  release(ids: readonly Delivery[], isRecalled: (at: PartitionRef) => boolean): void {
+    const byLedger = new Map<DeliveryLedger, DeliveryRange[]>();
+    for (const range of ids.flatMap(rangesOf)) {
+      const ledger = this.ledger(range);
+      if (ledger === undefined || !isRecalled(ledger.position)) continue;
+      if (!byLedger.has(ledger)) byLedger.set(ledger, []);
+      byLedger.get(ledger)!.push(range);
+    }
+    for (const [ledger, ranges] of byLedger) {
+      const first = ledger.firstReleasable(ranges);
+      if (first === undefined) continue;
+      this.#abandon(ledger, first.offset);
+      ledger.rewind(first);
+      // A later ID of a released record must not pass for one of an earlier stream.
+      this.#inherited?.delete(partitionIdKey(first));
+    }
+    this.#responses.flush();
+  }
+
+  /** Stops or restarts the processing timeout for the records that the client has of a partition. */
+  setPaused(ledger: DeliveryLedger, isPaused: boolean): void {
+    if (!isPaused) this.window.beforeUnpause(this.#clock.monotonicMs());
+    for (const run of ledger.runs)
+      if (isPaused !== (run.standing === 'paused'))
+        ledger.move(run, isPaused ? 'paused' : 'overtaken', this.window);
   }
 
   /**
@@ -252,7 +288,7 @@ export class OpenDeliveries {
       const run = ledger?.find(offset, range.leaderEpoch);
       const nextOffset = run === undefined ? offset + 1 : Math.min(endOffset, run.endOffset);
       if (run !== undefined) {
-        finished.push(run.acknowledge(offset, nextOffset, 'covered'));
+        finished.push(ledger!.acknowledge(run, offset, nextOffset, 'covered'));
         ledger!.addResponse(response, nextOffset);
       } else if (offset >= (ledger?.committedOffset ?? 0)) {
         const record = recordIn(range, offset);
@@ -289,14 +325,14 @@ export class OpenDeliveries {
   #keep(ledger: DeliveryLedger, earlier: EarlierDelivery): void {
     const { offset, isAcknowledged, responses } = earlier;
     const run = new DeliveryRun(earlier, this.#clock.monotonicMs(), this.window.acknowledgedCount);
-    ledger.add(run);
+    ledger.add(run, earlier.heldBytes);
     this.#active.add(ledger);
     if (!isAcknowledged) {
       this.window.add({ count: 1, bytes: earlier.heldBytes, sentMs: run.sentMs });
       for (const response of responses) this.#responses.withdraw(response);
-    } else if (responses.length === 0) run.acknowledge(offset, offset + 1, 'single');
+    } else if (responses.length === 0) ledger.acknowledge(run, offset, offset + 1, 'single');
     else {
-      run.acknowledge(offset, offset + 1, 'covered');
+      ledger.acknowledge(run, offset, offset + 1, 'covered');
       for (const response of responses) {
         ledger.addResponse(response, offset + 1);
         this.#responses.add('acknowledged', response);

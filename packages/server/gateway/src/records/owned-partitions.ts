@@ -1,9 +1,10 @@
 // Starts and stops reading partitions as the group assigns and revokes them, and reports these changes to the
 // client.
 //
-// A revoked partition is handed over only after the client has acknowledged its records and the offset is
-// committed, so that two members never process the same key at once. Partitions start independently, so a
-// leaderless partition does not delay the rest.
+// A partition that is revoked or paused is first recalled: it sends nothing until the client has acknowledged
+// or released all its records. A revoked one is handed over when its offset is committed, so that two members
+// do not process the same key at once. Partitions start independently, so a leaderless partition does not
+// delay the rest.
 
 import { longWork } from '@tidemark/api';
 import { unlessAborted } from '@tidemark/async';
@@ -11,6 +12,7 @@ import type { TopicPartition } from '@tidemark/client';
 import type { AssignmentHandler } from '@tidemark/client/internal';
 import type { TopicId } from '@tidemark/core';
 import type { RecordPosition } from '@tidemark/messages';
+import { NONE_PAUSED, type PausedPartitions } from './consumer-join.ts';
 import { stillInLog, type EarlierDelivery } from './earlier-deliveries.ts';
 import type { GroupOffsets } from './group-offsets.ts';
 import type { OpenDeliveries } from './open-deliveries.ts';
@@ -18,12 +20,14 @@ import { PartitionFeed } from './partition-feed.ts';
 import type { PartitionPosition, PartitionRef, ReadingClient } from './reading-client.ts';
 import type { RecordFeed } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
+import { RevocationDeadline } from './revocation-deadline.ts';
 
 export interface OwnedPartitionsOptions {
   readonly client: ReadingClient;
   readonly outbox: RecordOutbox;
   readonly feed: RecordFeed;
   readonly deliveries: OpenDeliveries;
+  readonly processingTimeoutMs: number;
   readonly offsets: () => Pick<GroupOffsets, 'position' | 'stablePositions'>;
 }
 
@@ -32,15 +36,24 @@ interface Assigned extends TopicPartition {
   /** The topic's ID in the coordinator's latest assignment with this partition. */
   topicId: TopicId;
   isOwned: boolean;
-  /** The partition that is being read. It becomes a feed when its committed offset has been looked up. */
+  /**
+   * The partition that is being read. It becomes a feed when its committed offset has been looked up. The
+   * feed is closed while the partition is recalled.
+   */
   reading: PartitionFeed | PartitionRef | undefined;
 }
 
 interface Revocation {
   readonly partitions: ReadonlySet<Assigned>;
-  readonly sinceMs: number;
+  readonly deadline: RevocationDeadline;
   readonly resolve: () => void;
 }
+
+/** The heap of a partition in a `recalled` message that waits for the client. */
+const RECALL_BYTES = 64;
+
+const isIn = (paused: PausedPartitions, { topic, partition }: TopicPartition): boolean =>
+  paused.get(topic)?.has(partition) === true;
 
 export class OwnedPartitions implements AssignmentHandler {
   readonly #options: OwnedPartitionsOptions;
@@ -55,6 +68,10 @@ export class OwnedPartitions implements AssignmentHandler {
    */
   readonly #topicIds = new Map<string, TopicId | undefined>();
   #unannounced: RecordPosition[] = [];
+  #unannouncedRecalls: TopicPartition[] = [];
+  #paused = NONE_PAUSED;
+  /** The recalled partitions that continue when the client holds none of their records. */
+  #unpaused: Set<Assigned> | undefined;
   #revocation: Revocation | undefined;
   /** The size of the latest assignment. Revoked partitions are owned a little longer. */
   #assignedCount = 0;
@@ -66,9 +83,22 @@ export class OwnedPartitions implements AssignmentHandler {
     this.#options = options;
   }
 
-  /** The time at which the pending revocation began, or Infinity if no partition is being revoked. */
-  get revokingSinceMs(): number {
-    return this.#revocation?.sinceMs ?? Infinity;
+  get isRevoking(): boolean {
+    return this.#revocation !== undefined;
+  }
+
+  isRecalled(at: TopicPartition): boolean {
+    const reading = this.#find(at)?.reading;
+    return reading instanceof PartitionFeed && reading.isClosed;
+  }
+
+  /** Replaces the set of paused partitions. */
+  pause(paused: PausedPartitions): void {
+    const before = this.#paused;
+    this.#paused = paused;
+    for (const entry of this.#owned) if (isIn(before, entry) !== isIn(paused, entry)) this.#steer(entry);
+    this.announce();
+    this.#options.feed.wake();
   }
 
   start(topics: readonly string[]): void {
@@ -98,27 +128,37 @@ export class OwnedPartitions implements AssignmentHandler {
   }
 
   /**
-   * Sends one `assigned` message for all partitions that have started since the last call. Call this method
-   * before sending records, so that the client learns of a partition first.
+   * Sends one message for all partitions that have started since the last call, and one for those that were
+   * recalled. Call this method before sending records, so that the client learns of a partition first.
    */
   announce(): void {
-    if (this.#unannounced.length === 0) return;
-    this.#options.outbox.send({ assigned: { positions: this.#unannounced } });
-    this.#unannounced = [];
-    this.#owesCaughtUp = true;
-    this.#needsEnds = true;
+    const { outbox } = this.#options;
+    if (this.#unannounced.length > 0) {
+      outbox.send({ assigned: { positions: this.#unannounced } });
+      this.#unannounced = [];
+      this.#owesCaughtUp = true;
+      this.#needsEnds = true;
+    }
+    if (this.#unannouncedRecalls.length > 0) {
+      const partitions = [...new Set(this.#unannouncedRecalls)].map(({ topic, partition }) => ({
+        topic,
+        partition,
+      }));
+      this.#unannouncedRecalls = [];
+      outbox.send({ recalled: { partitions } }, partitions.length * RECALL_BYTES);
+    }
   }
 
   /**
-   * Completes a pending revocation and sends `caught_up` when their conditions are met. Call this method
+   * Completes recalls and sends `caught_up` when their conditions are met. Call this method
    * after sending records or committing offsets.
    */
   update(): void {
     const { feed, outbox } = this.#options;
     const revocation = this.#revocation;
     this.announce();
-    if (revocation !== undefined && [...revocation.partitions].every((each) => this.#isFinished(each)))
-      revocation.resolve();
+    if (revocation !== undefined && this.#mayHandOver(revocation)) revocation.resolve();
+    for (const entry of this.#unpaused ?? []) this.#continueIfSettled(entry);
     if (!this.#owesCaughtUp || this.#starting.size > 0) return;
     if (this.#needsEnds) feed.findEnds();
     this.#needsEnds = false;
@@ -141,26 +181,27 @@ export class OwnedPartitions implements AssignmentHandler {
   }
 
   async revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
-    const { client, feed } = this.#options;
+    const { deliveries, processingTimeoutMs } = this.#options;
     const revoked = new Set(partitions.map((each) => this.#find(each)!));
-    for (const { reading } of revoked) if (reading instanceof PartitionFeed) feed.remove(reading);
+    const deadline = new RevocationDeadline(deliveries.window, processingTimeoutMs, this.#nowMs());
     const finished = new Promise<void>((resolve) => {
-      this.#revocation = { partitions: revoked, resolve, sinceMs: client.context.clock.monotonicMs() };
+      this.#revocation = { partitions: revoked, resolve, deadline };
     });
+    for (const entry of revoked) this.#steer(entry);
     this.update();
     try {
       await unlessAborted(finished, signal);
     } finally {
       this.#revocation = undefined;
     }
-    this.#release(
-      [...revoked].filter(({ isOwned }) => isOwned),
-      false,
-    );
+    const owned = [...revoked].filter(({ isOwned }) => isOwned);
+    const overdue = owned.filter((each) => !this.#isFinished(each));
+    this.#end(overdue, true);
+    this.#disown(owned, false);
   }
 
   lose(): Promise<void> {
-    this.#release(this.#owned, true);
+    this.#disown(this.#owned, true);
     return Promise.resolve();
   }
 
@@ -203,7 +244,7 @@ export class OwnedPartitions implements AssignmentHandler {
     return entry;
   }
 
-  #release(partitions: readonly Assigned[], lost: boolean): void {
+  #disown(partitions: readonly Assigned[], lost: boolean): void {
     for (const each of partitions) each.isOwned = false;
     this.#owned = this.#owned.filter(({ isOwned }) => isOwned);
     this.#end(partitions, lost);
@@ -220,6 +261,50 @@ export class OwnedPartitions implements AssignmentHandler {
       client.fail(thrown);
       return false;
     }
+  }
+
+  /** A delay of this broker is not the consumer's fault, so deadlines use the listening clock. */
+  #nowMs(): number {
+    return this.#options.client.context.publicCalls.listening.monotonicMs();
+  }
+
+  /** Recalls a partition or lets it continue, after it has started or was revoked, paused or unpaused. */
+  #steer(entry: Assigned): void {
+    const { feed, deliveries } = this.#options;
+    const { reading } = entry;
+    if (!(reading instanceof PartitionFeed)) return;
+    const ledger = deliveries.ledger(reading)!;
+    const isRevoked = this.#revocation?.partitions.has(entry) === true;
+    const isPaused = isIn(this.#paused, entry);
+    // A pause must not hold up the group for ever.
+    deliveries.setPaused(ledger, isPaused && !isRevoked);
+    if (isRevoked || isPaused) {
+      this.#unpaused?.delete(entry);
+      feed.remove(reading);
+      if (ledger.openCount > 0) this.#unannouncedRecalls.push(entry);
+    } else if (reading.isClosed) (this.#unpaused ??= new Set()).add(entry);
+    else feed.begin(reading);
+  }
+
+  /** While the client holds records, a release may be on its way, which must not meet newer records. */
+  #continueIfSettled(entry: Assigned): void {
+    const { feed, deliveries } = this.#options;
+    const before = entry.reading as PartitionFeed;
+    const ledger = deliveries.ledger(before)!;
+    if (ledger.openCount > 0) return;
+    this.#unpaused!.delete(entry);
+    // A read for the closed feed may still be pending, so the partition gets a new one.
+    const reading = feed.add(ledger.position, before.endOffset);
+    entry.reading = ledger.position = reading;
+    this.#needsEnds = true;
+    feed.begin(reading);
+  }
+
+  #mayHandOver({ partitions, deadline }: Revocation): boolean {
+    const { deliveries } = this.#options;
+    if ([...partitions].every((each) => this.#isFinished(each))) return true;
+    const ledgers = deliveries.ledgers.filter(({ position }) => partitions.has(this.#find(position)!));
+    return deadline.hasPassed(ledgers, this.#nowMs());
   }
 
   #isFinished(at: Assigned): boolean {
@@ -311,8 +396,7 @@ export class OwnedPartitions implements AssignmentHandler {
     entry.reading = reading;
     deliveries.open(reading, committed.offset, kept);
     this.#unannounced.push({ topic: entry.topic, partition: entry.partition, offset: reading.offset });
-    if (this.#revocation?.partitions.has(entry) === true) feed.remove(reading);
-    else feed.begin(reading);
+    this.#steer(entry);
   }
 
   #end(partitions: readonly Assigned[], lost: boolean): void {
@@ -327,6 +411,7 @@ export class OwnedPartitions implements AssignmentHandler {
         feed.remove(reading);
       }
       deliveries.close(reading);
+      this.#unpaused?.delete(entry);
       entry.reading = undefined;
     }
     if (positions.length > 0) outbox.send({ revoked: { positions, lost } });

@@ -27,7 +27,7 @@ const WARNING_MS = 15_000;
 export class ProgressWatch {
   readonly #options: ProgressWatchOptions;
   readonly #timer: DeadlineTimer;
-  #refreshedMs = -Infinity;
+  #refreshedMs = 0;
   #isRefreshing = false;
   #hasWarned = false;
   #isClosed = false;
@@ -49,14 +49,16 @@ export class ProgressWatch {
 
   /**
    * Returns the time of the next check. While the consumer is stalled, the interval between checks doubles up
-   * to `MAX_REFRESH_MS`, and the last check happens at the timeout.
+   * to `MAX_REFRESH_MS`, and the last check happens at the timeout. Overtaken records are checked too,
+   * because a transaction may have acknowledged them.
    */
   #dueMs(): number {
-    const { stalledSinceMs } = this.#options.deliveries.window;
+    const { stalledSinceMs, overtakenCount } = this.#options.deliveries.window;
     const intervalMs = Math.min(MAX_REFRESH_MS, Math.max(MIN_REFRESH_MS, this.#refreshedMs - stalledSinceMs));
     return Math.min(
       stalledSinceMs + this.#options.timeoutMs,
       Math.max(stalledSinceMs, this.#refreshedMs) + intervalMs,
+      overtakenCount > 0 ? this.#refreshedMs + MAX_REFRESH_MS : Infinity,
     );
   }
 
@@ -96,7 +98,7 @@ export class ProgressWatch {
   #timeoutError(): TidemarkError {
     const { deliveries, timeoutMs } = this.#options;
     const { position, oldestUnacknowledgedOffset: offset } = deliveries.ledgers.find(
-      (each) => each.oldestUnacknowledgedOffset !== undefined,
+      (each) => each.openCount > 0 && each.runs[0]!.standing !== 'paused',
     )!;
     return new TidemarkError(
       'REQUEST_TIMED_OUT',

@@ -1,7 +1,7 @@
 // Turns fetched batches into the messages of ReadRecords and ConsumeRecords, in one synchronous pass.
 //
 // Contract: the records of a partition are sent in order, and a gap is reported before the records after it.
-// Partitions take turns, and share each message equally.
+// Partitions take turns, and share each message equally, as far as the sink has room for each.
 
 import { longWork } from '@tidemark/api';
 import type { LongWork } from '@tidemark/async';
@@ -21,6 +21,9 @@ export interface Room {
   readonly bytes: number;
 }
 
+export const NO_ROOM: Room = { records: 0, bytes: 0 };
+export const ANY_ROOM: Room = { records: Infinity, bytes: Infinity };
+
 /**
  * The callbacks through which a `RecordFeed` does flow control and reports events. ReadRecords and
  * ConsumeRecords each have an implementation.
@@ -32,6 +35,10 @@ export interface RecordSink {
   readonly trailerBytes: number;
   /** Returns how many records and bytes may be sent to the client now. */
   room(): Room;
+  /** Returns how much of the last `room` a partition may use, after the message has `taken` some of it. */
+  roomOf?(partition: PartitionFeed, taken: Room): Room;
+  /** Returns true if a partition without room is not expected to get any soon. */
+  isStuck?(partition: PartitionFeed): boolean;
   /** Returns the delivery ID of a record that is about to be sent, or undefined to leave the record out. */
   deliver(partition: PartitionFeed, record: RecordCursor, bytes: number): IdBytes | undefined;
   /** Called after the last `deliver` of a message, even if that has no records. */
@@ -94,6 +101,8 @@ export class RecordFeed implements FetchListener {
   readonly #behind = new Set<PartitionFeed>();
   /** The total size of the open batches that were decompressed. */
   #inflatedBytes = 0;
+  /** The size of the current message as the sink counts it, which is more than its encoding takes. */
+  #deliveredBytes = 0;
   #oversized: TidemarkError | undefined;
   /** The feed does nothing until the scheduler gives it its next turn. */
   #awaitsScheduler = false;
@@ -229,12 +238,15 @@ export class RecordFeed implements FetchListener {
     const fetcher = this.#fetcher;
     while (!this.#awaitsScheduler) {
       fetcher.awaitsClient &&= this.#room() === undefined;
+      this.#unpark();
       const readCount = fetcher.fetch();
       const heldCount = fetcher.fetched.size;
       const ready = this.#findReady();
       const room = ready.length === 0 ? undefined : this.#room();
-      if (room === undefined && readCount === 0 && fetcher.fetched.size === heldCount) break;
-      this.#step(READ_ITEMS * readCount + (room === undefined ? 0 : this.#sendRecords(ready, room)));
+      const welcome = room === undefined ? [] : ready.filter((each) => this.#hasRoom(each));
+      if (room !== undefined && welcome.length === 0) this.#park(ready);
+      if (welcome.length === 0 && readCount === 0 && fetcher.fetched.size === heldCount) break;
+      this.#step(READ_ITEMS * readCount + (welcome.length === 0 ? 0 : this.#sendRecords(welcome, room!)));
     }
     const error = this.#oversized ?? fetcher.error;
     if (error === undefined) {
@@ -261,6 +273,23 @@ export class RecordFeed implements FetchListener {
     if (this.#outbox.isFull || this.#oversized !== undefined) return undefined;
     const { records, bytes } = this.#sink.room();
     return records > 0 && bytes > 0 ? { records: Math.min(records, MAX_MESSAGE_RECORDS), bytes } : undefined;
+  }
+
+  #hasRoom(partition: PartitionFeed): boolean {
+    return (this.#sink.roomOf?.(partition, NO_ROOM) ?? ANY_ROOM).records > 0;
+  }
+
+  /** The batches of stuck partitions would otherwise keep the others from being fetched or decompressed. */
+  #park(refused: readonly PartitionFeed[]): void {
+    const fetcher = this.#fetcher;
+    if (!fetcher.isCrowded && refused.length === fetcher.fetched.size) return;
+    for (const partition of refused) if (this.#sink.isStuck?.(partition) === true) fetcher.park(partition);
+  }
+
+  #unpark(): void {
+    const { parked } = this.#fetcher;
+    if (parked === undefined || this.#room() === undefined) return;
+    for (const partition of parked) if (this.#hasRoom(partition)) this.#fetcher.unpark(partition);
   }
 
   /** Returns the partitions that have a record for the client. */
@@ -297,10 +326,16 @@ export class RecordFeed implements FetchListener {
     const bytes = Math.min(room.bytes, window.isFast(nowMs) ? LARGE_MESSAGE_BYTES : MESSAGE_BYTES);
     const share = { records: Math.ceil(room.records / ready.length), bytes: bytes / ready.length };
     const writer = new ReceivedRecordsWriter(this.#client.context.replicas.buffers, bytes);
+    this.#deliveredBytes = 0;
     for (const partition of ready) {
-      const records = Math.min(room.records, writer.count + share.records);
-      const { contentBytes } = writer;
-      const fits = this.#write(writer, partition, { records, bytes: writer.sizeBytes + share.bytes });
+      const { count, sizeBytes, contentBytes } = writer;
+      const own = this.#sink.roomOf?.(partition, { records: count, bytes: this.#deliveredBytes }) ?? ANY_ROOM;
+      if (own.records === 0) continue;
+      const fits = this.#write(writer, partition, {
+        records: Math.min(room.records, count + Math.min(share.records, own.records)),
+        bytes: sizeBytes + share.bytes,
+        deliveredBytes: this.#deliveredBytes + own.bytes,
+      });
       this.#client.caller.connection?.addRead(partition.topic, writer.contentBytes - contentBytes);
       if (!fits) break;
       if (fetched.delete(partition)) fetched.add(partition);
@@ -322,11 +357,19 @@ export class RecordFeed implements FetchListener {
    * Adds records of one partition to the message until it reaches the record count or size in `upTo`. Returns
    * false if the next record would exceed the client's maximum message size.
    */
-  #write(writer: ReceivedRecordsWriter, partition: PartitionFeed, upTo: Room): boolean {
+  #write(
+    writer: ReceivedRecordsWriter,
+    partition: PartitionFeed,
+    upTo: Room & { readonly deliveredBytes: number },
+  ): boolean {
     const { tokenBytes } = this.#sink;
     const maxBytes = this.#options.maxMessageBytes - tokenBytes;
     writer.usePartition(partition);
-    while (writer.count < upTo.records && writer.sizeBytes < upTo.bytes) {
+    while (
+      writer.count < upTo.records &&
+      writer.sizeBytes < upTo.bytes &&
+      this.#deliveredBytes < upTo.deliveredBytes
+    ) {
       const record = this.#peek(partition);
       if (record === undefined) break;
       const headers = record.headerCount === 0 ? NO_HEADERS : record.headers();
@@ -340,6 +383,7 @@ export class RecordFeed implements FetchListener {
       const id = this.#sink.deliver(partition, record, isOversized ? 0 : bytes);
       if (id !== undefined && isOversized) writer.addOmitted(id, record, bytes + tokenBytes);
       else if (id !== undefined) writer.add(id, record, headers);
+      this.#deliveredBytes += bytes;
       partition.advance(record);
       if (partition.record === undefined) this.#inflatedBytes -= partition.batches!.inflatedBytes;
     }

@@ -1,7 +1,8 @@
 // Decides when one stream reads which of its partitions, within its quotas and its memory.
 //
 // Contract: a partition is in exactly one state. It waits at its source, is due for a read, is being read,
-// holds batches, or waits for a download or a retry. Partitions that wait at their source cause no work here.
+// holds batches, is parked, or waits for a download or a retry. Partitions that wait at their source cause no
+// work here.
 
 import { DataMemory, ReadQuota, type Caller } from '@tidemark/api';
 import { Backoff } from '@tidemark/async';
@@ -53,6 +54,8 @@ export class StreamFetcher implements FeedOwner {
   readonly window = new FetchWindow();
   /** The partitions that hold batches, in round-robin order. */
   readonly fetched = new Set<PartitionFeed>();
+  /** The partitions that are not read until the client has room for their records. */
+  parked: Set<PartitionFeed> | undefined;
   /** The error at which the stream must end. */
   error: TidemarkError | undefined;
   /** Batches were discarded. The feed clears this when its client can take records again. */
@@ -97,6 +100,11 @@ export class StreamFetcher implements FeedOwner {
     return groupId !== '' && this.#client.context.replicas.groupSelectors.isFiltered(groupId) ? groupId : '';
   }
 
+  /** Other partitions or streams wait for the memory of the fetched batches. */
+  get isCrowded(): boolean {
+    return this.#due.size > 0 || this.#readAhead.memory.isWanted;
+  }
+
   /** The partition is not read before `begin`. Throws THROTTLING_QUOTA_EXCEEDED. */
   add(position: PartitionPosition): PartitionFeed {
     const { context } = this.#client;
@@ -108,7 +116,20 @@ export class StreamFetcher implements FeedOwner {
     if (!partition.isClosed) partition.source.wait(partition);
   }
 
+  /** Discards the batches of a partition, which must hold some. */
+  park(partition: PartitionFeed): void {
+    this.#dropBatches(partition);
+    (this.parked ??= new Set()).add(partition);
+  }
+
+  unpark(partition: PartitionFeed): void {
+    if (this.parked?.delete(partition) !== true) return;
+    if (this.parked.size === 0) this.parked = undefined;
+    this.#due.add(partition);
+  }
+
   remove(partition: PartitionFeed): void {
+    this.unpark(partition);
     partition.isClosed = true;
     this.#dropBatches(partition);
     this.#due.delete(partition);
