@@ -28,7 +28,7 @@ export { defineAdminCall, requireName } from './public/admin-call.ts';
 export { pageByName } from './public/name-page.ts';
 export { timeLeftMs } from './public/call-deadline.ts';
 export type { StoredPosition } from './public/consumer-streams.ts';
-export { consumerToken, type ConsumerToken } from './public/consumer-token.ts';
+export { consumerToken, type ConsumerToken, type KnownTopic } from './public/consumer-token.ts';
 export * from './public/delivery-id.ts';
 export { tokenCodec, type TokenCodec } from './public/token-codec.ts';
 export { fieldInRange } from './public/field-range.ts';

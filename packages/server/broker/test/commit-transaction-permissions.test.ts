@@ -33,6 +33,7 @@ describe('the permissions of CommitTransaction', () => {
     const topicId = topics[0]!.topicId as TopicId;
     const consumed = {
       resumeToken: consumerToken.encode(clusterId, {
+        topics: [],
         groupId: 'step',
         instanceId: 'a',
         memberId: 'b',

@@ -254,6 +254,57 @@ describe('ConsumeRecords', () => {
       }),
     );
 
+    for (const isRecreated of [false, true]) {
+      it(
+        `tells once of a topic that was ${isRecreated ? 'recreated' : 'deleted'} while its stream was broken`,
+        withTopic(2, async (s) => {
+          const create = () => s.fixture.admin.topics.create({ name: topic, partitions: 1 });
+          await s.send(['old'], 1);
+          const consumer = await s.holding(1, { start: { offsets: { positions: [{ partition: 1 }] } } });
+          consumer.cancel();
+          await s.fixture.admin.topics.delete(topic);
+          if (isRecreated) await create();
+          for (const address of s.brokers) {
+            consumer.open(address);
+            await s.fixture.pause(500);
+          }
+          expect([consumer.end, consumer.told('topicDeleted')]).to.deep.equal([undefined, [{ topic }]]);
+          if (!isRecreated) await create();
+          await new ReadingScenario(s.fixture).send(['new']);
+          await s.until(() => consumer.values.includes('new'));
+          expect(consumer.held).to.have.length(1);
+        }),
+      );
+    }
+
+    it(
+      'does not apply its start offsets to a recreated topic when it joins again',
+      withTopic(1, async (s) => {
+        const join = { start: { offsets: { positions: [{ offset: 1 }] } } };
+        await s.send(['a', 'b']);
+        (await s.holding(1, join)).leave();
+        await s.fixture.pause(500);
+        await s.fixture.admin.topics.delete(topic);
+        await s.fixture.admin.topics.create({ name: topic, partitions: 1 });
+        await new ReadingScenario(s.fixture).send(['c', 'd']);
+        expect((await s.holding(1, join)).values[0]).to.equal('c');
+      }),
+    );
+
+    it(
+      'does not take its name back from a successor when it resumes',
+      withTopic(1, async (s) => {
+        await s.send(['a']);
+        const old = await s.holding(1, { member: 'host' });
+        old.cancel();
+        const successor = await s.holding(1, { member: 'host' });
+        old.open(s.brokers[1]);
+        await s.fixture.pause(1_000);
+        expect(successor.end).to.equal(undefined);
+        expect(old.end).to.include({ error: 'FENCED_INSTANCE_ID' });
+      }),
+    );
+
     it(
       'follows a seek, also when it resumes with later records',
       withTopic(1, async (s) => {

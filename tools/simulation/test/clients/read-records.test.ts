@@ -1,10 +1,26 @@
 // ReadRecords through three brokers on simulated time.
 import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
+import { failure } from '@tidemark/core';
 import type { ReadRecordsRequest } from '@tidemark/messages';
+import { contextsOf } from './plain-caller.ts';
 import { numbers, PLACEMENTS, topic, withTopic } from './reading-scenario.ts';
 
 describe('ReadRecords', () => {
+  it(
+    'gives a resume no final error while its broker may have old metadata @extended',
+    withTopic(1, async (s) => {
+      const reader = await s.readAll();
+      await s.fixture.admin.topics.delete(topic);
+      await s.fixture.admin.topics.create({ name: topic, partitions: 1 });
+      const readBarrier = () => Promise.resolve(failure('REQUEST_TIMED_OUT'));
+      for (const { metadata } of contextsOf(s.fixture)) Object.assign(metadata, { readBarrier });
+      reader.open(s.brokers[0]);
+      await s.until(() => reader.end);
+      expect(reader.end).to.include({ error: 'REQUEST_TIMED_OUT' });
+    }),
+  );
+
   it(
     'begins at the start, an offset or a time, and refuses what it cannot honor',
     withTopic(2, async (s) => {

@@ -50,7 +50,7 @@ describe('the start of a stream @extended', () => {
       fetched.count = 0;
       consumer.open(s.brokers[0]);
       await s.until(() => consumer.told('caughtUp').length === 2);
-      expect(fetched.count).to.equal(WIDTH + 1);
+      expect(fetched.count).to.equal(WIDTH);
     }),
   );
 

@@ -1,7 +1,15 @@
 // The token with which a consumer resumes, or acknowledges records in a transaction.
 
-import { integer, struct, text } from '@tidemark/codec';
+import { integer, listOf, struct, text } from '@tidemark/codec';
 import { tokenCodec } from './token-codec.ts';
+
+/**
+ * A subscribed topic as the client knows it. Hashes keep the token small, because each transaction has it.
+ */
+export interface KnownTopic {
+  readonly nameHash: number;
+  readonly idHash: number;
+}
 
 export interface ConsumerToken {
   readonly groupId: string;
@@ -11,9 +19,18 @@ export interface ConsumerToken {
   readonly memberId: string;
   /** The broker that serves the stream. */
   readonly brokerId: number;
+  readonly topics: readonly KnownTopic[];
 }
+
+const hash = integer(2 ** 32 - 1);
 
 export const consumerToken = tokenCodec(
   'consumer',
-  struct<ConsumerToken>({ groupId: text, instanceId: text, memberId: text, brokerId: integer(2 ** 31 - 1) }),
+  struct<ConsumerToken>({
+    groupId: text,
+    instanceId: text,
+    memberId: text,
+    brokerId: integer(2 ** 31 - 1),
+    topics: listOf(struct<KnownTopic>({ nameHash: hash, idHash: hash })),
+  }),
 );

@@ -28,6 +28,7 @@ import { NONE_PAUSED, parseDeliveryIds, parseJoin, parsePaused } from './consume
 import { GroupConsumer, isReplaced } from './group-consumer.ts';
 import { ReadingClient, type ReadingContext } from './reading-client.ts';
 import { RecordOutbox, type RecordsResponse } from './record-outbox.ts';
+import { SubscribedTopics } from './subscribed-topics.ts';
 
 type Stream = MessageStream<ConsumeRecordsRequestOutput, RecordsResponse>;
 
@@ -100,7 +101,7 @@ class ConsumerStream implements StreamHandler {
 
   #join(request: ConsumeJoinOutput): void {
     const { caller } = this.#stream;
-    const join = parseJoin(this.#context.clusterId, request);
+    const { knownTopics, ...join } = parseJoin(this.#context.clusterId, request);
     const held = parseDeliveryIds('join.held_delivery_ids', request.heldDeliveryIds);
     this.#acknowledged = parseDeliveryIds('join.processed_delivery_ids', request.processedDeliveryIds);
     const client = (this.#client = new ReadingClient(this.#context, this.#stream, 'consumer', (thrown) =>
@@ -108,6 +109,7 @@ class ConsumerStream implements StreamHandler {
     ));
     this.#topics = join.topics;
     this.#pause('join.paused', request.paused);
+    const topics = new SubscribedTopics(join.topics, knownTopics, (topic) => client.topicId(topic));
     const start = (): void => {
       // Do not join if the stream ended while its topics were being checked. The client may already have
       // resumed on another broker, and a late join would fence that newer stream.
@@ -119,6 +121,7 @@ class ConsumerStream implements StreamHandler {
       this.#consumer = new GroupConsumer({
         client,
         join,
+        topics,
         outbox: this.#outbox,
         onExpelled: (error) => this.#end(true, error),
       });
@@ -126,7 +129,9 @@ class ConsumerStream implements StreamHandler {
       this.#consumer.addHeldDeliveries(held.splice(0));
       this.#consumer.acknowledge(this.#acknowledged.splice(0));
     };
-    this.#starting = client.supervise(client.requireTopics(join.topics).then(start));
+    this.#starting = client.supervise(
+      client.requireTopics(join.topics, (topic) => topics.isAsKnown(topic)).then(start),
+    );
   }
 
   #pause(field: string, partitions: readonly ConsumerPartitionOutput[]): void {

@@ -8,6 +8,7 @@ import {
   MAX_DELIVERED_RECORDS,
   recordCountOf,
   type Delivery,
+  type KnownTopic,
 } from '@tidemark/api';
 import { parseStreamMember, TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput, ConsumerPartitionOutput } from '@tidemark/messages';
@@ -28,9 +29,10 @@ interface ConsumerIdentity {
    */
   readonly ownerId: string | undefined;
   readonly streamNumber: number;
+  readonly knownTopics: readonly KnownTopic[];
 }
 
-export interface ConsumerJoin extends ConsumerIdentity, MessageLimit, WindowLimits {
+export interface ConsumerJoin extends Omit<ConsumerIdentity, 'knownTopics'>, MessageLimit, WindowLimits {
   readonly groupId: string;
   readonly topics: readonly string[];
   readonly start: Start;
@@ -89,7 +91,7 @@ export function parsePaused(
  * Returns the options of a join with defaults applied. Throws INVALID_GROUP_ID for an empty group name, and
  * INVALID_REQUEST for other invalid fields.
  */
-export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJoin {
+export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJoin & ConsumerIdentity {
   const topics = [...new Set(join.topics)];
   if (join.group === '') throw new TidemarkError('INVALID_GROUP_ID', 'join.group is empty; set a name');
   if (topics.length === 0 || topics.length > MAX_TOPICS)
@@ -122,18 +124,30 @@ function parseIdentity(clusterId: string, join: ConsumeJoinOutput): ConsumerIden
     throw invalidRequest(`join.member has ${member.length} characters; use at most ${MAX_MEMBER_LENGTH}`);
   if (resumeToken.length === 0) {
     if (join.processedDeliveryIds.length + join.heldDeliveryIds.length === 0)
-      return { instanceId: member || undefined, ownerId: undefined, streamNumber: counted ?? 0 };
+      return {
+        instanceId: member || undefined,
+        ownerId: undefined,
+        streamNumber: counted ?? 0,
+        knownTopics: [],
+      };
     throw invalidRequest('join has delivery IDs, but no resume_token; set the token of the last `joined`');
   }
-  const { groupId, instanceId, memberId } = consumerToken.decode(clusterId, 'join.resume_token', resumeToken);
+  const {
+    groupId,
+    instanceId,
+    memberId,
+    topics: knownTopics,
+  } = consumerToken.decode(clusterId, 'join.resume_token', resumeToken);
   if (groupId !== group || (member !== '' && member !== instanceId))
     throw invalidRequest(
       `join.resume_token belongs to member ${instanceId} of group ${groupId}; repeat its group and member, or join without it`,
     );
   const former = parseStreamMember(memberId);
-  if (former === undefined) throw invalidTokenError('consumer', 'join.resume_token');
+  if (former === undefined || knownTopics.length > MAX_TOPICS)
+    throw invalidTokenError('consumer', 'join.resume_token');
   const streamNumber = counted ?? former.streamNumber + 1;
-  if (streamNumber > former.streamNumber) return { instanceId, ownerId: former.ownerId, streamNumber };
+  if (streamNumber > former.streamNumber)
+    return { instanceId, ownerId: former.ownerId, streamNumber, knownTopics };
   throw invalidRequest(
     `join.stream_number is ${streamNumber}, but must be above ${former.streamNumber}; add 1 for each stream that the consumer opens`,
   );

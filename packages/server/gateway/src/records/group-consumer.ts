@@ -38,6 +38,7 @@ import type { ReadingClient } from './reading-client.ts';
 import { NO_ROOM, RecordFeed, type RecordSink, type Room } from './record-feed.ts';
 import type { RecordOutbox } from './record-outbox.ts';
 import { checkStartPartitions } from './start-position.ts';
+import type { SubscribedTopics } from './subscribed-topics.ts';
 
 /** Deliveries are charged in blocks of this size. The price of a consumer includes the first block. */
 const BLOCK_BYTES = 8 * 1024;
@@ -52,6 +53,7 @@ export interface GroupConsumerOptions {
   readonly client: ReadingClient;
   readonly outbox: RecordOutbox;
   readonly join: ConsumerJoin;
+  readonly topics: SubscribedTopics;
   /**
    * Called when the consumer cannot continue. The callback must make the member leave its group, and end the
    * stream with `error`.
@@ -351,10 +353,11 @@ export class GroupConsumer implements RecordSink {
 
   async #join(): Promise<void> {
     const { client, outbox, join } = this.#options;
-    const { clusterId, publicCalls, self: brokerId } = client.context;
-    const { groupId, topics, start } = join;
+    const { start } = join;
+    // As on a running stream, `start` does not apply to what has become of the topics of an earlier one.
+    const topics = this.#options.topics.addNew();
     const partitions = () => topics.flatMap((topic) => client.partitions(topic));
-    checkStartPartitions(start, partitions());
+    if (!join.resumes) checkStartPartitions(start, partitions());
     await unlessAborted(new Promise<void>((resolve) => (this.#onMember = resolve)), client.signal);
     const { memberId } = this.#membership.identity;
     const initialize = (): Promise<void> =>
@@ -369,16 +372,33 @@ export class GroupConsumer implements RecordSink {
       client.retryUntilClosed(initialize, (error) => outbox.warn(error)),
     );
     if (this.#isClosed) return;
-    this.#unregister = publicCalls.consumers.add(memberId, this);
-    const resumeToken = consumerToken.encode(clusterId, {
-      groupId,
+    this.#unregister = client.context.publicCalls.consumers.add(memberId, this);
+    client.memory.accept();
+    this.#sendToken(memberId);
+    client.watchTopics(join.topics, () => this.#followTopics(memberId));
+    this.#followTopics(memberId);
+    this.#partitions.inherit();
+  }
+
+  /** The token follows the notices, so that a client which misses them gets them again when it resumes. */
+  #followTopics(memberId: string): void {
+    const { outbox, topics } = this.#options;
+    if (topics.follow((topic) => outbox.send({ topicDeleted: { topic } }))) this.#sendToken(memberId);
+    this.#partitions.followTopics();
+  }
+
+  #sendToken(memberId: string): void {
+    const { client, outbox, topics } = this.#options;
+    const { clusterId, self: brokerId } = client.context;
+    const member = {
+      groupId: this.groupId,
       instanceId: this.#instanceId,
       memberId,
       brokerId,
-    });
-    client.memory.accept();
-    outbox.send({ joined: { resumeToken } });
-    this.#partitions.start(topics);
+      topics: topics.known,
+    };
+    const resumeToken = consumerToken.encode(clusterId, member);
+    outbox.send({ joined: { resumeToken } }, resumeToken.length);
   }
 
   #createMembership(calls: CoordinatorCaller, clock: Clock): ConsumerMembership {

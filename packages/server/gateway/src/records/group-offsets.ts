@@ -144,14 +144,14 @@ export class GroupOffsets {
   /**
    * Returns the partitions to which `start` applies. If the group already reads a topic, a partition without
    * an offset was added later. All its records are new to the group, so it begins at the earliest one, unless
-   * `start` gives an offset for exactly this partition.
+   * `start` gives an offset for exactly this partition. The offsets in `start` never apply to the successor
+   * of a topic that the group has read.
    */
   async #unstarted(partitions: readonly PartitionRef[], start: Start): Promise<PartitionRef[]> {
     const offsets = await this.#fetch(partitions);
-    const known = new Set(offsets.filter(({ offset }) => offset >= 0).map(partitionKey));
-    const begun = new Set(
-      offsets.filter((each) => each.offset >= 0 || each.startsAtBeginning).map(({ topic }) => topic),
-    );
+    const placed = offsets.filter((each) => each.offset >= 0 || each.startsAtBeginning);
+    const known = new Set(placed.map(partitionKey));
+    const begun = new Set(placed.map(({ topic }) => topic));
     const isListed = (key: string): boolean =>
       start.kind === 'offsets' && start.offsets.has(key) && !known.has(key);
     return partitions.filter((each) => !begun.has(each.topic) || isListed(partitionKey(each)));

@@ -62,11 +62,8 @@ export class OwnedPartitions implements AssignmentHandler {
   /** The member skips work while it gets the same array. */
   #owned: readonly Assigned[] = [];
   readonly #starting = new Set<Promise<void>>();
-  /**
-   * Map from each subscribed topic to its current ID, or to undefined if the topic was deleted. The map is
-   * empty until the `joined` response is sent.
-   */
-  readonly #topicIds = new Map<string, TopicId | undefined>();
+  /** No partition is read before the `joined` response is sent. */
+  #hasJoined = false;
   #unannounced: RecordPosition[] = [];
   #unannouncedRecalls: TopicPartition[] = [];
   #paused = NONE_PAUSED;
@@ -101,12 +98,16 @@ export class OwnedPartitions implements AssignmentHandler {
     this.#options.feed.wake();
   }
 
-  start(topics: readonly string[]): void {
-    const { client, deliveries } = this.#options;
-    for (const topic of topics) this.#topicIds.set(topic, client.topicId(topic));
-    client.watchTopics(topics, () => this.#followTopics());
+  /** Call this after sending `joined`, and whenever a subscribed topic has changed. */
+  followTopics(): void {
+    this.#hasJoined = true;
     this.#reconcile();
-    deliveries.inherit(this.#owned.flatMap(({ reading }) => reading ?? []));
+    if (this.#owesCaughtUp) this.#options.feed.findEnds();
+  }
+
+  /** Keeps the deliveries of an earlier stream only for the partitions that are being started. */
+  inherit(): void {
+    this.#options.deliveries.inherit(this.#owned.flatMap(({ reading }) => reading ?? []));
   }
 
   async whenStarted(): Promise<void> {
@@ -314,31 +315,22 @@ export class OwnedPartitions implements AssignmentHandler {
     return (deliveries.ledger(at)?.count ?? deliveries.earlier.list(at).length) === 0;
   }
 
-  #followTopics(): void {
-    const { client, outbox, feed } = this.#options;
-    for (const [topic, before] of this.#topicIds) {
-      this.#topicIds.set(topic, client.topicId(topic));
-      if (before !== undefined && before !== client.topicId(topic)) outbox.send({ topicDeleted: { topic } });
-    }
-    this.#reconcile();
-    if (this.#owesCaughtUp) feed.findEnds();
-  }
-
   /**
    * Starts reading each assigned partition whose topic ID is the same in the coordinator's assignment and in
    * this broker's metadata, and stops reading partitions whose IDs differ. The IDs differ for a while when a
    * topic is deleted or created again.
    */
   #reconcile(): void {
-    const isCurrent = ({ topic, topicId }: Assigned): boolean => topicId === this.#topicIds.get(topic);
+    if (!this.#hasJoined) return;
+    const { client } = this.#options;
+    const isCurrent = ({ topic, topicId }: Assigned): boolean => topicId === client.topicId(topic);
     const isOutdated = (each: Assigned): boolean =>
       each.reading !== undefined && !(isCurrent(each) && each.reading.topicId === each.topicId);
     this.#end(this.#owned.filter(isOutdated), true);
     const added = this.#owned.filter((each) => each.reading === undefined && isCurrent(each));
     for (const entry of added)
       entry.reading = { topic: entry.topic, partition: entry.partition, topicId: entry.topicId };
-    if (added.length > 0)
-      this.#track(this.#options.client.whileStarting(added.length, () => this.#beginAll(added)));
+    if (added.length > 0) this.#track(client.whileStarting(added.length, () => this.#beginAll(added)));
   }
 
   #track(work: Promise<void>): void {

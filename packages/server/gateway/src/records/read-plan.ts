@@ -77,7 +77,17 @@ export async function planRead(client: ReadingClient, request: ReadRecordsReques
   const plan = { ...parseMessageLimit(request), topic, follows, readsNewPartitions, limit };
   const requestHash = crc32cOfParts([encodeUtf8([topic, follows, limit, ...wanted].join())]) >>> 0;
 
-  await client.requireTopics([topic]);
+  // The token is decoded only after the wait, so that its ranges take no memory meanwhile.
+  const decode = (): ReadProgress =>
+    readerToken.decode(client.context.clusterId, 'resume_token', resumeToken);
+  await client.requireTopics([topic], () => {
+    if (resumeToken.length === 0) return undefined;
+    const [known, partitionCount] = [decode(), client.partitionCount(topic)];
+    return (
+      known.topicId === client.topicId(topic) &&
+      known.ranges.every(({ partition }) => partition < partitionCount)
+    );
+  });
   const all = client.partitions(topic);
   const topicId = client.topicId(topic);
   if (topicId === undefined) throw deletedTopicError(topic);
@@ -88,7 +98,7 @@ export async function planRead(client: ReadingClient, request: ReadRecordsReques
   };
 
   if (resumeToken.length > 0) {
-    const progress = readerToken.decode(client.context.clusterId, 'resume_token', resumeToken);
+    const progress = decode();
     if (progress.requestHash !== requestHash)
       throw invalidRequest(
         'resume_token belongs to another request; repeat its topic, partitions, limit and follow',

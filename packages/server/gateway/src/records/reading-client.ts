@@ -180,8 +180,15 @@ export class ReadingClient {
     return this.context.metadata.image.topicByName(topic)?.id;
   }
 
-  /** Rejects unless the caller may read the topics and all of them exist. */
-  async requireTopics(topics: readonly string[]): Promise<void> {
+  /**
+   * Rejects unless the caller may read the topics, and those exist that are new to it. For a topic of a
+   * resume token, `isAsKnown` compares it with this broker's metadata. If they still differ when the promise
+   * resolves, the topic has really changed.
+   */
+  async requireTopics(
+    topics: readonly string[],
+    isAsKnown: (topic: string) => boolean | undefined,
+  ): Promise<void> {
     const invalid = topics.find((topic) => !isTopicName(topic));
     if (invalid !== undefined) {
       const text = `"${invalid}" is not the name of a topic; use 1 to 249 letters, digits, dots, hyphens and underscores`;
@@ -192,17 +199,19 @@ export class ReadingClient {
     const barrier = await this.context.metadata.readBarrier(BARRIER_TIMEOUT_MS);
     this.signal.throwIfAborted();
     this.#authorize(topics);
-    const missing = topics.find((topic) => this.topicId(topic) === undefined);
-    if (missing === undefined) {
-      this.memory.resize('topics', topics.length * WATCHED_TOPIC_BYTES);
-      return;
-    }
-    throw isFailure(barrier)
-      ? new TidemarkError(
-          'REQUEST_TIMED_OUT',
-          `the controller cannot confirm that topic ${missing} exists; try again`,
-        )
-      : new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${missing} does not exist; create it first`);
+    const unexpected = topics.filter((topic) => !(isAsKnown(topic) ?? this.topicId(topic) !== undefined));
+    if (unexpected.length > 0 && isFailure(barrier))
+      throw new TidemarkError(
+        'REQUEST_TIMED_OUT',
+        `the controller cannot confirm that topic ${unexpected[0]!} exists; try again`,
+      );
+    const missing = unexpected.find((topic) => isAsKnown(topic) === undefined);
+    if (missing !== undefined)
+      throw new TidemarkError(
+        'UNKNOWN_TOPIC_OR_PARTITION',
+        `topic ${missing} does not exist; create it first`,
+      );
+    this.memory.resize('topics', topics.length * WATCHED_TOPIC_BYTES);
   }
 
   /**

@@ -1,7 +1,7 @@
 // Decides whether a request of a member is accepted: membership, epochs and instance IDs. Follows Kafka's
 // `GroupMetadataManager`.
 
-import { failure, isLaterStream, type Failure } from '@tidemark/core';
+import { failure, isLaterStream, parseStreamMember, type Failure } from '@tidemark/core';
 import { NO_MEMBER_ID, type InstanceId, type MemberId, type GroupId } from '../group-ids.ts';
 import type { CommitOffsetsRequest } from '../group-request.ts';
 import { STATIC_LEFT_EPOCH } from './consumer-group.ts';
@@ -9,7 +9,10 @@ import { JOIN_EPOCH, type ConsumerHeartbeat } from './consumer-request.ts';
 import type { LiveGroup } from './live-group.ts';
 import { partitionKey } from './partition-key.ts';
 
-type Identity = Pick<ConsumerHeartbeat, 'memberId' | 'memberEpoch' | 'instanceId' | 'owned' | 'takesOver'>;
+type Identity = Pick<
+  ConsumerHeartbeat,
+  'memberId' | 'memberEpoch' | 'instanceId' | 'owned' | 'resumes' | 'takesOver'
+>;
 
 /** `replaces`: the static member whose place the new one takes. */
 export type CheckedMember = { readonly ok: true; readonly replaces: MemberId | undefined } | Failure;
@@ -38,13 +41,16 @@ function checkStatic(
   const holder = staticMembers.get(instanceId);
   if (holder === undefined) return checkMember(live, { ...request, instanceId: undefined }, maxSize);
   if (holder === memberId) return checkEpoch(live, request) ?? ACCEPTED;
+  // A consumer that was replaced while its stream was broken must not take the name back.
+  const isReplaced =
+    request.resumes === true && parseStreamMember(holder)?.ownerId !== parseStreamMember(memberId)?.ownerId;
   // `isLaterStream` covers this race:
   // 1. The join request of a consumer's stream is delayed.
   // 2. The consumer gives up, and resumes with another stream.
   // 3. The first join request arrives.
   //
   // The late request must not replace the member of the stream that the consumer now uses.
-  if (memberEpoch !== JOIN_EPOCH || isLaterStream(holder, memberId)) {
+  if (memberEpoch !== JOIN_EPOCH || isReplaced || isLaterStream(holder, memberId)) {
     const message = `Instance ${instanceId} of group ${groupId} now has the member ID ${holder}.`;
     return failure('FENCED_INSTANCE_ID', message);
   }
