@@ -91,14 +91,21 @@ describe('a request that is decoded in slices', () => {
     expect(pauseCount).to.be.at.least(6);
   });
 
+  it('can be a transaction of any size that the listener accepts', async () => {
+    const bytes = schemaOf('CommitTransaction').requestSerialize({
+      writes: [{ records: times(5_000, () => ({ value: Buffer.alloc(1_000) })) }],
+    });
+    expect(await receive(commit, bytes, () => Promise.resolve()))
+      .to.have.property('writes')
+      .with.length(1);
+  });
+
   it('is subject to the limits of a whole request', async () => {
     const records = times(MAX_PRODUCE_ITEMS / 2 + 1, () => ({ headers: [{}] }));
     expect(await errorOf(produceRecords, { records })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
     expect(await errorOf(addJobs, { jobs: times(10_001, () => ({})) })).to.contain('10001 jobs');
     expect(await errorOf(commit, { writes: [{ records }] })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
     expect(await errorOf(recordStream, { write: { records } })).to.contain(`at most ${MAX_PRODUCE_ITEMS}`);
-    const large = times(5_000, () => ({ value: Buffer.alloc(1_000) }));
-    expect(await errorOf(commit, { writes: [{ records: large }] })).to.contain('MESSAGE_TOO_LARGE');
     const topics = times(5_000, () => 'a'.repeat(249));
     expect(await errorOf(recordStream, { start: { topics } })).to.contain('MESSAGE_TOO_LARGE');
     const partitions = times(30_001, () => ({}));

@@ -325,15 +325,25 @@ describe('ConsumeRecords', () => {
     );
 
     it(
-      'stops at a record that is too large only after the earlier ones',
+      'warns of each record that is too large, and goes on without its content',
       withTopic(1, async (s) => {
-        await s.send(['before', 'x'.repeat(65_500), 'after']);
-        const consumer = await s.holding(1, { maxMessageBytes: 65_536 });
+        await s.send(['before', 'x'.repeat(65_500), 'y'.repeat(65_500), 'after']);
+        const consumer = await s.holding(4, { maxMessageBytes: 65_536 });
+        expect(consumer.held.map(({ omittedBytes }) => omittedBytes > 0)).to.deep.equal([
+          false,
+          true,
+          true,
+          false,
+        ]);
+        expect(consumer.told('warning').map(({ name }) => name)).to.deep.equal([
+          'MESSAGE_TOO_LARGE',
+          'MESSAGE_TOO_LARGE',
+        ]);
         consumer.acknowledge();
-        await s.until(() => consumer.end);
-        expect(String(consumer.end)).to.contain('offset 1 of orders');
-        consumer.open(s.brokers[1], { omitOversized: true });
-        await s.until(() => consumer.values.join() === 'before,,after');
+        await s.until(() => consumer.processed.length === 0);
+        expect(await s.committed()).to.equal(4);
+        const { values } = await s.readAll({ maxMessageBytes: consumer.records[1]!.omittedBytes });
+        expect(values[1]).to.have.length(65_500);
       }),
     );
 

@@ -113,13 +113,12 @@ describe('ReadRecords', () => {
   );
 
   it(
-    'names a record that is too large, and offers two ways on @extended',
+    'names a record that is too large, and goes on without its content @extended',
     withTopic(1, async (s) => {
       await s.send(['before', 'x'.repeat(65_500), 'after']);
       const reader = await s.readAll({ maxMessageBytes: 65_536 });
-      expect(String(reader.end)).to.match(/MESSAGE_TOO_LARGE.*offset 1 of orders/);
-      reader.open(s.brokers[1], { omitOversized: true });
-      await s.until(() => reader.end);
+      expect(reader.end).to.equal('OK');
+      expect(reader.told('warning')[0]!.message).to.contain('offset 1 of orders');
       expect(reader.values).to.deep.equal(['before', '', 'after']);
       const { values } = await s.readAll({ maxMessageBytes: reader.records[1]!.omittedBytes });
       expect(values[1]).to.have.length(65_500);

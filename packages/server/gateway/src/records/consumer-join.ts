@@ -13,8 +13,8 @@ import {
 import { parseStreamMember, TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput, ConsumerPartitionOutput } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
+import { parseMaxMessageBytes } from '../max-message-bytes.ts';
 import type { WindowLimits } from './delivery-window.ts';
-import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
 import { parseStart, type Start } from './start-position.ts';
 
 interface ConsumerIdentity {
@@ -32,10 +32,11 @@ interface ConsumerIdentity {
   readonly knownTopics: readonly KnownTopic[];
 }
 
-export interface ConsumerJoin extends Omit<ConsumerIdentity, 'knownTopics'>, MessageLimit, WindowLimits {
+export interface ConsumerJoin extends Omit<ConsumerIdentity, 'knownTopics'>, WindowLimits {
   readonly groupId: string;
   readonly topics: readonly string[];
   readonly start: Start;
+  readonly maxMessageBytes: number;
   readonly resumes: boolean;
   readonly resumeTimeoutMs: number;
 }
@@ -99,7 +100,7 @@ export function parseJoin(clusterId: string, join: ConsumeJoinOutput): ConsumerJ
   const maxRecords =
     fieldInRange('join.max_unacknowledged', join.maxUnacknowledged, 1, MAX_RECORDS) ?? MAX_RECORDS;
   return {
-    ...parseMessageLimit(join),
+    maxMessageBytes: parseMaxMessageBytes('join.max_message_bytes', join.maxMessageBytes),
     groupId: join.group,
     topics,
     start: parseStart(join.start, topics),

@@ -261,7 +261,7 @@ export class GroupConsumer implements RecordSink {
   }
 
   /**
-   * Handles an error that the feed cannot get past, such as an oversized record. The stream fails only after
+   * Handles an error that the feed cannot get past, such as a damaged batch. The stream fails only after
    * the records already sent are committed, so that the next stream begins exactly at the problem.
    */
   onBlocked(error: TidemarkError): void {

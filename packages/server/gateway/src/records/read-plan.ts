@@ -7,7 +7,7 @@ import { encodeUtf8, TidemarkError, type TopicId } from '@tidemark/core';
 import type { ReadRecordsRequestOutput } from '@tidemark/messages';
 import { crc32cOfParts } from '@tidemark/record';
 import { invalidRequest } from '../invalid-request.ts';
-import { parseMessageLimit, type MessageLimit } from './message-limit.ts';
+import { parseMaxMessageBytes } from '../max-message-bytes.ts';
 import type { LogPosition, ReadingClient } from './reading-client.ts';
 import { checkStartPartitions, findStart, parseStart } from './start-position.ts';
 
@@ -31,10 +31,11 @@ interface ReadProgress {
   readonly ranges: readonly RemainingRange[];
 }
 
-export interface ReadPlan extends MessageLimit, ReadProgress {
+export interface ReadPlan extends ReadProgress {
   readonly topic: string;
   readonly follows: boolean;
   readonly readsNewPartitions: boolean;
+  readonly maxMessageBytes: number;
   readonly limit: number;
   /** The ranges end at offsets that the leaders have just reported as the ends of their logs. */
   readonly knowsEnds: boolean;
@@ -74,7 +75,8 @@ export async function planRead(client: ReadingClient, request: ReadRecordsReques
     throw invalidRequest('start.latest reads nothing without follow; set follow, or start earlier');
   const wanted = [...new Set(request.partitions)].sort((one, other) => one - other);
   const readsNewPartitions = follows && wanted.length === 0;
-  const plan = { ...parseMessageLimit(request), topic, follows, readsNewPartitions, limit };
+  const maxMessageBytes = parseMaxMessageBytes('max_message_bytes', request.maxMessageBytes);
+  const plan = { maxMessageBytes, topic, follows, readsNewPartitions, limit };
   const requestHash = crc32cOfParts([encodeUtf8([topic, follows, limit, ...wanted].join())]) >>> 0;
 
   // The token is decoded only after the wait, so that its ranges take no memory meanwhile.

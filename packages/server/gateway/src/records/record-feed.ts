@@ -7,10 +7,10 @@ import { longWork } from '@tidemark/api';
 import type { LongWork } from '@tidemark/async';
 import { releaseBytes, type TidemarkError } from '@tidemark/core';
 import { ReceivedRecordsWriter, receivedRecordBytes, type IdBytes, type Trailer } from '@tidemark/grpc';
-import type { RecordGap } from '@tidemark/messages';
+import { errorDetail, type RecordGap } from '@tidemark/messages';
 import type { RecordCursor } from '@tidemark/record';
-import { oversizedError, type MessageLimit } from './message-limit.ts';
 import type { PartitionFeed } from './partition-feed.ts';
+import { maxTokenBytes } from './read-plan.ts';
 import type { PartitionPosition, ReadingClient } from './reading-client.ts';
 import { MESSAGE_BYTES, type RecordOutbox } from './record-outbox.ts';
 import { StreamFetcher, type FetchListener } from './stream-fetcher.ts';
@@ -48,14 +48,12 @@ export interface RecordSink {
   onSkipped?(partition: PartitionFeed): void;
   /** Called when the feed has sent everything that it can send for now. */
   onIdle(): void;
-  /**
-   * Called after the feed has closed itself because it cannot continue, for example at an oversized record or
-   * after a fatal fetch error.
-   */
+  /** Called after the feed has closed itself because it cannot continue, for example at a damaged batch. */
   onBlocked(error: TidemarkError): void;
 }
 
-export interface FeedOptions extends MessageLimit {
+export interface FeedOptions {
+  readonly maxMessageBytes: number;
   /**
    * The consumer's group, if any. Leaders then send only the records that match the group's bindings and
    * filter.
@@ -103,7 +101,6 @@ export class RecordFeed implements FetchListener {
   #inflatedBytes = 0;
   /** The size of the current message as the sink counts it, which is more than its encoding takes. */
   #deliveredBytes = 0;
-  #oversized: TidemarkError | undefined;
   /** The feed does nothing until the scheduler gives it its next turn. */
   #awaitsScheduler = false;
   #isScheduled = false;
@@ -248,7 +245,7 @@ export class RecordFeed implements FetchListener {
       if (welcome.length === 0 && readCount === 0 && fetcher.fetched.size === heldCount) break;
       this.#step(READ_ITEMS * readCount + (welcome.length === 0 ? 0 : this.#sendRecords(welcome, room!)));
     }
-    const error = this.#oversized ?? fetcher.error;
+    const { error } = fetcher;
     if (error === undefined) {
       fetcher.settle();
       this.#releaseMemory();
@@ -270,7 +267,7 @@ export class RecordFeed implements FetchListener {
   }
 
   #room(): Room | undefined {
-    if (this.#outbox.isFull || this.#oversized !== undefined) return undefined;
+    if (this.#outbox.isFull) return undefined;
     const { records, bytes } = this.#sink.room();
     return records > 0 && bytes > 0 ? { records: Math.min(records, MAX_MESSAGE_RECORDS), bytes } : undefined;
   }
@@ -376,18 +373,27 @@ export class RecordFeed implements FetchListener {
       const bytes = receivedRecordBytes(partition.topic, record, headers);
       if (writer.count > 0 && writer.sizeBytes + bytes + this.#sink.trailerBytes > maxBytes) return false;
       const isOversized = bytes > maxBytes;
-      if (isOversized && !this.#options.omitOversized) {
-        this.#oversized = oversizedError(partition, record.offset, bytes + tokenBytes, this.#options);
-        return false;
-      }
       const id = this.#sink.deliver(partition, record, isOversized ? 0 : bytes);
-      if (id !== undefined && isOversized) writer.addOmitted(id, record, bytes + tokenBytes);
-      else if (id !== undefined) writer.add(id, record, headers);
+      if (id !== undefined && isOversized) {
+        // The size must also be enough for a reader that fetches the content.
+        const neededBytes =
+          bytes + Math.max(tokenBytes, maxTokenBytes(this.#client.partitionCount(partition.topic)));
+        this.#warnOfOmission(partition, neededBytes);
+        writer.addOmitted(id, record, neededBytes);
+      } else if (id !== undefined) writer.add(id, record, headers);
       this.#deliveredBytes += bytes;
       partition.advance(record);
       if (partition.record === undefined) this.#inflatedBytes -= partition.batches!.inflatedBytes;
     }
     return true;
+  }
+
+  /** Unlike other warnings, this one is never dropped, because a client may not look at `omitted_bytes`. */
+  #warnOfOmission({ name, record }: PartitionFeed, bytes: number): void {
+    const text =
+      `the record at offset ${record!.offset} of ${name} needs a message of ${bytes} bytes, but max_message_bytes is ${this.#options.maxMessageBytes}, ` +
+      'so it arrives without its content; raise that field together with the limit of your gRPC channel';
+    this.#outbox.send({ warning: errorDetail('MESSAGE_TOO_LARGE', text) }, text.length);
   }
 
   #releaseMemory(): void {

@@ -7,7 +7,7 @@ import { TidemarkError } from '@tidemark/core';
 
 /** The values of the first byte of an encoded history, which identifies its format. */
 const FORMATS = { sequence: 1, consumed: 2 } as const;
-const DIGEST_BYTES = 12;
+export const DIGEST_BYTES = 12;
 const NUMBER_BYTES = 8;
 const MEMBER_BYTES = 4;
 const ENTRY_BYTES = MEMBER_BYTES + DIGEST_BYTES;

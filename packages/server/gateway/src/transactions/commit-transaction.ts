@@ -92,7 +92,7 @@ async function commit(
   if (recordCount > RECORDS_PER_FLUSH) await longWork(context, caller).pause();
   const writes = new TransactionWrites(context, call);
   const calls = new RoutedCalls(context, caller);
-  const content = digestWrites(request.writes);
+  const content = await digestWrites(request.writes, longWork(context, caller));
   const identity = consumed
     ? new ConsumedIdentity(context, calls, await resolveConsumed(context, caller, consumed), content)
     : sequenceIdentity(sequence!, content);

@@ -25,9 +25,6 @@ import {
 import { withEncodedResponses } from './received-records-codec.ts';
 import type { RequestSize } from './request-size.ts';
 
-/** The size limit of a transaction. Other requests with records are limited by the listener. */
-const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
-
 function readNewRecord(reader: MessageReader, allowance: ItemBudget): NewRecordOutput {
   const record: NewRecordOutput = { headers: [], id: '' };
   while (reader.next()) {
@@ -84,7 +81,7 @@ function readTopicRecords(reader: MessageReader, allowance: ItemBudget): TopicRe
   return write;
 }
 
-function checkSize({ length }: Buffer, maxBytes = MAX_REQUEST_BYTES): void {
+function checkSize({ length }: Buffer, maxBytes: number): void {
   if (length <= maxBytes) return;
   const text = `the request has ${length} bytes, above the limit of ${maxBytes}; divide its records`;
   throw new TidemarkError('MESSAGE_TOO_LARGE', text);
@@ -153,7 +150,6 @@ function readSequence(reader: MessageReader): TransactionSequenceOutput {
 }
 
 function decodeCommitTransactionRequest(bytes: Buffer): CommitTransactionRequestOutput {
-  checkSize(bytes);
   const allowance = newItemBudget();
   const request: CommitTransactionRequestOutput = { writes: [] };
   for (const reader = new MessageReader(bytes); reader.next();) {
@@ -182,10 +178,7 @@ export function serverRecordService(entries?: DecodeLimits['entries']): ServiceD
     CommitTransaction: {
       ...recordService.CommitTransaction,
       responseSerialize: acceptingEncoded(encodeCommitTransactionResponse),
-      checkRequest(request: Buffer, size: RequestSize) {
-        checkSize(request);
-        checkItemCount(request, size);
-      },
+      checkRequest: checkItemCount,
     },
     ProduceRecords: {
       ...recordService.ProduceRecords,
