@@ -258,7 +258,8 @@ describe('QueueService', () => {
       };
       await queue.add({ data: 'a', id: 'one' });
       const worker = queue.work();
-      worker.finish(await worker.next(), {});
+      await worker.next();
+      worker.call.write({ update: { slots: -1 } });
       expect(await worker.ended).to.deep.equal(['INVALID_REQUEST']);
       await queue.untilCounts('retrying 1');
       expect(await find('one')).to.include({ attempts: 1 });

@@ -22,16 +22,14 @@ export class EncodedJson {
  * Returns the value as JSON bytes. On failure, returns a phrase for the error message, such as "is not JSON".
  */
 function encode(value: unknown, maxBytes: number): Uint8Array | string {
-  let bytes: Uint8Array;
   try {
-    if (value instanceof EncodedJson) JSON.parse(decodeUtf8Strict((bytes = value.bytes)) ?? '');
-    else bytes = encodeUtf8(checkedJson(value));
+    const bytes = value instanceof EncodedJson ? value.bytes : encodeUtf8(checkedJson(value));
+    if (bytes.length > maxBytes) return `has ${bytes.length} bytes as JSON, above the limit of ${maxBytes}`;
+    if (value instanceof EncodedJson) JSON.parse(decodeUtf8Strict(bytes) ?? '');
+    return bytes;
   } catch (cause) {
     return `is not JSON (${errorMessageOf(cause).split('\n')[0]!})`;
   }
-  return bytes.length <= maxBytes
-    ? bytes
-    : `has ${bytes.length} bytes as JSON, above the limit of ${maxBytes}`;
 }
 
 /**
@@ -41,8 +39,12 @@ function encode(value: unknown, maxBytes: number): Uint8Array | string {
 export function encodeResult(result: unknown): Uint8Array | undefined {
   const encoded = result === undefined ? undefined : encode(result, JOB_LIMITS.resultBytes);
   if (typeof encoded !== 'string') return encoded;
+  const advice =
+    result instanceof EncodedJson
+      ? 'leave completed.value empty'
+      : 'await the last call of the handler instead of returning its value';
   throw new UnrecoverableError(
-    `the handler has finished, but its result ${encoded}. If the job needs no result, await the last call of the handler instead of returning its value. The work is done, so a resend would repeat it`,
+    `the handler has finished, but its result ${encoded}. If the job needs no result, ${advice}. The work is done, so a resend would repeat it`,
   );
 }
 

@@ -34,7 +34,7 @@ function connectWorker() {
   } as unknown as JobStream;
   const slots = new WorkerSlots({
     stream,
-    outbox: new WorkerOutbox(stream),
+    outbox: new WorkerOutbox(stream, Infinity),
     shares: new MemoryShares(memory, () => undefined),
     tidemark: undefined as never,
     onChange: () => undefined,

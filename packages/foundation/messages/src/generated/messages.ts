@@ -7171,11 +7171,13 @@ export interface FailJobOutput {
 export interface FindJobRequest {
   'queue'?: (string);
   'id'?: (string);
+  'maxMessageBytes'?: (number);
 }
 
 export interface FindJobRequestOutput {
   'queue': (string);
   'id': (string);
+  'maxMessageBytes': (number);
 }
 
 export interface FindJobResponse {
@@ -7388,6 +7390,7 @@ export interface JobInfo {
   'children'?: (JobChildren | null);
   'blockedBy'?: (string);
   'revision'?: (number);
+  'omittedBytes'?: (number);
   '_dueAtMs'?: "dueAtMs";
   '_addedAtMs'?: "addedAtMs";
   '_startedAtMs'?: "startedAtMs";
@@ -7418,6 +7421,7 @@ export interface JobInfoOutput {
   'children': (JobChildrenOutput | null);
   'blockedBy': (string);
   'revision': (number);
+  'omittedBytes': (number);
   '_dueAtMs'?: "dueAtMs";
   '_addedAtMs'?: "addedAtMs";
   '_startedAtMs'?: "startedAtMs";
@@ -7495,6 +7499,7 @@ export interface ListQueueJobsRequest {
   'state'?: (QueueJobState);
   'limit'?: (number);
   'after'?: (string);
+  'maxMessageBytes'?: (number);
 }
 
 export interface ListQueueJobsRequestOutput {
@@ -7502,6 +7507,7 @@ export interface ListQueueJobsRequestOutput {
   'state': (QueueJobStateOutput);
   'limit': (number);
   'after': (string);
+  'maxMessageBytes': (number);
 }
 
 export interface ListQueueJobsResponse {
@@ -8377,6 +8383,7 @@ export interface WorkerStart {
   'resumeTimeoutMs'?: (number);
   'liveness'?: (Liveness | null);
   'resume'?: (WorkerResume | null);
+  'maxMessageBytes'?: (number);
   '_slots'?: "slots";
 }
 
@@ -8387,6 +8394,7 @@ export interface WorkerStartOutput {
   'resumeTimeoutMs': (number);
   'liveness': (LivenessOutput | null);
   'resume': (WorkerResumeOutput | null);
+  'maxMessageBytes': (number);
   '_slots'?: "slots";
 }
 

@@ -16,6 +16,8 @@ import {
 import { TidemarkError } from '@tidemark/core';
 import type { WorkerStartOutput, WorkerUpdateOutput } from '@tidemark/messages';
 import { chargeClient, WORKED_PARTITION_BYTES } from '../client-memory.ts';
+import { invalidRequest } from '../invalid-request.ts';
+import { parseMaxMessageBytes } from '../max-message-bytes.ts';
 import { borrowQueueClient, type QueueClient } from './queue-client.ts';
 import type { QueueServiceContext } from './queue-gateway.ts';
 import { WorkerIdentity } from './worker-identity.ts';
@@ -35,6 +37,8 @@ const RESET_WAIT_MS = 500;
  */
 const STORE_WAIT_MS = { broken: 5_000, shutdown: 1_000 };
 const HOUR_MS = 3_600_000;
+const UNEXPECTED_RESULT =
+  'a result was dropped, because this stream expects none with its delivery_id; send one result for each job, and list the jobs of earlier streams in resume.delivery_ids';
 
 export class ConnectedWorker {
   readonly #context: QueueServiceContext;
@@ -62,7 +66,10 @@ export class ConnectedWorker {
     this.#maxProcessingMs =
       fieldInRange('start.max_processing_ms', start.maxProcessingMs, 1, 2 ** 31 - 1) ?? HOUR_MS;
     this.#resumeTimeoutMs = fieldInRange('start.resume_timeout_ms', start.resumeTimeoutMs, 1, HOUR_MS);
-    this.#outbox = new WorkerOutbox(stream);
+    this.#outbox = new WorkerOutbox(
+      stream,
+      parseMaxMessageBytes('start.max_message_bytes', start.maxMessageBytes),
+    );
     this.#memory = chargeClient(context, stream, 'worker');
     try {
       const { queue } = start;
@@ -103,8 +110,8 @@ export class ConnectedWorker {
   }
 
   /**
-   * Applies a worker's new slot count, reports and results, in this order. Throws INVALID_REQUEST if any of
-   * them is invalid.
+   * Applies a worker's new slot count, reports and results, in this order. Throws INVALID_REQUEST for an
+   * invalid slot count or delivery ID.
    */
   update({ slots, reports, results }: WorkerUpdateOutput): void {
     if (this.#stopping !== undefined) return;
@@ -112,7 +119,11 @@ export class ConnectedWorker {
     for (const report of reports)
       if (!this.#slots.report(report))
         this.#identity.decodeDeliveryId('the delivery_id of a report', report.deliveryId);
-    for (const result of results) this.#slots.finish(result);
+    for (const result of results) {
+      if (this.#slots.finish(result)) continue;
+      this.#identity.decodeDeliveryId('the delivery_id of a result', result.deliveryId);
+      this.#outbox.warn(invalidRequest(UNEXPECTED_RESULT));
+    }
   }
 
   halfClosed(): void {

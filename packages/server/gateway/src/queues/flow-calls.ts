@@ -14,6 +14,7 @@ import type {
   GetChildrenResponse,
 } from '@tidemark/messages';
 import { invalidRequest } from '../invalid-request.ts';
+import { maxEncodedBytes } from '../max-message-bytes.ts';
 import { jobsBytes, toAddOptions } from './new-job.ts';
 import { addWithin, defineQueueCall, PAGE_BYTES } from './queue-call.ts';
 import { AS_BYTES } from './queue-client.ts';
@@ -72,7 +73,7 @@ export const getChildren = defineQueueCall(
         reason,
         ...(result && { result }),
       });
-      bytes += 16 + child.queue.length + child.id.length + reason.length + (result?.length ?? 0);
+      bytes += maxEncodedBytes(children.at(-1));
     }
     return { children, total: all.length };
   },

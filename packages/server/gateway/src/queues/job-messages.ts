@@ -8,6 +8,7 @@ import type {
   JobInfo as JobInfoMessage,
   QueueJobStateOutput,
 } from '@tidemark/messages';
+import { maxEncodedBytes } from '../max-message-bytes.ts';
 import type { JobData } from './queue-client.ts';
 
 type JobState = FoundJob['state'];
@@ -77,6 +78,23 @@ export function jobInfoMessage(job: FoundJob<JobData> | JobInfo<JobData>): JobIn
     ...(dueAt && { dueAtMs: dueAt.getTime() }),
     ...(job.parent && { parent: job.parent }),
   };
+}
+
+/** Leaves out the content of a job that does not fit into a message of `maxBytes`. */
+export function fitJob(job: JobInfoMessage, maxBytes: number): JobInfoMessage {
+  const omittedBytes = maxEncodedBytes(job);
+  if (omittedBytes <= maxBytes) return job;
+  const withoutRecord = { ...job, omittedBytes, data: new Uint8Array(), key: '', headers: [] };
+  if (maxEncodedBytes(withoutRecord) <= maxBytes) return withoutRecord;
+  return { ...withoutRecord, result: new Uint8Array(), failures: [], logs: [], children: null };
+}
+
+/** Returns the first jobs that fit into a message of `maxBytes` together. */
+export function fitJobs(jobs: readonly JobInfoMessage[], maxBytes: number): JobInfoMessage[] {
+  let bytes = 0;
+  return jobs
+    .map((job) => fitJob(job, maxBytes))
+    .filter((job) => (bytes += maxEncodedBytes(job)) <= maxBytes);
 }
 
 export function deliveredJobMessage(deliveryId: Uint8Array, job: QueueJob<JobData>): DeliveredJob {

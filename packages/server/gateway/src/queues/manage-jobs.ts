@@ -19,7 +19,8 @@ import type {
   RunJobNowRequestOutput,
   RunJobNowResponse,
 } from '@tidemark/messages';
-import { jobInfoMessage, parseJobState, parseReference } from './job-messages.ts';
+import { parseMaxMessageBytes } from '../max-message-bytes.ts';
+import { fitJob, fitJobs, jobInfoMessage, parseJobState, parseReference } from './job-messages.ts';
 import { completedJobMessage, foundJobMessage } from './job-result-messages.ts';
 import { defineQueueCall, PAGE_BYTES } from './queue-call.ts';
 import type { JobData } from './queue-client.ts';
@@ -44,9 +45,10 @@ export const getJobCounts = defineQueueCall(
 export const findJob = defineQueueCall(
   'FindJob',
   PAGE_BYTES,
-  async (queue, { id }: FindJobRequestOutput): Promise<FindJobResponse> => {
+  async (queue, { id, maxMessageBytes }: FindJobRequestOutput): Promise<FindJobResponse> => {
+    const maxBytes = parseMaxMessageBytes('max_message_bytes', maxMessageBytes);
     const job = await queue.find(id);
-    return { job: job === undefined ? null : foundJobMessage(job) };
+    return { job: job === undefined ? null : fitJob(foundJobMessage(job), maxBytes) };
   },
 );
 
@@ -69,7 +71,9 @@ export const runJobNow = defineQueueCall(
 export const listQueueJobs = defineQueueCall(
   'ListQueueJobs',
   PAGE_BYTES,
-  async (queue, { state, limit, after }: ListQueueJobsRequestOutput): Promise<ListQueueJobsResponse> => {
+  async (queue, request: ListQueueJobsRequestOutput): Promise<ListQueueJobsResponse> => {
+    const { state, limit, after } = request;
+    const maxBytes = parseMaxMessageBytes('max_message_bytes', request.maxMessageBytes);
     const listed = parseJobState(state);
     const page = { limit: fieldInRange('limit', limit, 1, MAX_JOBS), maxBytes: PAGE_BYTES };
     if (listed === 'completed') {
@@ -77,13 +81,13 @@ export const listQueueJobs = defineQueueCall(
         ...page,
         after: after === '' ? undefined : { position: after },
       });
-      return { jobs: completed.map(completedJobMessage) };
+      return { jobs: fitJobs(completed.map(completedJobMessage), maxBytes) };
     }
     const jobs = await queue.list(listed, {
       ...page,
       after: after === '' ? undefined : parseReference(after),
     });
-    return { jobs: jobs.map(jobInfoMessage) };
+    return { jobs: fitJobs(jobs.map(jobInfoMessage), maxBytes) };
   },
 );
 

@@ -8,6 +8,7 @@ import {
   type ProcessJobsRequestOutput,
   type ProcessJobsResponse,
 } from '@tidemark/messages';
+import { maxEncodedBytes } from '../max-message-bytes.ts';
 
 export type JobStream = MessageStream<ProcessJobsRequestOutput, ProcessJobsResponse>;
 
@@ -18,13 +19,17 @@ export type JobStream = MessageStream<ProcessJobsRequestOutput, ProcessJobsRespo
 const MAX_WAITING_ERRORS = 16;
 
 export class WorkerOutbox {
+  /** The size of the largest message that the worker accepts. */
+  readonly maxMessageBytes: number;
   readonly #stream: JobStream;
   #last: Promise<void> = Promise.resolve();
   #waitingErrors = 0;
-  readonly #confirmed: ConfirmedResult[] = [];
+  /** The last response with confirmations, while it waits to be sent. */
+  #confirmed: { readonly results: ConfirmedResult[]; bytes: number } | undefined;
   #isClosed = false;
 
-  constructor(stream: JobStream) {
+  constructor(stream: JobStream, maxMessageBytes: number) {
+    this.maxMessageBytes = maxMessageBytes;
     this.#stream = stream;
   }
 
@@ -43,11 +48,21 @@ export class WorkerOutbox {
 
   /**
    * Queues the confirmation of a job's result. All confirmations that accumulate before the next send are
-   * batched into one response.
+   * batched into one response, as far as they fit.
    */
   confirm(result: ConfirmedResult): void {
-    if (!this.#isClosed && this.#confirmed.push(result) === 1)
-      void this.send(() => ({ confirmed: { results: this.#confirmed.splice(0) } }));
+    if (this.#isClosed) return;
+    const bytes = maxEncodedBytes([result]);
+    if (this.#confirmed === undefined || this.#confirmed.bytes + bytes > this.maxMessageBytes) {
+      const results: ConfirmedResult[] = [];
+      this.#confirmed = { results, bytes: 0 };
+      void this.send(() => {
+        if (this.#confirmed?.results === results) this.#confirmed = undefined;
+        return { confirmed: { results } };
+      });
+    }
+    this.#confirmed.results.push(result);
+    this.#confirmed.bytes += bytes;
   }
 
   warn(error: TidemarkError): void {

@@ -23,6 +23,7 @@ import {
   type JobReportOutput,
   type JobResultOutput,
 } from '@tidemark/messages';
+import { JOB_LIMITS } from '@tidemark/record';
 import { invalidRequest } from '../invalid-request.ts';
 import { jobsBytes, toAddOptions, toHeaders, totalBytes } from './new-job.ts';
 import { AS_BYTES, type JobData } from './queue-client.ts';
@@ -32,12 +33,14 @@ export type JobOutcome = Pick<JobResultOutput, 'completed' | 'failed' | 'release
 export const RELEASED: JobOutcome = { released: { delayMs: 0 } };
 
 const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
+/** Small requests are views into the chunks that the transport reads, which have up to this size. */
+const CHUNK_BYTES = 64 * 1024;
 
 class JobFailed extends Error {}
 class JobUnrecoverable extends UnrecoverableError {}
 
 /** Throws INVALID_REQUEST unless the result has exactly one outcome with valid retry options. */
-export function checkOutcome({ completed, failed, released }: JobOutcome): void {
+function checkOutcome({ completed, failed, released }: JobOutcome): void {
   if ([completed, failed, released].filter(Boolean).length !== 1)
     throw invalidRequest('a result needs exactly one outcome; set completed, failed or released');
   const delayMs = (failed ?? released)?.delayMs ?? 0;
@@ -49,13 +52,11 @@ export function checkOutcome({ completed, failed, released }: JobOutcome): void 
 
 /**
  * Reports a worker's outcome the way a local job handler would: returns the value of a completed job, and
- * throws the matching error for a failed or released job.
+ * throws the matching error for a failed or released job. An invalid outcome fails the attempt.
  */
-export function applyOutcome(
-  tidemark: Tidemark,
-  { writer }: RemoteAttempt,
-  { completed, failed, released }: JobOutcome,
-): unknown {
+export function applyOutcome(tidemark: Tidemark, { writer }: RemoteAttempt, outcome: JobOutcome): unknown {
+  checkOutcome(outcome);
+  const { completed, failed, released } = outcome;
   if (released) throw released.delayMs === 0 ? new JobReleased() : new Postpone(released.delayMs);
   if (failed) {
     const { delayMs, stack, unrecoverable } = failed;
@@ -97,8 +98,25 @@ function addFollowUps(
  * progress.
  */
 export function applyReport({ writer }: RemoteAttempt, { progress, logs }: JobReportOutput): void {
+  for (const line of logs) writer.log(line.length > JOB_LIMITS.logLineBytes ? cutLine(line) : line);
   if (progress.length > 0) writer.progress(new EncodedJson(new Uint8Array(progress)));
-  for (const line of logs) writer.log(line);
+}
+
+/** Copies the beginning of a line, because a slice would keep the whole string in memory. */
+const cutLine = (line: string): string => Buffer.from(line.slice(0, JOB_LIMITS.logLineBytes)).toString();
+
+/**
+ * Returns a result or report that does not keep a large request in memory. Its bytes are views into that
+ * request, but only their own size is charged.
+ */
+export const detached = <Part extends JobReportOutput | JobResultOutput>(part: Part): Part =>
+  part.deliveryId.buffer.byteLength > CHUNK_BYTES ? (copied(part) as Part) : part;
+
+function copied(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Uint8Array) return new Uint8Array(value);
+  if (Array.isArray(value)) return value.map(copied);
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, copied(field)]));
 }
 
 export function toConfirmation({ thrown, unstored, duplicateJobs }: AttemptEnd): ConfirmedResult {

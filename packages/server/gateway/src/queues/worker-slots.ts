@@ -20,13 +20,14 @@ import { MAX_WORKER_DELIVERIES, TidemarkError } from '@tidemark/core';
 import type { ConfirmedResult, JobReportOutput, JobResultOutput } from '@tidemark/messages';
 import { RetainedMemory } from '../retained-memory.ts';
 import { invalidRequest } from '../invalid-request.ts';
+import { maxEncodedBytes } from '../max-message-bytes.ts';
 import { deliveredJobMessage } from './job-messages.ts';
 import type { JobData } from './queue-client.ts';
 import type { JobStream, WorkerOutbox } from './worker-outbox.ts';
 import {
   applyOutcome,
   applyReport,
-  checkOutcome,
+  detached,
   outcomeBytes,
   RELEASED,
   reportBytes,
@@ -65,7 +66,7 @@ interface Delivery {
    * - `unsent`: the job waits in the outbox.
    * - `running`: the job was sent to the worker.
    * - `finished`: the worker has sent its result.
-   * - `withdrawn`: the gateway releases the job without a result.
+   * - `withdrawn`: the gateway releases or fails the job without a result.
    */
   state: 'unsent' | 'running' | 'finished' | 'withdrawn';
   sentBytes?: number;
@@ -206,30 +207,31 @@ export class WorkerSlots implements RemoteWorker {
 
   /**
    * Applies a worker's progress and log lines, or buffers them while the job is being resumed. Returns false
-   * if this stream does not know the delivery. Throws INVALID_REQUEST for an invalid report.
+   * if this stream does not know the delivery.
    */
   report(report: JobReportOutput): boolean {
     const delivery = this.#deliveries.get(toKey(report.deliveryId));
-    if (delivery?.attempt !== undefined) applyReport(delivery.attempt, report);
-    else delivery?.earlyReports?.push({ report, release: this.#chargeReceived(reportBytes(report)) });
+    if (delivery?.attempt !== undefined) this.#applyReport(delivery.attempt, report);
+    else
+      delivery?.earlyReports?.push({
+        report: detached(report),
+        release: this.#chargeReceived(reportBytes(report)),
+      });
     return delivery !== undefined;
   }
 
   /**
-   * Accepts the worker's result for a job and frees the job's slot. Throws INVALID_REQUEST if the job is not
-   * running on this stream or the outcome is invalid.
+   * Accepts the worker's result for a job and frees the job's slot. Returns false if the job is not running
+   * on this stream.
    */
-  finish(result: JobResultOutput): void {
+  finish(result: JobResultOutput): boolean {
     const delivery = this.#deliveries.get(toKey(result.deliveryId));
-    if (delivery?.state !== 'running')
-      throw invalidRequest(
-        'this stream expects no result with this delivery_id; send one result for each job, and list the jobs of earlier streams in resume.delivery_ids',
-      );
-    checkOutcome(result);
+    if (delivery?.state !== 'running') return false;
     this.#lastJobBytes = delivery.sentBytes ?? 0;
     const bytes = outcomeBytes(result);
     if (bytes > 0) delivery.releaseResult = this.#chargeReceived(bytes);
-    this.#decide(delivery, 'finished', result);
+    this.#decide(delivery, 'finished', detached(result));
+    return true;
   }
 
   onBlocked(record: RemoteAttempt['record']): void {
@@ -238,8 +240,9 @@ export class WorkerSlots implements RemoteWorker {
     this.#blocked.add(delivery);
     // A blocked result can wait for a long time. If the broker has spare memory, stop counting the result
     // toward this stream's backpressure limit, so that the stream keeps reading the results of other jobs.
+    // The rest of the memory stays free for other queues.
     const bytes = outcomeBytes(delivery.outcome!);
-    if (!this.#resultMemory.tryAcquire(bytes)) return;
+    if (this.#resultMemory.spareBytes === 0 || !this.#resultMemory.tryAcquire(bytes)) return;
     delivery.releaseResult?.();
     delivery.releaseResult = () => this.#resultMemory.release(bytes);
   }
@@ -292,9 +295,18 @@ export class WorkerSlots implements RemoteWorker {
     this.#handled.set(record, delivery);
     if (signal.aborted) lose();
     else signal.addEventListener('abort', lose);
-    for (const report of this.#takeEarlyReports(delivery)) applyReport(attempt, report);
+    for (const report of this.#takeEarlyReports(delivery)) this.#applyReport(attempt, report);
     await delivery.decided.promise;
     return applyOutcome(this.#options.tidemark, attempt, delivery.outcome!);
+  }
+
+  #applyReport(attempt: RemoteAttempt, report: JobReportOutput): void {
+    try {
+      applyReport(attempt, report);
+    } catch (thrown) {
+      if (!(thrown instanceof TidemarkError)) throw thrown;
+      this.#options.outbox.warn(thrown);
+    }
   }
 
   async #send(delivery: Delivery, job: QueueJob<JobData>): Promise<void> {
@@ -305,10 +317,16 @@ export class WorkerSlots implements RemoteWorker {
     this.#unsent.retain(record);
     await outbox.send(() => {
       if (delivery.state !== 'unsent') return undefined;
+      const message = deliveredJobMessage(delivery.id, job);
+      const messageBytes = maxEncodedBytes(message);
+      if (messageBytes > outbox.maxMessageBytes) {
+        this.#failOversized(delivery, job.id, messageBytes);
+        return undefined;
+      }
       delivery.state = 'running';
       delivery.sentBytes = bytes;
       stream.caller.connection?.addRead(record.topic, bytes);
-      return { job: deliveredJobMessage(delivery.id, job) };
+      return { job: message };
     });
     this.#unsent.release(record);
     this.#jobMemory.release(bytes);
@@ -316,6 +334,16 @@ export class WorkerSlots implements RemoteWorker {
     // would keep the whole fetched batch in memory.
     Object.assign(record, { headers: [], keyBytes: null, valueBytes: null });
     onChange();
+  }
+
+  /** The job keeps its other attempts, because another worker may accept larger messages. */
+  #failOversized(delivery: Delivery, jobId: string, messageBytes: number): void {
+    const { outbox } = this.#options;
+    const error =
+      `job ${JSON.stringify(jobId)} needs a message of ${messageBytes} bytes, but the worker's start.max_message_bytes is ${outbox.maxMessageBytes}; ` +
+      'raise it together with the limit of the gRPC channel';
+    outbox.warn(new TidemarkError('MESSAGE_TOO_LARGE', error));
+    this.#decide(delivery, 'withdrawn', { failed: { error, stack: '' } });
   }
 
   #withdraw(state: 'unsent' | 'running'): void {

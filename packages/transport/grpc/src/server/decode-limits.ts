@@ -13,11 +13,8 @@ import { decodeInSlices, SLICE_FIELDS, type DecodingSteps } from './sliced-reque
 
 /** Maximum size of a request other than a produce request, in bytes. Enough for about 10,000 partitions. */
 export const MAX_CONTROL_REQUEST_BYTES = 1024 * 1024;
-/**
- * Maximum size of a request that carries the results, data or IDs of jobs. Without its string and bytes
- * fields, the request must still fit into `MAX_CONTROL_REQUEST_BYTES`.
- */
-const MAX_CONTENT_REQUEST_BYTES = 4 * 1024 * 1024;
+/** The usual maximum size of a request that carries the results, data or IDs of jobs. */
+export const MAX_CONTENT_REQUEST_BYTES = 4 * 1024 * 1024;
 const SMALLEST_LIMITS = entryLimits(0, 0);
 /** An entry takes at least two bytes, so a request up to this size is within all limits. */
 const UNCHECKED_BYTES = 2 * SMALLEST_LIMITS.answered;
@@ -57,8 +54,11 @@ export interface DecodeLimits {
   readonly entries?: (() => EntryLimits) | undefined;
   /** Methods with record data. The listener limits their size, and their own decoders count their entries. */
   readonly recordMethods?: readonly string[];
-  /** Methods with parts of jobs. They may be larger, and their entries are cheap to answer. */
-  readonly contentMethods?: readonly string[];
+  /**
+   * Methods with parts of jobs, and their maximum sizes in bytes. Their entries are cheap to answer. Without
+   * its string and bytes fields, a request must still fit into `MAX_CONTROL_REQUEST_BYTES`.
+   */
+  readonly contentMethods?: Readonly<Record<string, number>>;
 }
 
 function checkEntryCount(count: number, maxCount: number): void {
@@ -99,7 +99,7 @@ function guarded(method: AnyMethod, check: (request: Buffer) => void): AnyMethod
 /** Wraps the decoders of a service. */
 export function withDecodeLimits(
   service: object,
-  { entries = () => SMALLEST_LIMITS, recordMethods = [], contentMethods = [] }: DecodeLimits = {},
+  { entries = () => SMALLEST_LIMITS, recordMethods = [], contentMethods = {} }: DecodeLimits = {},
 ): ServiceDefinition {
   const limited = (name: string, method: RecordMethod): PricedMethod => {
     let shape: MessageShape | undefined;
@@ -108,12 +108,8 @@ export function withDecodeLimits(
     const measure = (request: Buffer, maxBytes: number): RequestSize =>
       (sizer ??= requestSizer(shapeOf()))(request, maxBytes);
     const hasRecords = recordMethods.includes(name);
-    const hasContent = contentMethods.includes(name);
-    const maxBytes = hasRecords
-      ? Infinity
-      : hasContent
-        ? MAX_CONTENT_REQUEST_BYTES
-        : MAX_CONTROL_REQUEST_BYTES;
+    const hasContent = name in contentMethods;
+    const maxBytes = hasRecords ? Infinity : (contentMethods[name] ?? MAX_CONTROL_REQUEST_BYTES);
     const hasCheckedStructure = (request: Buffer): boolean => !hasRecords && request.length > UNCHECKED_BYTES;
     const isDivisible = !hasRecords || method.checkRequest !== undefined;
     const isLong = ({ entryCount }: RequestSize): boolean => isDivisible && entryCount > 4 * SLICE_FIELDS;

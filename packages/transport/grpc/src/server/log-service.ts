@@ -4,7 +4,7 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { logService } from '../definitions.ts';
 import { asSerializer } from '../grpc-internals/copied-message.ts';
-import { withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
+import { MAX_CONTENT_REQUEST_BYTES, withDecodeLimits, type DecodeLimits } from './decode-limits.ts';
 import { encodeFetchStreamResponse } from './fetch-codec.ts';
 import { forwardProduceMethod } from './forward-codec.ts';
 import {
@@ -37,6 +37,6 @@ export function serverLogService(entries?: DecodeLimits['entries']): ServiceDefi
   return withDecodeLimits(service, {
     entries,
     recordMethods: ['ProduceStream', 'ForwardProduce'],
-    contentMethods: ['ShareStream', 'AddParents'],
+    contentMethods: { ShareStream: MAX_CONTENT_REQUEST_BYTES, AddParents: MAX_CONTENT_REQUEST_BYTES },
   });
 }

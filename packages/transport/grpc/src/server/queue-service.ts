@@ -54,8 +54,10 @@ export function serverQueueService(entries?: DecodeLimits['entries']): ServiceDe
     requestDeserialize: decodeAddJobsRequest,
     checkRequest: checkAddJobsRequest,
   } as RecordMethod;
+  // Only the listener limits the size of a worker's request, so that an oversized result fails only its job.
+  const contentMethods = { AddFlow: MAX_REQUEST_BYTES, ProcessJobs: Infinity };
   return withDecodeLimits(
     { ...queueService, AddJobs },
-    { entries, recordMethods: ['AddJobs'], contentMethods: ['AddFlow'] },
+    { entries, recordMethods: ['AddJobs'], contentMethods },
   );
 }
