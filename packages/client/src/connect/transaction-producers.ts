@@ -4,7 +4,6 @@
 // - The group's generation fences the offsets of a process that has lost its partitions (KIP-447).
 // - A job's lock fences its completion.
 // - The open transaction of a crashed process is aborted when its heartbeats stop.
-import { Semaphore } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { newMemberId } from '../group/member-identity.ts';
 import { Producer } from '../producer/producer.ts';
@@ -12,6 +11,7 @@ import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
 import { isJob, storeAll, writtenTopics, type Commit } from './buffered-commit.ts';
 import { closedError, hasExpired, hasTimedOut } from './commit-errors.ts';
+import { CommitPermits } from './commit-permits.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { MAX_RECORD_BYTES } from './provisioner.ts';
 import type { TransactionTimeouts } from './transaction-timeouts.ts';
@@ -27,7 +27,7 @@ export class TransactionProducers {
   readonly #options: ClientOptions;
   readonly #clock: Clock;
   readonly #idPrefix: string;
-  readonly #attempts = new Semaphore(MAX_PRODUCERS);
+  readonly #attempts = new CommitPermits(MAX_PRODUCERS);
   readonly #all = new Set<Producer>();
   readonly #discarded = new WeakSet<Producer>();
   /**
@@ -48,7 +48,8 @@ export class TransactionProducers {
    * replaced, so no error affects the next attempt.
    */
   attempt(commit: Commit): Promise<void> {
-    return this.#attempts.run(() => this.#attempt(commit));
+    const { consumed } = commit;
+    return this.#attempts.run(isJob(consumed) ? consumed.queue : '', () => this.#attempt(commit));
   }
 
   /**
