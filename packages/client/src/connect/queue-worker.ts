@@ -238,6 +238,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       resume: resume && {
         formerMemberId: resume.formerMemberId,
         records: resume.jobs,
+        onTakenOver: resume.onTakenOver,
         toRecord: (record) => toResumedRecord(record as ResumableJob),
         onKept: (record, job) => void this.#handleRemotely(job, record as ResumableJob),
         onEnded: (record) => worker.onNotResumed(record as ResumableJob),

@@ -63,7 +63,13 @@ export interface RemoteOptions {
    */
   readonly memberId: string;
   readonly onFenced: () => void;
-  readonly resume?: { readonly formerMemberId: string; readonly jobs: readonly ResumableJob[] } | undefined;
+  readonly resume?:
+    | {
+        readonly formerMemberId: string;
+        readonly jobs: readonly ResumableJob[];
+        readonly onTakenOver: () => void;
+      }
+    | undefined;
 }
 
 /** Controls a running remote worker. It has no `close`, because it ends when its client is closed. */

@@ -66,6 +66,12 @@ export class LockTakeover {
     return this.#states.get(targetKey({ topic, topicId, partition })) === 'done';
   }
 
+  /** Whether the partitions of these topics are known, and no takeover is pending. */
+  hasCovered(topics: readonly string[]): boolean {
+    const isKnown = (topic: string): boolean => this.#options.metadata.topic(topic) !== undefined;
+    return topics.every(isKnown) && ![...this.#states.values()].includes('pending');
+  }
+
   close(): void {
     this.#sleeper.close();
   }

@@ -27,6 +27,8 @@ export interface RemoteMember<K, V> {
 
 export interface MemberResume<K, V> {
   readonly formerMemberId: string;
+  /** Called at least once when the earlier members hold no more locks in any partition. */
+  readonly onTakenOver: () => void;
   readonly records: readonly ResumedRecord[];
   /** Builds a placeholder record for a resumed job, because the real record is not fetched again. */
   readonly toRecord: (record: ResumedRecord) => ConsumerRecord<K, V>;

@@ -415,7 +415,11 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
 
   #assign(): void {
     const takeover = this.#takeover;
-    takeover?.include([...this.#options.topics, ...this.#boundTopics.map(({ topic }) => topic)]);
+    const topics = [...this.#options.topics, ...this.#boundTopics.map(({ topic }) => topic)];
+    takeover?.include(topics);
+    // The bound topics are known once the member has joined.
+    if (this.#memberId !== '' && takeover?.hasCovered(topics) === true)
+      this.#options.remote!.resume!.onTakenOver();
     this.#fetcher.assign(
       this.#memberId,
       this.#assigned.filter((each) => takeover?.isDone(each) ?? true),

@@ -6,7 +6,7 @@
 // resume on any broker.
 
 import { fieldInRange, type StreamHeap } from '@tidemark/api';
-import { settledWithin } from '@tidemark/async';
+import { deferred, settledWithin } from '@tidemark/async';
 import {
   processRemotely,
   toResumable,
@@ -36,6 +36,8 @@ const RESET_WAIT_MS = 500;
  * the stream ends.
  */
 const STORE_WAIT_MS = { broken: 5_000, shutdown: 1_000 };
+/** How long a resumed worker that leaves waits for the leaders to release the jobs of its earlier streams. */
+const TAKEOVER_WAIT_MS = 5_000;
 const HOUR_MS = 3_600_000;
 const UNEXPECTED_RESULT =
   'a result was dropped, because this stream expects none with its delivery_id; send one result for each job, and list the jobs of earlier streams in resume.delivery_ids';
@@ -51,6 +53,7 @@ export class ConnectedWorker {
   readonly #client: QueueClient;
   readonly #outbox: WorkerOutbox;
   readonly #slots: WorkerSlots;
+  readonly #takenOver = deferred();
   #starting: Promise<void> | undefined;
   #processing: RemoteProcessing | undefined;
   #stopWatching: (() => void) | undefined;
@@ -196,7 +199,11 @@ export class ConnectedWorker {
       {
         worker: slots,
         memberId,
-        resume: resumption && { formerMemberId: resumption.formerMemberId, jobs },
+        resume: resumption && {
+          formerMemberId: resumption.formerMemberId,
+          jobs,
+          onTakenOver: () => this.#takenOver.resolve(),
+        },
         onFenced: () =>
           this.#fail(
             new TidemarkError(
@@ -214,6 +221,9 @@ export class ConnectedWorker {
     await this.#starting;
     if (this.#isEnding) return;
     this.#slots.releaseRunning();
+    // Without the takeover, the jobs that the worker has never received would expire and use an attempt.
+    if (this.#identity.resumption !== undefined)
+      await settledWithin(this.#context.clock, [this.#takenOver.promise], TAKEOVER_WAIT_MS);
     await this.#slots.stored();
     await this.drain();
     this.#stream.end();

@@ -1,4 +1,5 @@
 // No job, result or report stops a worker or a listener of QueueService, and a bad one affects only its job.
+// A resumed worker follows the same rules as a running one, and a stuck queue does not stop the others.
 import { expect } from 'chai';
 import { UnrecoverableError } from '@tidemark/client';
 import { encodeUtf8 } from '@tidemark/core';
@@ -136,8 +137,41 @@ for (const isResumed of [false, true]) {
         () => watch.responses.filter(({ event }) => event?.result.length === MIB).length === 5,
       );
     });
+
+    scenario('gives its jobs back without an attempt when it stops @extended', async (s, fixture) => {
+      await s.add(...ids(20));
+      const { worker, call } = await work(fixture, 8);
+      const start = worker.nextStart();
+      // The resumed worker lists no jobs, as if they had all been on their way.
+      const resume = { ...start.resume, deliveryIds: [] };
+      const { stream, ended } = isResumed
+        ? worker.connect(fixture.network.addresses[1]!, { ...start, resume })
+        : call;
+      stream.end();
+      expect(await ended).to.equal('OK');
+      expect(await s.orders.counts()).to.include({ waiting: 20 });
+    });
   });
 }
+
+describe('a worker with several queues @extended', () => {
+  for (const stuck of ['orders', 'orders-job-events', 'mails']) {
+    scenario(`commits the results of another queue while ${stuck} accepts no writes`, async (s, fixture) => {
+      await fixture.admin.queues.create('mails');
+      await s.add(...ids(100));
+      await s.tidemark.queue('bills').add(1);
+      const [orders, bills] = [await work(fixture, 100), await work(fixture, 1, { queue: 'bills' })];
+      await fixture.configureTopic(stuck, { 'min.insync.replicas': '3' });
+      fixture.hosts[2]!.end('kill');
+      await fixture.pause(10_000);
+      for (const job of orders.seen.jobs)
+        orders.worker.finish(job, { completed: { jobs: [{ queue: 'mails', job: {} }] } });
+      await fixture.pause(500);
+      bills.worker.finish(bills.seen.jobs[0]!, { completed: { jobs: [{ queue: 'bills', job: {} }] } });
+      expect(await s.tookMs(() => fixture.until(() => bills.seen.confirmed.length))).to.be.below(1_500);
+    });
+  }
+});
 
 describe('a worker of the client library @extended', () => {
   scenario('stores the largest result and log, and loses only the job of a larger result', async (s) => {
