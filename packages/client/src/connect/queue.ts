@@ -80,7 +80,7 @@ export interface AddOptions extends SendOptions, JobOptions {
   /**
    * Delays the job by this time, and replaces a job with the same `id` that is not running. So after a burst
    * of calls, the latest data always runs. `key` defaults to the ID, which makes the new job wait for a
-   * running one.
+   * running one. That job is not retried if it fails.
    *
    * Requires `id`, and cannot be combined with `delay`, `at`, `revision` or `transaction`.
    */

@@ -61,6 +61,8 @@ type FailureCause = Pick<Acknowledgement, 'reason' | 'stack' | 'worker'>;
 
 /** The flags that a record keeps when it becomes available without a failed attempt. */
 const KEPT_FLAGS = LOCK_LOST_FLAG | POSTPONED_FLAG;
+/** A superseded record is held back until this long after the deadline of its last lock. */
+const SUPERSEDED_DELAY_MS = 5_000;
 const LOCK_LOST = 'the lock has expired, or the worker has left the group';
 const TIMED_OUT = 'the attempt took longer than the timeout of the job';
 
@@ -76,6 +78,8 @@ export class RecordTransitions {
   readonly #inspection: RecordInspection;
   readonly #policies: RecordPolicies;
   readonly #settings: () => SharePartitionSettings;
+  /** The locked records that `supersede` has marked. */
+  readonly #superseded = new Set<number>();
 
   constructor(options: RecordTransitionsOptions) {
     this.#states = options.states;
@@ -211,6 +215,12 @@ export class RecordTransitions {
       const run = this.#states.runAt(offset, offset);
       if (isEnding?.(run) !== false) this.finish(run, ACKNOWLEDGED);
     }
+  }
+
+  /** See `SharePartition.supersede`. */
+  supersede(run: StateRun): boolean {
+    if (run.state === ACQUIRED) this.#superseded.add(run.first);
+    return run.state === ACQUIRED;
   }
 
   /** Ends the retry delay of a waiting run early, which makes its records available. */
@@ -350,7 +360,7 @@ export class RecordTransitions {
       this.#failed(run, { reason: LOCK_LOST }, count >= deliveryLimit ? undefined : 0);
     if (count >= deliveryLimit) this.deadLetter(run, 'deliveries exhausted');
     else if (run.state === WAITING) this.#move(run, AVAILABLE, count, 0, run.flags);
-    else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_FLAG : run.flags & LOCK_LOST_FLAG);
+    else this.#requeue(run, count, isLost ? LOCK_LOST_FLAG : run.flags & LOCK_LOST_FLAG);
     // Persist the end of a lock, or the next leader would restore it. The end of a delay follows from its
     // stored time.
     if (run.state === ACQUIRED) this.#changed.add(run);
@@ -379,18 +389,31 @@ export class RecordTransitions {
   }
 
   #retry(run: StateRun, count: number, delayMs: number, nowMs: number, flags = 0): void {
-    if (delayMs <= 0) this.#move(run, AVAILABLE, count, 0, flags);
-    else {
-      const delay = this.#locks.retry(nowMs + delayMs);
-      this.#move(run, WAITING, count, delay.id, flags & POSTPONED_FLAG);
-      this.#locks.add(delay, run.first, run.last);
-    }
+    this.#requeue(run, count, flags, delayMs <= 0 ? undefined : nowMs + delayMs);
     this.#changed.add(run);
   }
 
   release(run: StateRun): void {
-    this.#move(run, AVAILABLE, run.count - 1, 0, run.flags & KEPT_FLAGS);
+    this.#requeue(run, run.count - 1, run.flags & KEPT_FLAGS);
     this.#changed.add(run);
+  }
+
+  /** Makes records available again, at once or at `dueMs`. Superseded records are held back instead. */
+  #requeue(run: StateRun, count: number, flags: number, dueMs?: number): void {
+    if (this.#superseded.size > 0 && run.first < run.last) {
+      for (let at = run.first; at <= run.last; at++)
+        this.#requeue({ ...run, first: at, last: at }, count, flags, dueMs);
+      return;
+    }
+    const untilMs = this.#superseded.has(run.first)
+      ? this.#locks.get(run.lockOrDelay).deadlineMs + SUPERSEDED_DELAY_MS
+      : dueMs;
+    if (untilMs === undefined) this.#move(run, AVAILABLE, count, 0, flags);
+    else {
+      const delay = this.#locks.retry(untilMs);
+      this.#move(run, WAITING, count, delay.id, flags & POSTPONED_FLAG);
+      this.#locks.add(delay, run.first, run.last);
+    }
   }
 
   /**
@@ -465,6 +488,7 @@ export class RecordTransitions {
     }
     if (run.state === ACQUIRED && state !== ACQUIRED) {
       this.#cancelledLocks.delete(run);
+      for (let at = run.first; at <= run.last && this.#superseded.size > 0; at++) this.#superseded.delete(at);
       this.#blocked.unlocked(run);
     }
     if (run.state === DEAD) this.#dead.finished(run, this.#states.total(DEAD));

@@ -523,6 +523,19 @@ export class SharePartition {
     this.#skipped.cancel(firstOffset, lastOffset);
   }
 
+  /**
+   * Returns whether the record is locked. If it is, and its attempt does not finish it, it is held back for
+   * some seconds, so that the caller can cancel it before it runs again. The mark is not persisted.
+   */
+  supersede(offset: number): boolean {
+    const states = this.#states;
+    return (
+      offset >= states.start &&
+      offset < states.end &&
+      this.#transitions.supersede(states.runAt(offset, offset))
+    );
+  }
+
   /** Finishes the records that a seek passes over. See {@link SkippedRecords.skip}. */
   skip(seek: ShareSeek): Failure | undefined {
     return this.#skipped.skip(seek);

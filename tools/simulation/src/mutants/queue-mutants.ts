@@ -42,8 +42,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'a release uses an attempt of a record that was started',
     file: 'queue/dist/record-transitions.js',
-    find: 'AVAILABLE, run.count - 1, 0,',
-    replace: 'AVAILABLE, run.count - (run.flags & UNSTARTED_FLAG ? 1 : 0), 0,',
+    find: 'this.#requeue(run, run.count - 1,',
+    replace: 'this.#requeue(run, run.count - (run.flags & UNSTARTED_FLAG ? 1 : 0),',
     expected: ['attempt-not-started'],
   },
   {
@@ -161,8 +161,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'a share group gets the job IDs that were cancelled before it began',
     file: 'delivery/dist/share-partition/share-partitions.js',
-    find: 'groupId === partition.topic ?',
-    replace: 'false ?',
+    find: 'cancelledJobs && groupId === partition.topic ?',
+    replace: 'cancelledJobs && false ?',
     expected: ['cancelled-job-started'],
   },
   {

@@ -1,7 +1,7 @@
 // `maxActive`, the cancellation of running jobs, debouncing, and the retention of dead letters.
 // `JobLimitLoad` adds random faults.
 import { expect } from 'chai';
-import { connect, Producer, type Queue, type QueueJob, type QueueOptions } from '@tidemark/client';
+import { connect, Postpone, Producer, type Queue, type QueueJob, type QueueOptions } from '@tidemark/client';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
@@ -228,6 +228,33 @@ describe('a debounced job @extended', () => {
       await fixture.until(() => handlers.running.has('f'));
       expect(handlers.started).to.deep.equal(['c', 'e', 'f']);
     }));
+
+  for (const backoff of [0, '1h'] as const) {
+    for (const end of ['failure', 'postponement', 'crash', 'failover', 'cancellation'] as const) {
+      it(`leaves no retry of older data after a ${end}, with a backoff of ${backoff}`, () =>
+        ClientFixture.run(async (fixture) => {
+          const [queue, handlers] = [queueOf(fixture.main, { backoff, partitions: 1 }), new Handlers()];
+          await queue.add('old', { id: 'x', debounce: 100 });
+          await fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '20000' });
+          queueOf(fixture.process('worker')).process(handlers.handle);
+          await fixture.until(() => handlers.running.has('old'));
+          queue.process(handlers.handle);
+          await queue.add('between', { id: 'x', debounce: 0 });
+          await queue.add('new', { id: 'x', debounce: end === 'failover' ? '10s' : 100 });
+          if (end === 'cancellation') expect(await queue.cancel('x')).to.equal('cancelled');
+          if (end === 'failover' || end === 'cancellation') {
+            await killLeader(fixture);
+            await fixture.pause(7_000);
+          }
+          if (end === 'crash') fixture.isolate('worker');
+          else
+            handlers.running.get('old')!.end(end === 'postponement' ? new Postpone(60_000) : new Error('no'));
+          await fixture.pause({ crash: 22_000, failover: 4_000 }[end as string] ?? 1_000);
+          expect(handlers.started).to.deep.equal(end === 'cancellation' ? ['old'] : ['old', 'new']);
+          expect(await queue.counts()).to.include({ waiting: 0, retrying: 0, delayed: 0, dead: 0 });
+        }));
+    }
+  }
 
   it('passes its callers on to the job that replaces it', () =>
     ClientFixture.run(async (fixture) => {

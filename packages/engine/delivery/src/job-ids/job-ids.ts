@@ -244,7 +244,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       return this.#led.get(partition)!.state.isCancelled(offset) ? 'cancelled-earlier' : undefined;
     }
     const denied = checkOwner(requester, job.owner.name, `job ${JSON.stringify(id)}`);
-    return denied ?? retriable(await this.#within(TIMEOUT_MS, jobs.cancel(id, job, requester)));
+    // The older jobs go first, because a repeated call finds them only through the job that holds the ID.
+    const cancel = async () =>
+      (await jobs.cancelSuperseded(id, job.owner.name)) ?? jobs.cancel(id, job, requester);
+    return denied ?? retriable(await this.#within(TIMEOUT_MS, cancel()));
   }
 
   /**

@@ -7,6 +7,10 @@ import { jobIdSizeBytes, type JobIdMemoryAccount, type JobIdMemory } from './job
 
 export interface IndexedJob {
   readonly offset: number;
+  /** The offset at which the job was added. It is lower than `offset` if a debounced job has become due. */
+  readonly addedOffset: number;
+  /** Undefined for a job that was loaded from `__schedules`. */
+  readonly isDebounced: boolean | undefined;
   readonly revision: number;
   /** When the job's deduplication window began, in ms since the Unix epoch. */
   readonly addedMs: number;
@@ -26,6 +30,22 @@ export interface IndexedJob {
   isCancelled: boolean;
 }
 
+/** A job in the log whose ID a debounced job has taken. It may finish its attempt, but gets no other one. */
+export interface SupersededJob {
+  readonly id: string;
+  readonly job: IndexedJob;
+  readonly successorOffset: number;
+}
+
+/** A user can replace only its own jobs. */
+const supersedes = (newer: IndexedJob, older: IndexedJob): boolean =>
+  (newer.isDebounced ?? older.isDebounced) === true &&
+  newer.addedOffset > older.addedOffset &&
+  newer.owner.name === older.owner.name &&
+  (newer.transactionOf ?? older.transactionOf) === undefined &&
+  older.sourceOffset === undefined &&
+  !older.isCancelled;
+
 export class JobIndex {
   readonly #topic: string;
   readonly #memory: JobIdMemory;
@@ -39,6 +59,7 @@ export class JobIndex {
    * to `#jobs`, but also stays here because it is then out of offset order.
    */
   readonly #displaced = new Map<string, IndexedJob>();
+  readonly #superseded = new Set<SupersededJob>();
 
   constructor(topic: string, memory: JobIdMemory, held: Pick<HeldState, 'resize'>) {
     this.#topic = topic;
@@ -50,6 +71,11 @@ export class JobIndex {
     return this.#jobs.get(id);
   }
 
+  /** These jobs stay charged until `forgetSuperseded`. */
+  get superseded(): ReadonlySet<SupersededJob> {
+    return this.#superseded;
+  }
+
   /**
    * Iterates over the jobs, oldest first. The iterator is live, so it also returns jobs that are added later.
    */
@@ -58,12 +84,13 @@ export class JobIndex {
   }
 
   /**
-   * The lowest offset of the jobs whose IDs an open or aborted transaction had taken over, or Infinity.
-   * `entries` omits these jobs or returns them out of order.
+   * The lowest offset of the jobs whose IDs a debounced job or an open or aborted transaction had taken over,
+   * or Infinity. `entries` omits these jobs or returns them out of order.
    */
   get firstDisplacedOffset(): number {
     let first = Infinity;
     for (const { offset } of this.#displaced.values()) first = Math.min(first, offset);
+    for (const { job } of this.#superseded) first = Math.min(first, job.offset);
     return first;
   }
 
@@ -72,28 +99,20 @@ export class JobIndex {
     return (this.#open.get(producerId) ?? []).reduce((sum, id) => sum + jobIdSizeBytes(id), 0);
   }
 
-  /** Indexes a job under its ID, unless a job at a higher offset already has the ID. */
+  /**
+   * Indexes a job under its ID, unless a newer job already has the ID. Returns the older of the two jobs if
+   * it is now superseded.
+   */
   add(
-    { id, revision, owner, offset, source, transactionOf, formerOffset }: StoredJob,
+    { id, revision, owner, offset, source, transactionOf, formerOffset, isDebounced }: StoredJob,
     addedMs: number,
     isCancelled = false,
-  ): void {
+  ): SupersededJob | undefined {
     const earlier = this.#jobs.get(id);
-    if (earlier !== undefined && earlier.offset > offset) return;
-    // Keep the newer delayed job in this race:
-    // 1. Delayed job B is added to replace (debounce) delayed job A.
-    // 2. A becomes due before it is cancelled, and is appended after B.
-    //
-    // A now has the higher offset, but its `formerOffset` shows that it is the older job.
-    if (
-      earlier?.sourceOffset !== undefined &&
-      !earlier.isCancelled &&
-      earlier.offset > (formerOffset ?? offset)
-    )
-      return;
-    if (earlier !== undefined) this.delete(id, earlier);
-    this.#jobs.set(id, {
+    const job: IndexedJob = {
       offset,
+      addedOffset: formerOffset ?? offset,
+      isDebounced,
       revision,
       addedMs,
       owner: this.#charge(owner, jobIdSizeBytes(id)),
@@ -101,12 +120,29 @@ export class JobIndex {
       transactionOf,
       decidedAt: offset,
       isCancelled,
-    });
-    if (transactionOf === undefined) return;
-    if (earlier !== undefined && earlier.transactionOf === undefined) this.#displaced.set(id, earlier);
-    const open = this.#open.get(transactionOf);
-    if (open === undefined) this.#open.set(transactionOf, [id]);
-    else open.push(id);
+    };
+    if (earlier !== undefined && earlier.offset > offset) return this.#retire(id, job, earlier);
+    // Keep the newer delayed job in this race:
+    // 1. Delayed job B is added to replace (debounce) delayed job A.
+    // 2. A becomes due before it is cancelled, and is appended after B.
+    //
+    // A now has the higher offset, but its `formerOffset` shows that it is the older job.
+    if (earlier?.sourceOffset !== undefined && !earlier.isCancelled && earlier.offset > job.addedOffset)
+      return this.#retire(id, job, earlier);
+    this.#jobs.delete(id);
+    this.#displaced.delete(id);
+    this.#jobs.set(id, job);
+    if (transactionOf !== undefined) {
+      if (earlier !== undefined && earlier.transactionOf === undefined) this.#displaced.set(id, earlier);
+      const open = this.#open.get(transactionOf);
+      if (open === undefined) this.#open.set(transactionOf, [id]);
+      else open.push(id);
+    }
+    return earlier && this.#retire(id, earlier, job);
+  }
+
+  forgetSuperseded(superseded: SupersededJob): void {
+    if (this.#superseded.delete(superseded)) this.#release(superseded.id, superseded.job);
   }
 
   /** Removes the job and releases its memory. Does nothing if another job has taken over the ID. */
@@ -114,7 +150,7 @@ export class JobIndex {
     if (this.#jobs.get(id) !== job) return;
     this.#jobs.delete(id);
     this.#displaced.delete(id);
-    this.#charge(job.owner.name, -jobIdSizeBytes(id));
+    this.#release(id, job);
   }
 
   /**
@@ -135,6 +171,21 @@ export class JobIndex {
 
   clear(): void {
     for (const [id, job] of this.#jobs) this.delete(id, job);
+    for (const superseded of this.#superseded) this.forgetSuperseded(superseded);
+  }
+
+  /** Releases a job that has lost its ID to `successor`, or keeps it as superseded. */
+  #retire(id: string, job: IndexedJob, successor: IndexedJob): SupersededJob | undefined {
+    const superseded = supersedes(successor, job)
+      ? { id, job, successorOffset: successor.offset }
+      : undefined;
+    if (superseded === undefined) this.#release(id, job);
+    else this.#superseded.add(superseded);
+    return superseded;
+  }
+
+  #release(id: string, job: IndexedJob): void {
+    this.#charge(job.owner.name, -jobIdSizeBytes(id));
   }
 
   #charge(owner: string, bytes: number): JobIdMemoryAccount {

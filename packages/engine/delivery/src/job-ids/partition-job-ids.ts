@@ -79,6 +79,11 @@ const NO_ROOM = failure(
 const ACCEPTED_MS = 1_000;
 const SWEEP_INTERVAL_MS = 3_000;
 const SWEEP_JOBS = 10_000;
+/**
+ * How often superseded jobs are checked for the end of their attempts, and how many are cancelled at once.
+ */
+const SUPERSEDED_INTERVAL_MS = 200;
+const SUPERSEDED_JOBS = 1_000;
 
 export class PartitionJobIds {
   readonly index: JobIndex;
@@ -90,6 +95,7 @@ export class PartitionJobIds {
   readonly #sleeper: Sleeper;
   readonly #held: HeldState;
   #hasLackedMemory = false;
+  #isWatchingSuperseded = false;
   /**
    * Index updates for batches that are appended during the load, to be applied afterwards. Undefined once the
    * load is complete.
@@ -108,6 +114,7 @@ export class PartitionJobIds {
       if (failed === undefined && !this.isClosed) this.#sweep().catch(options.onFatal);
       else this.close();
       this.#held.loaded();
+      this.#watchSuperseded();
       return this.#hasLackedMemory ? NO_ROOM : failed;
     });
     this.loaded.catch(options.onFatal);
@@ -158,7 +165,15 @@ export class PartitionJobIds {
     while (this.#partition.highWatermark < endOffset) if (!(await this.#pause(1))) return false;
     if (this.isClosed) return false;
     const requester = { caller: { principal: job.owner.name, host: '', clientId: '' }, mayDelete: false };
-    return (await this.cancel(id, job, requester, 'replaced')) === 'cancelled';
+    await this.cancel(id, job, requester, 'replaced');
+    return job.isCancelled;
+  }
+
+  /** Cancels the superseded jobs of this ID and owner, even if they are running. */
+  async cancelSuperseded(id: string, owner: string): Promise<Failure | undefined> {
+    const own = [...this.index.superseded].filter((each) => each.id === id && each.job.owner.name === owner);
+    const outcomes = await Promise.all(own.map(({ job }) => this.#cancelInLog(id, job, 'replaced', false)));
+    return outcomes.find(isFailure);
   }
 
   /**
@@ -172,7 +187,7 @@ export class PartitionJobIds {
     reason: 'cancelled' | 'replaced' = 'cancelled',
   ): Promise<JobCancellation | undefined | Failure> {
     return job.sourceOffset === undefined
-      ? this.#cancelInLog(id, job, reason)
+      ? this.#cancelInLog(id, job, reason, reason === 'replaced')
       : this.#cancelDelayed(id, job, requester, reason);
   }
 
@@ -180,6 +195,7 @@ export class PartitionJobIds {
     id: string,
     job: CancelledJob,
     reason: 'cancelled' | 'replaced',
+    keepsLocked: boolean,
   ): Promise<JobCancellation | undefined | Failure> {
     const { sharePartitions, cancellations } = this.#options;
     const [partition, { offset }] = [this.#partition, job];
@@ -190,7 +206,7 @@ export class PartitionJobIds {
       return failed;
     };
     const cancel = async (): Promise<JobCancellation | undefined | Failure> => {
-      const outcome = await sharePartitions.cancel(partition, offset, store, reason === 'replaced');
+      const outcome = await sharePartitions.cancel(partition, offset, store, keepsLocked);
       if (outcome === 'active') return undefined;
       return job.isCancelled && !isFailure(outcome) ? result : outcome;
     };
@@ -245,6 +261,40 @@ export class PartitionJobIds {
     }
     if (identity === undefined) await cancellations.confirm(topic, position);
     return markCancelled(job) ? 'cancelled' : 'cancelled-earlier';
+  }
+
+  #watchSuperseded(): void {
+    if (!this.#isWatchingSuperseded && this.isLoaded && this.index.superseded.size > 0)
+      this.#replaceSuperseded().catch(this.#options.onFatal);
+  }
+
+  /**
+   * Cancels each superseded job once no worker runs it, because its successor would wait for its retries.
+   * This also makes up for a `replace` that has failed, or that an earlier leader has not finished.
+   */
+  async #replaceSuperseded(): Promise<void> {
+    this.#isWatchingSuperseded = true;
+    for (
+      let pauseMs = SUPERSEDED_INTERVAL_MS;
+      this.index.superseded.size > 0 && (await this.#pause(pauseMs));
+    ) {
+      const progress = await this.#options.sharePartitions.progress(this.#partition);
+      const failed = isFailure(progress) ? progress : await this.#replaceUnlocked(progress);
+      pauseMs = failed === undefined ? SUPERSEDED_INTERVAL_MS : SWEEP_INTERVAL_MS;
+    }
+    this.#isWatchingSuperseded = false;
+  }
+
+  async #replaceUnlocked(progress: RecordProgress): Promise<Failure | undefined> {
+    const cancelling: Promise<unknown>[] = [];
+    for (const superseded of this.index.superseded) {
+      const { id, job, successorOffset } = superseded;
+      const isCommitted = Math.max(job.offset, successorOffset) < this.#partition.highWatermark;
+      if (job.isCancelled || progress.isFinished(job.offset)) this.index.forgetSuperseded(superseded);
+      else if (isCommitted && !progress.supersede(job.offset) && cancelling.length < SUPERSEDED_JOBS)
+        cancelling.push(this.#cancelInLog(id, job, 'replaced', true));
+    }
+    return (await Promise.all(cancelling)).find(isFailure);
   }
 
   get #windowStartMs(): number {
@@ -311,6 +361,7 @@ export class PartitionJobIds {
       if (this.#deferred === undefined) effect();
       else this.#deferred.push(effect);
     }
+    this.#watchSuperseded();
     // If the write fails, the log drops the batches that were just indexed. Close this instance, so that the
     // index is rebuilt.
     written.catch(() => this.close());
@@ -377,9 +428,15 @@ export class PartitionJobIds {
   }
 
   /** Indexes a job during the load, and gives up the load if the memory for stored state is full. */
-  #addLoaded(job: StoredJob, addedMs: number, isCancelled = false): void {
+  #addLoaded(job: StoredJob, addedMs: number, progress?: RecordProgress): void {
     if (this.isClosed) return;
-    this.index.add(job, addedMs, isCancelled);
+    const older = this.index.add(
+      job,
+      addedMs,
+      job.source === undefined && this.#state.isCancelled(job.offset),
+    );
+    if (older !== undefined && progress?.isFinished(older.job.offset) === true)
+      this.index.forgetSuperseded(older);
     if (this.#options.stateMemory.freeBytes >= 0) return;
     this.#hasLackedMemory = true;
     this.close();
@@ -392,9 +449,10 @@ export class PartitionJobIds {
       const { offset, source, timestampMs } = job;
       if (source !== undefined) {
         const isComplete = isStagedCompletely(partition, source, offset);
-        if (isComplete && source.offset > accepted) this.#addLoaded(job, Math.min(timestampMs, nowMs));
+        if (isComplete && source.offset > accepted)
+          this.#addLoaded(job, Math.min(timestampMs, nowMs), progress);
       } else if (timestampMs > windowStartMs || !progress.isFinished(offset)) {
-        this.#addLoaded(job, Math.min(timestampMs, nowMs), this.#state.isCancelled(offset));
+        this.#addLoaded(job, Math.min(timestampMs, nowMs), progress);
       }
     };
     const { clock, codecs } = this.#options;

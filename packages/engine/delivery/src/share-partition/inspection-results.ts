@@ -65,6 +65,10 @@ export class InspectionResults {
     this.#seenTo = firstOffset;
   }
 
+  get hasDebouncedJob(): boolean {
+    return this.#policies?.hasDebouncedJob === true;
+  }
+
   /** Adds the current record of the cursor. Returns whether it matches the filter. */
   add(cursor: RecordCursor): boolean {
     const { filter, isOrdered, expiration, agingMs } = this.#rules;

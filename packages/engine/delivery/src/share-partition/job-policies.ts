@@ -1,10 +1,12 @@
 // Finds the jobs that override the attempts, backoff, jitter or timeout of their queue.
 
 import { retryDelayMs } from '@tidemark/config';
+import { encodeUtf8 } from '@tidemark/core';
 import type { RecordPolicy, RecordsWithPolicies } from '@tidemark/queue';
 import {
   isJobOptionKey,
   JOB_NAME_HEADER,
+  JOB_REPLACE_HEADER,
   JOB_TIMEOUT_GRACE_MS,
   jobOptionsOf,
   type HeaderVisitor,
@@ -13,8 +15,11 @@ import {
 } from '@tidemark/record';
 
 const NONE: RecordsWithPolicies = { offsets: [], policies: [] };
+const REPLACE_KEY = encodeUtf8(JOB_REPLACE_HEADER);
 
 export class JobPolicyReader {
+  /** Whether any record so far was a debounced job. */
+  hasDebouncedJob = false;
   #found: { offsets: number[]; policies: RecordPolicy[] } | undefined;
   #hasPolicy = false;
 
@@ -43,8 +48,12 @@ export class JobPolicyReader {
     // The job's name is an option header, but not part of a policy. Comparing lengths is enough to exclude
     // it, because no other option has a key of that length.
     self.#hasPolicy ||= keyLength !== JOB_NAME_HEADER.length && isJobOptionKey(bytes, keyAt, keyLength);
+    self.hasDebouncedJob ||= keyLength === REPLACE_KEY.length && isReplaceKey(bytes, keyAt);
   };
 }
+
+const isReplaceKey = (bytes: Uint8Array, keyAt: number): boolean =>
+  REPLACE_KEY.every((byte, at) => bytes[keyAt + at] === byte);
 
 function toRecordPolicy({ attempts, backoff, jitter, timeoutMs, rejection }: JobOptions): RecordPolicy {
   const delays = backoff?.kind === 'list' ? `${backoff.delaysMs.join()},` : backoff?.firstMs;

@@ -36,8 +36,8 @@ export class RecordCancellations {
 
   /**
    * Cancels a record. An unlocked record is finished immediately. A locked record is finished when its lock
-   * ends, or is left alone if `keepsLocked` is set. Fails with the retriable CONCURRENT_TRANSACTIONS while a
-   * transaction is completing the job.
+   * ends, or is only superseded if `keepsLocked` is set. Fails with the retriable CONCURRENT_TRANSACTIONS
+   * while a transaction is completing the job.
    */
   async cancel(
     offset: number,
@@ -82,7 +82,7 @@ export class RecordCancellations {
     if (unknown !== undefined || records.isFinished(offset)) return unknown ?? 'finished';
     const { state, member } = records.describe(offset);
     const isLocked = state === 'acquired';
-    if (isLocked && keepsLocked) return 'active';
+    if (keepsLocked && records.supersede(offset)) return 'active';
     const refused = records.isPinned(offset) ? PINNED : records.window.checkCancellation();
     if (refused !== undefined) return refused;
     // Mark a locked record as cancelled before the write, so that a result that arrives during the write

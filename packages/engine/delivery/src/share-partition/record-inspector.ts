@@ -36,7 +36,7 @@ export class RecordInspector {
 
   /**
    * Inspects the batches of a read from `records.window.inspectFrom` on, and passes the results to `records`.
-   * Returns the number of records that the filter skipped.
+   * Returns the number of records that the filter skipped, and whether a job was debounced.
    *
    * `meter` is charged for the time spent, and for batches without a matching record. Batches with a match
    * are charged when they are delivered.
@@ -46,11 +46,12 @@ export class RecordInspector {
     rules: InspectionRules,
     { firstOffset: readFrom, endOffset, batches }: LogRead,
     meter?: ScanMeter,
-  ): Promise<number> {
+  ): Promise<Pick<InspectionResults, 'filteredCount' | 'hasDebouncedJob'>> {
     const begin = records.window.inspectFrom;
     // Do nothing unless this read contains the next offset to inspect. A change of the group's settings
     // during the read can move that offset back.
-    if (begin === undefined || begin < readFrom || begin >= endOffset) return 0;
+    if (begin === undefined || begin < readFrom || begin >= endOffset)
+      return { filteredCount: 0, hasDebouncedJob: false };
     const { clock, codecs } = this.#options;
     const cursor = checkedBatchCursor(codecs);
     const findings = new InspectionResults(rules, begin, clock);
@@ -66,7 +67,7 @@ export class RecordInspector {
         const isCurrent = records.inspected(findings.take(cursor.offset + 1), this.#time);
         // Check the partition's memory limits after every step, because one read of compressed batches can
         // contain more records than they allow.
-        if (!isCurrent || isAtLimit(records)) return findings.filteredCount;
+        if (!isCurrent || isAtLimit(records)) return findings;
         await sleep(clock, 0);
         step = new InspectionStep(clock);
       }
@@ -81,7 +82,7 @@ export class RecordInspector {
     }
     step.charge(meter);
     records.inspected(findings.take(endOffset), this.#time);
-    return findings.filteredCount;
+    return findings;
   }
 
   get #time(): ShardTime {

@@ -45,6 +45,8 @@ export interface SharePartitionLeaderOptions {
   readonly revoked: RevokedLocks;
   /** Reads the ranges of records that must never be delivered to this group. */
   readonly cancelled?: (() => Promise<readonly StateBatch[] | Failure>) | undefined;
+  /** Called when the group comes across a debounced job. */
+  readonly onDebouncedJob?: (() => void) | undefined;
   /** Timeout for reading or persisting the share state (`share.coordinator.write.timeout.ms`). */
   readonly writeTimeoutMs: number;
   /** Lower memory limits, while the share partitions of this broker together use too much. */
@@ -111,7 +113,7 @@ export interface ObservedRecords {
  * Reports which records a group has finished. The object is not guaranteed to reflect changes made after it
  * was obtained.
  */
-export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished' | 'isPinned'>;
+export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished' | 'isPinned' | 'supersede'>;
 
 /**
  * Result of a cancellation. `active` means that the record was left alone, because it is locked and the

@@ -104,6 +104,7 @@ const NOT_STARTED: RecordProgress = {
   checkKnown: () => undefined,
   isFinished: () => false,
   isPinned: () => false,
+  supersede: () => false,
 };
 
 /** The state of a partition that no member has used for this time is dropped from memory, in ms. */
@@ -148,6 +149,8 @@ export class SharePartitions implements LeadershipListener {
   };
   /** Reads the cancelled jobs of a queue, which is a topic and the group with the same name. */
   cancelledJobs: ((partition: Partition) => Promise<readonly StateBatch[] | Failure>) | undefined;
+  /** Called when a queue comes across a debounced job. */
+  onDebouncedJob: ((partition: Partition) => void) | undefined;
   #unfollow: (() => void) | undefined;
 
   constructor(options: SharePartitionsOptions) {
@@ -223,6 +226,7 @@ export class SharePartitions implements LeadershipListener {
       settings: new PartitionShareSettings(options, partition, groupId),
       reducedLimits: () => this.#reducedLimits(),
       cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,
+      onDebouncedJob: groupId === partition.topic ? () => this.onDebouncedJob?.(partition) : undefined,
       onEnd: () => {
         if (groups.get(groupId) === leader) groups.delete(groupId);
         this.#byGroup.get(groupId)?.delete(leader);

@@ -33,6 +33,7 @@ export interface ShareRecordReaderOptions {
    * its per-job options.
    */
   readonly onInspected: () => void;
+  readonly onDebouncedJob?: (() => void) | undefined;
 }
 
 /**
@@ -127,10 +128,12 @@ export class ShareRecordReader {
    * the group has a filter.
    */
   async inspect(records: SharePartition, read: LogRead, meter?: ScanMeter): Promise<void> {
-    const { settings, inspector, onInspected } = this.#options;
+    const { settings, inspector, onInspected, onDebouncedJob } = this.#options;
     const { rules } = settings();
     if (rules === undefined) return;
-    this.filteredCount += await inspector.inspect(records, rules, read, rules.filter && meter);
+    const found = await inspector.inspect(records, rules, read, rules.filter && meter);
+    this.filteredCount += found.filteredCount;
+    if (found.hasDebouncedJob) onDebouncedJob?.();
     onInspected();
   }
 

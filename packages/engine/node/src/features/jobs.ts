@@ -71,6 +71,8 @@ export function openJobs(
     onFatal: context.fatalIn('the job IDs of a queue'),
   });
   sharePartitions.cancelledJobs = (partition) => jobIds.cancelled(partition);
+  // A new leader finds the superseded jobs when it loads the IDs, which must not wait for the next producer.
+  sharePartitions.onDebouncedJob = (partition) => jobIds.load(partition);
   replicas.followLeaderships(jobIds);
   replicas.floors.add(new JobIdRetention({ clock, states: shareStates, jobIds, windowMs }));
 

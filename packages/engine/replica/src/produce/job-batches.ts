@@ -52,6 +52,8 @@ export interface StoredJob extends JobHeaders {
   readonly transactionOf: number | undefined;
   /** Only for a debounced job that has become due: the offset in the receipt of its producer. */
   readonly formerOffset?: number | undefined;
+  /** Whether the job replaces the earlier one with its ID. Undefined if its headers were not read. */
+  readonly isDebounced?: boolean;
   /** The job is unroutable, and goes to another topic. */
   readonly isForwarded?: boolean;
 }
@@ -62,6 +64,9 @@ export interface PartitionBatches {
   readonly batches: readonly ValidatedBatch[];
 }
 
+const isDebounced = (headers: readonly RecordHeader[]): boolean =>
+  headers.some(({ key }) => key === JOB_REPLACE_HEADER);
+
 /** The jobs with IDs in a batch of the log, also delayed ones. Errors: those of `RecordCursor`. */
 export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly StoredJob[] | Failure {
   const header = readBatchHeader(batch);
@@ -70,7 +75,8 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
     const staged = readStagedRecords(batch, codecs);
     if (isFailure(staged)) return staged;
     for (const { payload, offset, source, transactionOf, target } of staged) {
-      const job = jobHeaders(decodePayload(payload).headers);
+      const { headers } = decodePayload(payload);
+      const job = jobHeaders(headers);
       if (job === undefined) continue;
       jobs.push({
         id: job.id,
@@ -80,6 +86,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
         timestampMs: header.maxTimestamp,
         source,
         transactionOf,
+        isDebounced: isDebounced(headers),
         isForwarded: target !== undefined,
       });
     }
@@ -102,6 +109,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
       source: undefined,
       transactionOf,
       formerOffset: formerJobOffset(headers),
+      isDebounced: isDebounced(headers),
     });
   }
   return cursor.failure ?? jobs;
@@ -133,7 +141,7 @@ export function requestedJobIds(
     hasDerivedId ||= headers.some((header) => claimsDerivedJobId(header, topicId));
     const job = jobHeaders(headers);
     if (job === undefined) return true;
-    if (headers.some(({ key }) => key === JOB_REPLACE_HEADER)) replacing.add(index);
+    if (isDebounced(headers)) replacing.add(index);
     ids.set(index, job.id);
     if (job.revision > 0)
       revisions.set(index, { revision: job.revision, predecessor: jobOptionsOf(headers)?.predecessor });
