@@ -69,6 +69,8 @@ export interface ProduceRequest {
   readonly sourceQueue?: string | undefined;
   /** The producer's user, who becomes the owner of its scheduled records. */
   readonly principal?: string | undefined;
+  /** A broker has packed the batches for its client, so they get the topic's `compression.type`. */
+  readonly isPackedByBroker?: boolean | undefined;
   /**
    * Counts further bytes against the producer's quota: compressed scheduled records are stored and delivered
    * without compression.

@@ -10,6 +10,7 @@ import {
   type TopicConfig,
 } from '@tidemark/config';
 import type { CleanupPolicy, LogConfig } from '@tidemark/log';
+import type { CompressionType } from '@tidemark/record';
 
 export interface TieringSettings {
   /** `retention.ms` and `retention.bytes`, which apply to the local and the remote records together. */
@@ -51,6 +52,8 @@ export interface TopicSettings {
   readonly requiresKeys: boolean;
   /** `max.message.bytes`: maximum size of a batch as sent, in bytes. */
   readonly maxBatchBytes: number;
+  /** The compression of the batches that brokers pack for their clients. */
+  readonly compression: CompressionType;
   readonly timestampType: 'CreateTime' | 'LogAppendTime';
   /** Maximum difference between a CreateTime and the broker's time, before and after it, in ms. */
   readonly timestampBeforeMaxMs: number;
@@ -139,6 +142,7 @@ function untieredSettings(
     unroutable: config.get('unroutable.topic.name') === '' ? config.get('unroutable.policy') : 'forward',
     requiresKeys: cleanupPolicy !== 'delete',
     maxBatchBytes: config.get('max.message.bytes'),
+    compression: compressionOf(config),
     timestampType: config.get('message.timestamp.type'),
     timestampBeforeMaxMs: config.get('message.timestamp.before.max.ms'),
     timestampAfterMaxMs: config.get('message.timestamp.after.max.ms'),
@@ -153,4 +157,9 @@ function untieredSettings(
 function cleanupPolicyOf(policies: readonly string[]): CleanupPolicy {
   if (!policies.includes('compact')) return 'delete';
   return policies.includes('delete') ? 'compact,delete' : 'compact';
+}
+
+function compressionOf(config: TopicConfig): CompressionType {
+  const type = config.get('compression.type');
+  return type === 'producer' || type === 'uncompressed' ? 'none' : type;
 }

@@ -28,7 +28,12 @@ import {
   rewriteProducerState,
   type BatchHeader,
 } from './batch-header.ts';
-import { compressionCode, compressionFromCode, type Codecs } from './compression-type.ts';
+import {
+  compressionCode,
+  compressionFromCode,
+  type Codecs,
+  type CompressionType,
+} from './compression-type.ts';
 import { RecordFrame } from './record-frame.ts';
 import { byteView } from './record-header.ts';
 import { decompressStored } from './stored-batch.ts';
@@ -244,6 +249,17 @@ export function inflateBatch(
   const bytes = withRecords(batch, walk.records);
   writeInt16(bytes, batchField.attributes, walk.header.attributes & ~COMPRESSION_MASK);
   return { ok: true, bytes };
+}
+
+/** Returns a compressed copy of a complete, uncompressed batch. */
+export function compressBatch(
+  batch: Uint8Array,
+  type: Exclude<CompressionType, 'none'>,
+  codecs: Codecs,
+): Uint8Array {
+  const header = readBatchHeader(batch);
+  const records = codecs[type].compress(batch.subarray(BATCH_HEADER_BYTES));
+  return withHeader(batch, records, { ...header, attributes: header.attributes | compressionCode(type) });
 }
 
 function withRecords(batch: Uint8Array, records: Uint8Array): Uint8Array {

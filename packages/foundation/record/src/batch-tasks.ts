@@ -2,8 +2,10 @@
 // batch is not modified. The `bytes` of a result have their own buffer, which may be transferred.
 
 import { compactBatch, inflateBatch, type CompactionRules } from './batch-compaction.ts';
+import { BATCH_HEADER_BYTES } from './batch-header.ts';
 import { batchKeys } from './batch-keys.ts';
 import type { Codecs } from './compression-type.ts';
+import { hasStoredRecordIds } from './record-id.ts';
 import { checkRecords } from './records-check.ts';
 
 interface Selection extends Omit<CompactionRules, 'codecs' | 'isKept'> {
@@ -15,6 +17,12 @@ const tasks = {
   check: checkRecords,
   keys: (batch: Uint8Array, _options: undefined, codecs: Codecs) => batchKeys(batch, codecs),
   inflate: (batch: Uint8Array, _options: undefined, codecs: Codecs) => inflateBatch(batch, { codecs }),
+  recordIds(batch: Uint8Array, _options: undefined, codecs: Codecs) {
+    const plain = inflateBatch(batch, { codecs });
+    return plain.ok
+      ? { ok: plain.ok, hasIds: hasStoredRecordIds(plain.bytes.subarray(BATCH_HEADER_BYTES)) }
+      : plain;
+  },
   compact(batch: Uint8Array, { kept, ...rules }: Selection, codecs: Codecs) {
     let index = 0;
     return compactBatch(batch, { ...rules, codecs, isKept: () => kept[index++] === 1 });

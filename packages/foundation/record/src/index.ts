@@ -33,6 +33,7 @@ export {
 export {
   batchHasDeleteHorizon,
   compactBatch,
+  compressBatch,
   sliceBatch,
   toBlankBatch,
   toEmptyBatch,

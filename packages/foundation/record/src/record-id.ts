@@ -2,7 +2,6 @@
 // producer's header by another one, so a copy of a stored record is never taken for a retry.
 
 import { encodeUtf8 } from '@tidemark/core';
-import { BATCH_HEADER_BYTES, type BatchHeader } from './batch-header.ts';
 import { RecordFrame } from './record-frame.ts';
 import { hasHeaderWithPrefix, type RecordHeader } from './record-header.ts';
 
@@ -51,17 +50,13 @@ export function findStoredRecordId(
   return { id: value.subarray(timeEnd + 1), storedMs };
 }
 
-/**
- * Whether a batch of the log has a stored header of any topic. Leaders accept IDs only in uncompressed
- * batches.
- */
-export function hasStoredRecordIds(batch: Uint8Array, { compression }: BatchHeader): boolean {
-  if (compression !== 'none') return false;
+/** Whether the uncompressed records of a batch have a stored header of any topic. */
+export function hasStoredRecordIds(records: Uint8Array): boolean {
   const frame = new RecordFrame();
-  for (let at = BATCH_HEADER_BYTES; at < batch.length;) {
-    at = frame.read(batch, at, batch.length);
+  for (let at = 0; at < records.length;) {
+    at = frame.read(records, at, records.length);
     if (at < 0) break;
-    if (hasHeaderWithPrefix(batch, frame, STORED_KEY)) return true;
+    if (hasHeaderWithPrefix(records, frame, STORED_KEY)) return true;
   }
   return false;
 }

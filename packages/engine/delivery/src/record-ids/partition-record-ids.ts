@@ -148,7 +148,7 @@ export class PartitionRecordIds {
         const { key, headers } = decodePayload(payload);
         if (origin === 'appended' || isStagedCompletely(partition, source, offset)) add(key, headers);
       }
-    } else if (header.compression === 'none') {
+    } else if (!header.isTransactional) {
       const cursor = new RecordCursor({ codecs, checkCrcs: false });
       cursor.load(batch);
       while (cursor.next()) if (cursor.headerCount > 0) add(cursor.key(), cursor.headers());

@@ -26,12 +26,18 @@ export async function replayBatches(
   const range = { selection: ALL_RECORDS, ...offsets, nextNeeded: () => Infinity };
   while (range.from < range.to) {
     if (range.from >= source.partition.highWatermark) await sleeper.sleep(POLL_MS);
+    let batches: readonly Uint8Array[] = [];
     const scanned = await scanRecords(source, range, budget, (records) => {
-      if (sleeper.isClosed) return 'stop';
-      for (const batch of records.storedBatches()) visit(batch);
-      return 'continue';
+      batches = records.storedBatches();
+      return 'stop';
     });
     if (isFailure(scanned)) return scanned;
+    // The batches of one read can be far larger after decompression, so other work may run between them.
+    for (const batch of batches) {
+      if (sleeper.isClosed) break;
+      visit(batch);
+      await budget.throttle.keep();
+    }
     if (sleeper.isClosed) return failure('LEADER_NOT_AVAILABLE', 'the IDs are loaded again');
     range.from = scanned.nextOffset;
   }

@@ -5,9 +5,13 @@
 
 import { TidemarkError } from '@tidemark/core';
 import {
+  BATCH_HEADER_BYTES,
+  batchCompression,
   batchRecordCount,
   compactBatch,
   forEachRecord,
+  hasStoredRecordIds,
+  inflateBatch,
   keyedRecords,
   type BatchKeys,
   type CompactedBatch,
@@ -79,6 +83,19 @@ export class BatchCleaner {
     return remainderOf(batch, compacted);
   }
 
+  hasRecordIds(batch: Uint8Array): boolean | Promise<boolean> {
+    if (batchCompression(batch) === 'none') return hasStoredRecordIds(batch.subarray(BATCH_HEADER_BYTES));
+    const { clock, codecs, batchWorker } = this.#context;
+    const startedMs = clock.monotonicMs();
+    const inflated = this.#inflateSmall(batch);
+    if (inflated === undefined && batchWorker !== undefined) return hasRecordIdsOn(batchWorker, batch);
+    const plain = inflateBatch(batch, { codecs, inflated });
+    if (!plain.ok) throw TidemarkError.from(plain);
+    const hasIds = hasStoredRecordIds(plain.bytes.subarray(BATCH_HEADER_BYTES));
+    this.#budget.spend(startedMs);
+    return hasIds;
+  }
+
   #inflateSmall(batch: Uint8Array): Uint8Array | undefined {
     const { codecs, batchWorker } = this.#context;
     if (codecs === undefined || batchWorker === undefined) return undefined;
@@ -118,6 +135,12 @@ async function keysOf(worker: BatchWorker, batch: Uint8Array): Promise<BatchKeys
   const { result } = await worker.run({ name: 'keys', batch, options: undefined });
   if (!result.ok) throw TidemarkError.from(result);
   return result;
+}
+
+async function hasRecordIdsOn(worker: BatchWorker, batch: Uint8Array): Promise<boolean> {
+  const { result } = await worker.run({ name: 'recordIds', batch, options: undefined });
+  if (!result.ok) throw TidemarkError.from(result);
+  return result.hasIds;
 }
 
 function remainderOf(batch: Uint8Array, compacted: CompactedBatch): CleanedBatch {

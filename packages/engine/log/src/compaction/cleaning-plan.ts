@@ -3,7 +3,7 @@
 //
 // Contract: all boundaries lie between batches. A batch is dirty if its last offset is.
 
-import { hasStoredRecordIds, readBatchHeader } from '@tidemark/record';
+import { readBatchHeader, type BatchHeader } from '@tidemark/record';
 import type { Segment } from '../segment/segment.ts';
 import type { CleanableRange } from './cleanable-range.ts';
 import type { SegmentRewriter } from './segment-rewriter.ts';
@@ -46,12 +46,10 @@ export async function planCleaning(
   const windows: RecordWindow[] = [];
   let mappedEnd = endOffset;
   let dirtyRecords = 0;
-  const count = (segment: Segment, batch: Uint8Array): undefined => {
-    const header = readBatchHeader(batch);
+  const count = (segment: Segment, header: BatchHeader, isHeld: boolean): void => {
     const { baseOffset, lastOffset, recordCount } = header;
     const isDirty = lastOffset >= firstDirtyOffset;
     if (isDirty) {
-      const isHeld = !header.isControl && limits.holdsRecordIds(segment) && hasStoredRecordIds(batch, header);
       if (isHeld) segment.hasRecordIds = true;
       if (isHeld || (dirtyRecords > 0 && dirtyRecords + recordCount > limits.dirtyRecords)) {
         mappedEnd = Math.max(firstDirtyOffset, baseOffset);
@@ -68,7 +66,16 @@ export async function planCleaning(
     window.records += recordCount;
     if (!isDirty) window.cleanRecords += recordCount;
   };
+  const visit = (segment: Segment, batch: Uint8Array): Promise<void> | undefined => {
+    const header = readBatchHeader(batch);
+    const mayBeHeld =
+      header.lastOffset >= firstDirtyOffset && !header.isControl && limits.holdsRecordIds(segment);
+    const isHeld = mayBeHeld && rewriter.batches.hasRecordIds(batch);
+    if (isHeld instanceof Promise) return isHeld.then((held) => count(segment, header, held));
+    count(segment, header, isHeld);
+    return undefined;
+  };
   const isDone = (): boolean => mappedEnd < endOffset;
-  for (const segment of segments) await rewriter.eachBatch(segment, (batch) => count(segment, batch), isDone);
+  for (const segment of segments) await rewriter.eachBatch(segment, (batch) => visit(segment, batch), isDone);
   return { mappedEnd, dirtyRecords, windows, memoryBytes: limits.memoryBytes };
 }

@@ -15,6 +15,7 @@ import { droppedRecords, type AppendStage, type PendingAppend } from './pending-
 import { Production, type PendingProduce } from './production.ts';
 import { findStoredPrefix } from './resent-batch.ts';
 import { createStages, type StageOptions } from './stages.ts';
+import { compressStored } from './topic-compression.ts';
 
 export interface ProducePathOptions extends StageOptions {
   readonly find: (address: PartitionAddress) => Partition | Failure;
@@ -89,7 +90,10 @@ export class ProducePath {
       for (let wait: Wait | undefined = first; wait !== undefined;) {
         const outcome: unknown = await wait.outcome;
         append.nowMs = this.#options.clock.wallMs();
+        const startedMs = this.#options.clock.monotonicMs();
         wait = this.#pass(append, wait.stage, outcome);
+        // The caller of `produce` can measure only the first pass.
+        append.request.chargeTime?.(this.#options.clock.monotonicMs() - startedMs);
       }
     } catch (cause) {
       append.production.failed(cause);
@@ -129,7 +133,8 @@ export class ProducePath {
   #append(append: Append): void {
     const { request, entry, partition, sent, stored } = append;
     const { trace, traffic, charge } = request;
-    const { bytes, batches, scheduledCount, scheduledBytes = 0 } = stored;
+    const { scheduledCount, scheduledBytes = 0 } = stored;
+    const { bytes, batches } = compressStored(append, this.#options);
     const last = batches.at(-1);
     invariant(
       last !== undefined && last.at + last.sizeBytes === bytes.length,
@@ -143,7 +148,8 @@ export class ProducePath {
     }
     if (!appended.duplicate) {
       const addedBytes =
-        Math.max(0, sent.bytes.length - entry.bytes.length) + Math.max(0, scheduledBytes - bytes.length);
+        Math.max(0, sent.bytes.length - entry.bytes.length) +
+        Math.max(0, scheduledBytes - stored.bytes.length);
       if (addedBytes > 0) charge?.(addedBytes);
       const records = appended.lastOffset - appended.baseOffset + 1;
       traffic?.appended(partition.topic, partition.index, bytes.length, records);

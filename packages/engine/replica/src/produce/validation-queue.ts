@@ -37,6 +37,8 @@ export interface ValidationRequest {
   readonly partition: Partition;
   readonly bytes: Uint8Array;
   readonly rules: ValidationRules;
+  /** What the append will spend on compressing each byte. See `COMPRESSION_COST`. */
+  readonly compressionCost: number;
   /** See `ProduceRequest`. */
   readonly chargeTime: ((workedMs: number) => void) | undefined;
 }
@@ -101,7 +103,8 @@ export class ValidationQueue {
         batch && this.#budget.inflate(bytesOf(batch, bytes), rules.codecs, rules.maxInflatedBytes);
       if (batch !== undefined && records !== undefined) validation.checkRecords(batch, records);
       const cost = batch === undefined ? 0 : laterCost(request, batch);
-      this.#budget.spend(startedMs, cost * this.#worker.inlineBytes);
+      const compressionBytes = (batch?.sizeBytes ?? 0) * request.compressionCost;
+      this.#budget.spend(startedMs, cost * this.#worker.inlineBytes + compressionBytes);
       if (records === undefined) return batch;
     }
     return undefined;

@@ -256,7 +256,7 @@ const logSpecs = {
   'compression.type': oneOf(['producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'], 'producer', {
     topicOverride: 'compression.type',
     dynamic: true,
-    doc: 'Batches are always stored with the compression that the producer used (`producer`). Tools that copy topics from Kafka may set other values, which have the same effect.',
+    doc: 'The compression of the records and jobs that clients send with the public gRPC API. With `producer`, they are not compressed. Batches of Kafka clients and of the Node client always keep the compression of their producer.',
   }),
   'log.message.timestamp.type': oneOf(['CreateTime', 'LogAppendTime'], 'CreateTime', {
     topicOverride: 'message.timestamp.type',

@@ -28,7 +28,7 @@ const records: readonly IntendedDifference[] = [
   },
   { text: 'Retention does not delete records of open transactions, nor later ones.' },
   {
-    text: 'Brokers store batches as the producer compressed them. Topics accept any `compression.type`, but are never recompressed.',
+    text: 'Brokers store batches as the producer compressed them. The `compression.type` of a topic applies only to the [gRPC API](grpc.md#compression).',
   },
   {
     text: 'Clients need the message format of Kafka 0.11 or later. Older formats are rejected with INVALID_RECORD. Produce 0 to 2 get a response, where Kafka closes the connection.',

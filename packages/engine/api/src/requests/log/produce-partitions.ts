@@ -123,6 +123,8 @@ export interface ProduceArrival {
    * `ForwardedBatch.resend_age_ms`.
    */
   readonly resendAgeMs?: number | undefined;
+  /** See `ProduceRequest`. By default, this holds on the PEER listener, which only brokers can use. */
+  readonly isPackedByBroker?: boolean;
 }
 
 /**
@@ -162,6 +164,7 @@ export function startProduce(
           chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),
           supportsJoin: !partitionsAdded,
           resendAgeMs: arrival.resendAgeMs,
+          isPackedByBroker: arrival.isPackedByBroker ?? context.listenerKind === 'PEER',
           trace,
           traffic: arrival.traffic,
         });

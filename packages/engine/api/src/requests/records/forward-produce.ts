@@ -3,7 +3,15 @@
 // Contract: all clients of that broker share the stream, so it never pauses. A batch that would have to wait
 // for a quota or for memory is not appended, and its result says when to send it again.
 
-import { isSparseView, releaseBytes, retainBytes, TidemarkError } from '@tidemark/core';
+import {
+  isFailure,
+  isSparseView,
+  releaseBytes,
+  retainBytes,
+  TidemarkError,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
 import type {
   ForwardedBatchOutput,
   ForwardedResult,
@@ -73,12 +81,13 @@ export async function appendForwarded(
     return { correlationId, throttleMs };
   }
   const bytes = forwarded.batch.length;
+  const heldBytes = bytes + compressedCopyBytes(context, forwarded);
   // The original client pays, not the broker that forwards its batch.
   const shares = context.memoryShares.forData(caller, 'append');
   const memory = context.memory.open(ownerOf(caller), {
-    shares: bytes > shares[1].buffers.maxBytes ? [] : shares,
+    shares: heldBytes > shares[1].buffers.maxBytes ? [] : shares,
   });
-  if (!memory.demand(BATCH_BYTES, bytes)) {
+  if (!memory.demand(BATCH_BYTES, heldBytes)) {
     memory.close();
     return { correlationId, throttleMs: MEMORY_BACKOFF_MS };
   }
@@ -106,12 +115,20 @@ export async function appendForwarded(
   const { results, released } = startProduce(
     context,
     { acks, timeoutMs: COMMIT_TIMEOUT_MS, partitions, transactionalId, partitionsAdded: false },
-    { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller), quota, resendAgeMs },
+    {
+      bytes,
+      receivedMs,
+      traceParent,
+      traffic: context.traffic.of(caller),
+      quota,
+      resendAgeMs,
+      isPackedByBroker: true,
+    },
     producePermission(context, caller),
   );
   void released.then(() => {
     releaseBytes(batch);
-    memory.release(0, bytes);
+    memory.release(0, heldBytes);
     memory.unhold();
   });
   quota.use('producer_byte_rate', bytes);
@@ -125,4 +142,17 @@ export async function appendForwarded(
     return { correlationId, baseOffset, duplicate, droppedRecords: [...duplicateJobs] };
   const acceptableRecords = result.fittingRecords ?? result.invalidRecords?.[0] ?? -1;
   return { correlationId, error, storedRecords, acceptableRecords };
+}
+
+/** Returns an upper bound for the size of the compressed copy that the log holds beside the batch. */
+function compressedCopyBytes(
+  { replicas }: BrokerContext,
+  { topicId, partition, batch }: ForwardedBatchOutput,
+): number {
+  const found = replicas.findPartition({
+    topic: undefined,
+    topicId: topicId as TopicId,
+    partition: partition as PartitionIndex,
+  });
+  return isFailure(found) || found.settings.compression === 'none' ? 0 : batch.length;
 }

@@ -121,8 +121,7 @@ function validateId(
   if (sizeBytes === 0 || sizeBytes > MAX_JOB_ID_BYTES)
     return `has ${sizeBytes} bytes: use 1 to ${MAX_JOB_ID_BYTES}`;
   if (batch.isTransactional) return 'cannot be used in a transaction: remove it';
-  // Compression is not allowed, because new leaders and the log cleaner would have to decompress all recent
-  // batches to find the IDs.
+  // The leader would have to decompress and compress the batch on the event loop to replace the headers.
   if (batch.compression !== 'none') return 'cannot be used in a compressed batch: set compression.type=none';
   const isJob = headers.some(({ key }) => key === JOB_ID_HEADER);
   return isJob

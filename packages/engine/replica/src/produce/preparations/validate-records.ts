@@ -4,6 +4,7 @@
 import type { Failure } from '@tidemark/core';
 import { correctTimestamps, validateBatches, type ValidationRules } from '@tidemark/record';
 import type { AppendPreparation, PendingAppend } from '../pending-append.ts';
+import { COMPRESSION_COST, compressionFor } from '../topic-compression.ts';
 import type { ValidationQueue, ValidationResult } from '../validation-queue.ts';
 import { validationRules, type RulesOptions } from '../validation-rules.ts';
 
@@ -17,9 +18,18 @@ export function validateRecords(
       const { bytes } = append.entry;
       const rules = rulesFor(options, append, bytes);
       const partitionCount = request.partitions.length;
+      const compressionCost = COMPRESSION_COST[compressionFor(append)];
       const result =
-        validations?.isNeeded(partition, bytes, partitionCount) === true
-          ? validations.validate({ partition, partitionCount, bytes, rules, chargeTime: request.chargeTime })
+        validations !== undefined &&
+        (compressionCost > 0 || validations.isNeeded(partition, bytes, partitionCount))
+          ? validations.validate({
+              partition,
+              partitionCount,
+              bytes,
+              rules,
+              compressionCost,
+              chargeTime: request.chargeTime,
+            })
           : validateBatches(bytes, rules);
       return result instanceof Promise ? result : accept(append, bytes, result);
     },
