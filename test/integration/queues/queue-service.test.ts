@@ -82,7 +82,7 @@ describe('QueueService', () => {
         'INVALID_REQUEST',
         'INVALID_REQUEST',
         'INVALID_REQUEST',
-        'INVALID_RECORD',
+        'INVALID_REQUEST',
         'INVALID_REQUEST',
         'MESSAGE_TOO_LARGE',
         'added',

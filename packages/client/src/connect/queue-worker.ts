@@ -1,4 +1,5 @@
 // Implements `Queue.process` with a ShareConsumer.
+import { TidemarkError } from '@tidemark/core';
 import { JOB_TIMEOUT_GRACE_MS, jobIdOf, jobOptionsOf, type JobOptions } from '@tidemark/record';
 import type { ChildJob } from '../admin/flow-types.ts';
 import type { FlowCalls } from '../admin/flows.ts';
@@ -259,7 +260,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       await this.#process(job, attempt, resumed);
     } catch (error) {
       thrown = error;
-      if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
+      if (!job.isAcknowledged) void job.fail({ reason: this.#reason(error) });
     }
     const duplicateJobs = attempt.end()?.droppedIndexes ?? [];
     void job
@@ -343,15 +344,30 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
       attempt.end();
       if (error instanceof JobReleased) return void job.release();
       if (error instanceof Postpone) return void job.release({ delayMs: error.delayMs });
-      job.attach({ stack: stackWithCauses(error) });
-      if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
+      job.attach({ stack: this.#isInternal(error) ? undefined : stackWithCauses(error) });
+      if (error instanceof TimeLimitExceeded)
+        job.abandon(this.#options.remote?.reword(error.detail) ?? error.detail);
       if (request !== undefined && (error instanceof TimeLimitExceeded || !job.wasInterrupted))
         return this.#failRequest(job, request, error);
-      if (error instanceof RetryAfter)
-        void job.fail({ delayMs: error.delayMs, reason: errorMessageWithCauses(error) });
-      if (error instanceof UnrecoverableError) void job.reject({ reason: errorMessageWithCauses(error) });
+      if (error instanceof RetryAfter) void job.fail({ delayMs: error.delayMs, reason: this.#reason(error) });
+      if (error instanceof UnrecoverableError) void job.reject({ reason: this.#reason(error) });
       throw error;
     }
+  }
+
+  /**
+   * Whether this library has failed the job of a remote worker, which knows neither its options nor its code.
+   */
+  #isInternal(error: unknown): boolean {
+    return (
+      this.#options.remote !== undefined &&
+      (error instanceof CommitRejected || error instanceof TidemarkError)
+    );
+  }
+
+  #reason(error: unknown): string {
+    const text = errorMessageWithCauses(error);
+    return this.#isInternal(error) ? this.#options.remote!.reword(text) : text;
   }
 
   /**
@@ -368,7 +384,7 @@ export class QueueWorker<T> implements WorkerLoop, RemoteProcessing {
     const isAwaited =
       clock.wallMs() < expiresAtMs &&
       !(await provisioner.admin.queues.eventLog.isReaderGone(this.#options.queue, requesterId));
-    const reason = errorMessageWithCauses(error) || 'the handler has thrown';
+    const reason = this.#reason(error) || 'the handler has thrown';
     void (isAwaited ? job.discard(reason) : job.reject({ reason }));
   }
 }

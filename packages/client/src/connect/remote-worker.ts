@@ -57,6 +57,8 @@ export interface RemoteWorker extends JobDemand {
 
 export interface RemoteOptions {
   readonly worker: RemoteWorker;
+  /** Translates an error of this library into the worker's terms, before it is stored with a job. */
+  readonly reword: (text: string) => string;
   /**
    * The fixed ID with which the worker joins the share group. `RemoteMember` also explains `onFenced` and
    * `resume`.

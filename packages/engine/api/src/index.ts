@@ -25,6 +25,7 @@ export {
 export * from './node-context.ts';
 export type * from './ports.ts';
 export { defineAdminCall, requireName } from './public/admin-call.ts';
+export { callerError, inCallerTerms } from './public/caller-terms.ts';
 export { pageByName } from './public/name-page.ts';
 export { timeLeftMs } from './public/call-deadline.ts';
 export type { StoredPosition } from './public/consumer-streams.ts';

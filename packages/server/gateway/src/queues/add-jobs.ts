@@ -2,6 +2,7 @@
 
 import {
   allowAuthenticated,
+  callerError,
   defineRequest,
   longWork,
   HANDLER_BYTES,
@@ -37,7 +38,7 @@ export const addJobs = defineRequest({
     const errors: TidemarkError[] = [];
     const failed = (thrown: unknown): AddJobResult => {
       if (!(thrown instanceof TidemarkError)) throw thrown;
-      errors.push(context.queueGateway.isClosed ? shuttingDownError() : thrown);
+      errors.push(context.queueGateway.isClosed ? shuttingDownError() : callerError(thrown));
       return { error: errorDetailFromThrown(errors.at(-1)!) };
     };
     const work = longWork(context, call.caller);

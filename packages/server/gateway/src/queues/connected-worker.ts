@@ -5,7 +5,7 @@
 // stream breaks, the jobs stay locked at their leaders and this broker keeps no state, so the worker can
 // resume on any broker.
 
-import { fieldInRange, type StreamHeap } from '@tidemark/api';
+import { callerError, fieldInRange, inCallerTerms, type StreamHeap } from '@tidemark/api';
 import { deferred, settledWithin } from '@tidemark/async';
 import {
   processRemotely,
@@ -76,7 +76,7 @@ export class ConnectedWorker {
     this.#memory = chargeClient(context, stream, 'worker');
     try {
       const { queue } = start;
-      const onError = (error: unknown): void => this.#outbox.warn(TidemarkError.wrap(error));
+      const onError = (error: unknown): void => this.#outbox.warn(callerError(TidemarkError.wrap(error)));
       // The last argument makes the shared client declare the queue again, because the queue may have been
       // deleted since that client first declared it.
       this.#client = borrowQueueClient(
@@ -109,7 +109,9 @@ export class ConnectedWorker {
     for (const { id } of resumption?.deliveries ?? []) this.#slots.expect(id);
     this.#starting = findQueueId(this.#context, this.#stream.caller, this.#client.queue, resumption)
       .then((queueId) => this.#run(queueId))
-      .catch((thrown: unknown) => this.#stream.fail(thrown));
+      .catch((thrown: unknown) =>
+        this.#stream.fail(thrown instanceof TidemarkError ? callerError(thrown) : thrown),
+      );
   }
 
   /**
@@ -198,6 +200,7 @@ export class ConnectedWorker {
       },
       {
         worker: slots,
+        reword: inCallerTerms,
         memberId,
         resume: resumption && {
           formerMemberId: resumption.formerMemberId,

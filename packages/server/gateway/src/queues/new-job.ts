@@ -4,20 +4,23 @@ import type { MemoryBytes } from '@tidemark/async';
 import type { AddOptions } from '@tidemark/client';
 import { ownHeaders } from '@tidemark/client/internal';
 import type { HeaderOutput, NewJobOutput } from '@tidemark/messages';
+import { MAX_DELAY_MS, MAX_JOB_ATTEMPTS, MAX_JOB_DURATION_MS } from '@tidemark/record';
 import { invalidRequest } from '../invalid-request.ts';
 
 /** Estimated memory overhead of each pending job and of each header, on top of their content. */
 const JOB_BYTES = 400;
 const HEADER_BYTES = 100;
+/** The latest time that a `Date` can hold. */
+const MAX_DATE_MS = 8.64e15;
 
 /**
  * Converts a job of a request into the options of `Queue.add`. Throws INVALID_REQUEST for input that the
- * conversion would silently drop; the client library validates everything else.
+ * conversion would silently drop, and for invalid times, whose options have other names. The client library
+ * validates everything else.
  */
 export function toAddOptions(job: NewJobOutput): AddOptions {
   const { id, key, priority, delayMs, deliverAtMs, headers, backoffDelaysMs } = job;
-  if (job.backoffMs !== undefined && backoffDelaysMs.length > 0)
-    throw invalidRequest('both backoff_ms and backoff_delays_ms are set; set only one');
+  checkTimes(job);
   return {
     id: id || undefined,
     revision: job.revision || undefined,
@@ -33,6 +36,29 @@ export function toAddOptions(job: NewJobOutput): AddOptions {
     at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
     headers: toHeaders(headers),
   };
+}
+
+function checkTimes(job: NewJobOutput): void {
+  const { backoffMs, backoffDelaysMs, debounceMs } = job;
+  if (backoffMs !== undefined && backoffDelaysMs.length > 0)
+    throw invalidRequest('both backoff_ms and backoff_delays_ms are set; set only one');
+  if (backoffDelaysMs.length > MAX_JOB_ATTEMPTS)
+    throw invalidRequest(
+      `backoff_delays_ms has ${backoffDelaysMs.length} delays; use up to ${MAX_JOB_ATTEMPTS}`,
+    );
+  if (debounceMs !== undefined && (job.id === '' || job.revision !== 0))
+    throw invalidRequest('debounce_ms needs the id of the job to replace, and no revision');
+  checkTime('delay_ms', job.delayMs, MAX_DELAY_MS);
+  checkTime('debounce_ms', debounceMs, MAX_DELAY_MS);
+  checkTime('deliver_at_ms', job.deliverAtMs, MAX_DATE_MS);
+  checkTime('timeout_ms', job.timeoutMs, MAX_JOB_DURATION_MS);
+  checkTime('backoff_ms', backoffMs, MAX_JOB_DURATION_MS);
+  for (const ms of backoffDelaysMs) checkTime('an entry of backoff_delays_ms', ms, MAX_JOB_DURATION_MS);
+}
+
+function checkTime(field: string, ms: number | undefined, maxMs: number): void {
+  if (ms !== undefined && (ms < 0 || ms > maxMs))
+    throw invalidRequest(`${field} is ${ms}; use 0 to ${maxMs}`);
 }
 
 /**

@@ -1,7 +1,7 @@
 // Holds the state that all QueueService calls on a broker share: the pool of in-process clients, the size of
 // each queue's pending jobs, and the shutdown flag.
 
-import { shuttingDownError, type Caller, type StreamUse, type NodeContext } from '@tidemark/api';
+import { callerError, shuttingDownError, type Caller, type StreamUse, type NodeContext } from '@tidemark/api';
 import { settledWithin } from '@tidemark/async';
 import type { Queue, Tidemark } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
@@ -69,9 +69,10 @@ export class QueueGateway {
     try {
       return await work(client.queue, client.tidemark);
     } catch (thrown) {
+      if (!(thrown instanceof TidemarkError)) throw thrown;
       // During a shutdown, the error may only say that the in-process client was closed. Replace it with an
       // error that tells the caller to try another broker.
-      throw this.isClosed && thrown instanceof TidemarkError ? shuttingDownError() : thrown;
+      throw this.isClosed ? shuttingDownError() : callerError(thrown);
     } finally {
       client.release();
     }

@@ -1,6 +1,7 @@
 // Translates the result messages of a gRPC worker into what the client library expects from a job handler: a
 // return value or a thrown error.
 
+import { callerError } from '@tidemark/api';
 import {
   Postpone,
   RetryAfter,
@@ -84,6 +85,8 @@ function addFollowUps(
   // `CompleteJob.jobs`. The confirmation reports duplicates by that index.
   for (const { queue, job } of jobs) {
     if (job === null) throw invalidRequest('a follow-up job has only a queue; set its field `job`');
+    if (job.debounceMs !== undefined)
+      throw invalidRequest('a follow-up job cannot have debounce_ms; use AddJobs');
     const data = job.data.length === 0 ? undefined : job.data;
     void tidemark.queue<JobData>(queue, AS_BYTES).add(data, { ...toAddOptions(job), transaction });
   }
@@ -125,16 +128,17 @@ export function toConfirmation({ thrown, unstored, duplicateJobs }: AttemptEnd):
   // if the job is back to waiting for its first delivery.
   if (unstored?.error === 'INVALID_RECORD_STATE' || unstored?.error === 'INVALID_REQUEST')
     return { alreadyEnded: true };
-  if (unstored !== undefined) return { error: errorDetailFromThrown(unstored) };
+  if (unstored !== undefined) return refusal(unstored);
   const isReported =
     thrown instanceof JobFailed || thrown instanceof RetryAfter || thrown instanceof JobUnrecoverable;
   if (thrown === undefined || isReported) return {};
-  if (thrown instanceof CommitRejected)
-    return { error: errorDetailFromThrown(TidemarkError.wrap(thrown.cause)) };
-  const error =
-    thrown instanceof UnrecoverableError ? invalidRequest(thrown.message) : TidemarkError.wrap(thrown);
-  return { error: errorDetailFromThrown(error) };
+  if (thrown instanceof CommitRejected) return refusal(thrown.cause);
+  return refusal(thrown instanceof UnrecoverableError ? invalidRequest(thrown.message) : thrown);
 }
+
+const refusal = (cause: unknown): ConfirmedResult => ({
+  error: errorDetailFromThrown(callerError(TidemarkError.wrap(cause))),
+});
 
 /** Estimates the memory that the content of a result holds until it is stored. */
 export function outcomeBytes({ completed, failed }: JobOutcome): number {

@@ -6,7 +6,7 @@
 // worker may still be running the job. A result that is blocked by a cluster limit, such as a full queue,
 // occupies a slot again. Each result gets exactly one confirmation.
 
-import { DataMemory, type MemoryShares } from '@tidemark/api';
+import { DataMemory, inCallerTerms, type MemoryShares } from '@tidemark/api';
 import { deferred, type Deferred } from '@tidemark/async';
 import type { QueueJob, Tidemark } from '@tidemark/client';
 import {
@@ -290,7 +290,7 @@ export class WorkerSlots implements RemoteWorker {
    */
   async #handle(delivery: Delivery, attempt: RemoteAttempt): Promise<unknown> {
     const { record, signal } = attempt;
-    const lose = (): void => this.#lose(delivery, TidemarkError.wrap(signal.reason).detail);
+    const lose = (): void => this.#lose(delivery, inCallerTerms(TidemarkError.wrap(signal.reason).detail));
     delivery.attempt = attempt;
     this.#handled.set(record, delivery);
     if (signal.aborted) lose();

@@ -1,6 +1,7 @@
 // The public calls that manage queues. The Node client sends the internal requests instead: it must be able
 // to use an existing queue while no controller is reachable, and brokers refuse public calls then.
 
+import { queueOptionName } from '@tidemark/config';
 import { queueNotFound } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
 import type {
@@ -12,6 +13,7 @@ import type {
   DeleteQueueResponse,
   DescribeQueueRequestOutput,
   DescribeQueueResponse,
+  ErrorDetail,
   ListQueuesRequestOutput,
   ListQueuesResponse,
   QueueOptionsOutput,
@@ -42,9 +44,9 @@ export const declareQueue = defineAdminCall(
     }
     const declaration = { ...request, createOnly: false, validateOnly: false };
     const { isCreated = false, optionsError = null } = orThrow(
-      await runRequest(context, ensureQueue, declaration, call),
+      withOptionFields(await runRequest(context, ensureQueue, declaration, call)),
     );
-    orThrow({ error: optionsError });
+    orThrow(withOptionFields({ error: optionsError }));
     throwIfFailed(await waitForBrokersToApply(context, call));
     return { created: isCreated };
   },
@@ -55,7 +57,9 @@ export const alterQueue = defineAdminCall(
   async (context: NodeContext, request: AlterQueueRequestOutput, call): Promise<AlterQueueResponse> => {
     requireName('queue', request.queue);
     checkOptions(request.options);
-    orThrow(await runRequest(context, updateQueue, { ...request, validateOnly: false }, call));
+    orThrow(
+      withOptionFields(await runRequest(context, updateQueue, { ...request, validateOnly: false }, call)),
+    );
     return {};
   },
 );
@@ -104,6 +108,15 @@ function checkOptions(options: QueueOptionsOutput | null): void {
   const backoff = options?.backoff;
   if (backoff != null && backoff.initialMs !== 0 && backoff.delaysMs.length > 0)
     throw new TidemarkError('INVALID_REQUEST', 'backoff has initial_ms and delays_ms; set only one');
+}
+
+/** The controller's errors name group settings. This puts the field of `QueueOptions` before each of them. */
+function withOptionFields<Result extends { readonly error?: ErrorDetail | null }>(result: Result): Result {
+  const message = result.error?.message?.replace(/\bshare(\.[a-z]+)+/g, (setting) => {
+    const field = queueOptionName(setting).replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+    return field === setting ? setting : `options.${field} (${setting})`;
+  });
+  return message === undefined ? result : { ...result, error: { ...result.error, message } };
 }
 
 function requireAtLeast(field: string, declared: number, actual: number): void {

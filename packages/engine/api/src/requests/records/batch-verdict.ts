@@ -3,6 +3,7 @@
 
 import { errorName, errorTable, failure, type ErrorName, type Failure } from '@tidemark/core';
 import type { ForwardedResult } from '@tidemark/messages';
+import { inCallerTerms } from '../../public/caller-terms.ts';
 import type { StoredRecords } from './record-queue.ts';
 
 export type BatchVerdict =
@@ -67,7 +68,7 @@ export function judgeBatch(
     return { kind: 'stored', count: storedRecords, baseOffset: -1, wasStored: true, dropped: [] };
 
   const name = errorName(error.code!);
-  const cause = failure(name, error.message);
+  const cause = failure(name, error.message && inCallerTerms(error.message));
   if (OUT_OF_SEQUENCE.has(name)) return { kind: 'outOfSequence', cause };
   if (name === 'UNKNOWN_PRODUCER_ID') return { kind: 'unknown', cause };
   if (UNKNOWN_TO_LEADER.has(name)) {
