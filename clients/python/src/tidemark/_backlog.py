@@ -1,0 +1,92 @@
+"""The records that a group's worker holds, from their arrival until their acknowledgement is confirmed."""
+
+from __future__ import annotations
+
+import itertools
+import threading
+from collections.abc import Iterable, Sequence
+
+from .v1.records_pb2 import ReceivedRecord
+
+
+class Origin:
+    """The message in which records have arrived."""
+
+    def __init__(self, delivery_id: bytes, count: int) -> None:
+        self.delivery_id = delivery_id
+        self.count = count
+
+
+class Backlog:
+    """The unacknowledged records of one partition, in order.
+
+    The first `begun` were given to the handler, and the first `done` of those have succeeded. The handler's
+    thread advances both, while the library's loop can take back the records that have not begun.
+    """
+
+    def __init__(self, partition: int) -> None:
+        self.partition = partition
+        self.records: list[ReceivedRecord] = []
+        self.begun = 0
+        self.done = 0
+        self.is_recalled = False
+        self.is_lost = False
+        self._origins: list[Origin] = []
+        self._lock = threading.Lock()
+
+    def extend(self, records: Sequence[ReceivedRecord], origin: Origin) -> None:
+        self.is_recalled = False
+        self._origins += [origin] * len(records)
+        self.records.extend(records)
+
+    def begin(self, limit: int) -> list[ReceivedRecord]:
+        with self._lock:
+            records = self.records[self.begun : self.begun + limit]
+            self.begun += len(records)
+            return records
+
+    def drop_waiting(self) -> ReceivedRecord | None:
+        """Forgets the records that have not begun, and returns the first of them."""
+        with self._lock:
+            first = self.records[self.begun] if self.begun < len(self.records) else None
+            del self.records[self.begun :], self._origins[self.begun :]
+            return first
+
+    def end_turn(self) -> tuple[list[ReceivedRecord], list[Origin]]:
+        """Removes and returns the records that are done. The others wait again."""
+        with self._lock:
+            count, self.begun, self.done = self.done, 0, 0
+            finished = self.records[:count], self._origins[:count]
+            del self.records[:count], self._origins[:count]
+            return finished
+
+
+class Acknowledgements:
+    """Collects processed records. A whole message needs only its own ID, which costs the broker far less."""
+
+    def __init__(self) -> None:
+        self.unconfirmed: dict[bytes, None] = {}
+        self._unsent: dict[Origin, list[ReceivedRecord]] = {}
+
+    def add(self, records: Iterable[ReceivedRecord], origins: Iterable[Origin]) -> None:
+        remaining = iter(records)
+        for origin, run in itertools.groupby(origins):
+            self._unsent.setdefault(origin, []).extend(itertools.islice(remaining, len(list(run))))
+
+    def take(self, *, only_whole: bool = False) -> list[bytes]:
+        """Returns the IDs to send, which stay in `unconfirmed` for a resume."""
+        ids: list[bytes] = []
+        for origin, records in list(self._unsent.items()):
+            if len(records) == origin.count:
+                ids.append(origin.delivery_id)
+            elif only_whole:
+                continue
+            else:
+                ids += [record.delivery_id for record in records]
+            del self._unsent[origin]
+        self.unconfirmed.update(dict.fromkeys(ids))
+        return ids
+
+    def confirm(self, ids: Iterable[bytes]) -> None:
+        for id in ids:
+            self.unconfirmed.pop(id, None)

@@ -1,0 +1,120 @@
+"""The keyword options that both interfaces accept. All durations are in seconds."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from datetime import datetime
+from os import PathLike
+from typing import Any, Literal, TypedDict
+
+Headers = Mapping[str, str | bytes | None]
+Start = Literal["earliest", "latest"] | datetime | Mapping[int, int]
+Backoff = float | Sequence[float]
+Serializer = Callable[[Any], bytes | str | None]
+Path = str | PathLike[str]
+
+
+class ConnectOptions(TypedDict, total=False):
+    tls: bool
+    """Use TLS. A certificate, a login or `server_name` implies it."""
+    ca_file: Path | None
+    cert_file: Path | None
+    key_file: Path | None
+    server_name: str | None
+    user: str | None
+    password: str | None
+    token: str | Callable[[], str] | None
+    """A function is called in a thread, when its token is a minute old or was rejected."""
+    client_id: str | None
+    namespace: str | None
+    send_timeout: float
+    """How long a call keeps trying. The default is 120, for which topics remember record IDs."""
+    transaction_prefix: str | None
+
+
+class TopicOptions(TypedDict, total=False):
+    acks: Literal["all", 0, 1]
+    partitions: int
+    replication_factor: int
+    configs: Mapping[str, str]
+    serializer: Serializer
+
+
+class QueueOptions(TypedDict, total=False):
+    attempts: int
+    backoff: Backoff
+    jitter: float
+    max_active: int
+    deduplication_window: float
+    partitions: int
+    replication_factor: int
+    serializer: Serializer
+
+
+class RecordOptions(TypedDict, total=False):
+    headers: Headers | None
+    routing_key: str | None
+    delay: float | None
+    """Consumers get the record after this time, up to 366 days."""
+    at: datetime | None
+
+
+class SendOptions(RecordOptions, total=False):
+    key: str | bytes | None
+    id: str | None
+    """A record with the key and ID of a recent one is dropped. The default is random."""
+    partition: int | None
+
+
+class ReadOptions(TypedDict, total=False):
+    start: Start
+    follow: bool
+    partitions: Sequence[int]
+    limit: int
+
+
+class GroupOptions(TypedDict, total=False):
+    concurrency: int
+    """How many partitions are processed at the same time, from 1 to 1,000. The default is 16."""
+    attempts: int
+    """From 1 to 100. The default is 5."""
+    backoff: Backoff
+    """The first delay, which doubles up to an hour, or a list whose last delay repeats. The default is 10."""
+    dead_letter_topic: str
+    start: Start
+    max_processing_time: float
+    member: str
+
+
+class JobOptions(TypedDict, total=False):
+    id: str | None
+    key: str | None
+    """Jobs with the same key run one after the other."""
+    name: str | None
+    headers: Headers | None
+    priority: int | None
+    """From 0 to 9. Higher priorities run first, and the default is 4."""
+    delay: float | None
+    at: datetime | None
+    debounce: float | None
+    """The job is due after this time, and replaces the waiting job with its `id`."""
+    attempts: int | None
+    backoff: Backoff | None
+    jitter: float | None
+    timeout: float | None
+    """The time limit of each attempt."""
+    revision: int | None
+
+
+def milliseconds(time: float | datetime | None) -> int | None:
+    """Converts a duration or a point in time for the protocol."""
+    if time is None:
+        return None
+    return round(1000 * (time.timestamp() if isinstance(time, datetime) else time))
+
+
+def backoff_fields(backoff: Backoff | None) -> tuple[int | None, list[int]]:
+    """Returns the first delay of a doubling backoff, and the delays of a listed one, in milliseconds."""
+    if isinstance(backoff, Sequence):
+        return None, [round(1000 * delay) for delay in backoff]
+    return milliseconds(backoff), []

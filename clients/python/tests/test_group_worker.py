@@ -1,0 +1,107 @@
+from scripted_broker import Gate
+
+import tidemark
+
+
+def join(broker, token=b"token"):
+    call = broker.accept("ConsumeRecords")
+    request = call.take().join
+    call.send(joined={"resume_token": token})
+    call.send(assigned={"positions": [{"partition": 0}, {"partition": 1}]})
+    return call, request
+
+
+def deliver(call, partition, *offsets):
+    records = [
+        {"partition": partition, "offset": at, "delivery_id": b"%d:%d" % (partition, at)} for at in offsets
+    ]
+    call.send(records={"records": records, "delivery_id": b"message %d:%d" % (partition, offsets[0])})
+
+
+def test_a_stuck_partition_does_not_delay_another(broker, client):
+    gate = Gate()
+    client.topic("t").process("g", lambda record: record.partition or gate(record))
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    deliver(call, 1, 0)
+    assert call.take().acknowledge.delivery_ids == [b"message 1:0"]
+
+
+def test_a_recall_releases_the_waiting_records_while_the_handler_runs(broker, client):
+    client.topic("t").process("g", gate := Gate())
+    call, _ = join(broker)
+    deliver(call, 0, 0, 1, 2)
+    gate.entered.get()
+    call.send(recalled={"partitions": [{"partition": 0}]})
+    assert call.take().release.delivery_ids == [b"0:1"]
+    gate.open()
+    assert call.take().acknowledge.delivery_ids == [b"0:0"]
+
+
+def test_a_resume_lists_processed_and_running_records_and_pauses(broker, client):
+    worker = client.topic("t").process("g", gate := Gate())
+    worker.pause(1)
+    call, _ = join(broker)
+    assert call.take().HasField("pause")
+    deliver(call, 0, 0)
+    gate.open()
+    call.take()
+    deliver(call, 0, 1, 2)
+    assert [gate.entered.get().offset for _ in range(2)] == [0, 1]
+    call.fail()
+    _, request = join(broker)
+    assert (request.resume_token, request.stream_number) == (b"token", 2)
+    assert (request.processed_delivery_ids, request.held_delivery_ids) == ([b"message 0:0"], [b"0:1"])
+    assert [each.partition for each in request.paused] == [1]
+
+
+def test_a_stop_finishes_only_the_running_record(broker, client):
+    worker = client.topic("t").process("g", gate := Gate())
+    call, _ = join(broker)
+    deliver(call, 0, 0, 1)
+    gate.entered.get()
+    worker.stop()
+    gate.open()
+    assert call.take().acknowledge.delivery_ids == [b"0:0"]
+    assert call.take() is None
+    call.end()
+    worker.wait()
+
+
+def test_a_backoff_pauses_the_partition_and_holds_no_record(broker, client):
+    client.topic("t").process("g", gate := Gate(), backoff=600)
+    call, _ = join(broker)
+    deliver(call, 0, 0, 1)
+    gate.open(ValueError())
+    assert len(call.take().pause.partitions) == 1
+    call.send(recalled={"partitions": [{"partition": 0}]})
+    assert call.take().release.delivery_ids == [b"0:0"]
+
+
+def test_a_transform_repeats_an_unknown_commit_and_starts_over_after_an_abort(broker, client):
+    client.topic("t").transform("g", lambda record, transaction: transaction.send(client.topic("out"), 1))
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    first = broker.accept("CommitTransaction")
+    request = first.take()
+    first.fail()
+    second = broker.accept("CommitTransaction")
+    assert second.take() == request
+    second.fail("ABORTED", "FENCED_MEMBER_EPOCH: it has moved")
+    call, resume = join(broker, b"new")
+    assert not resume.processed_delivery_ids and not resume.held_delivery_ids
+    deliver(call, 0, 0)
+    assert broker.accept("CommitTransaction").take().consumed.resume_token == b"new"
+
+
+def test_a_dead_letter_that_is_too_large_keeps_its_position(broker, client):
+    client.topic("t").process("g", gate := Gate())
+    call, _ = join(broker)
+    deliver(call, 0, 5)
+    gate.open(tidemark.UnrecoverableError("\ud800"))
+    broker.accept("ProduceRecords").fail("INVALID_ARGUMENT", "MESSAGE_TOO_LARGE: too large")
+    letter = broker.accept("ProduceRecords")
+    assert {each.key: each.value for each in letter.take().records[0].headers}["__dlq.errors.offset"] == b"5"
+    assert call.requests.empty()
+    letter.reply(receipts=[{}])
+    assert call.take().HasField("acknowledge")

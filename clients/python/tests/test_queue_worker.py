@@ -1,0 +1,97 @@
+import asyncio
+
+import pytest
+from scripted_broker import Gate
+
+import tidemark
+from tidemark import _streams
+from tidemark._runtime import runtime
+
+
+def start(broker, *jobs):
+    call = broker.accept("ProcessJobs")
+    request = call.take().start
+    call.send(started={"resume_token": b"token"})
+    for id in jobs:
+        call.send(job={"delivery_id": id})
+    return call, request
+
+
+def results_until_leaving(call):
+    results = [result for request in iter(call.take, None) for result in request.update.results]
+    call.end()
+    return [result.WhichOneof("outcome") for result in results]
+
+
+def test_a_resume_keeps_running_jobs_and_repeats_unconfirmed_results(broker, client):
+    client.queue("q").process(gate := Gate(), concurrency=2)
+    call, _ = start(broker, b"a", b"b")
+    gate.open(42)
+    result = call.take()
+    call.fail()
+    call, request = start(broker)
+    assert sorted(request.resume.delivery_ids) == [b"a", b"b"]
+    assert call.take() == result
+
+
+def test_a_result_that_cannot_be_sent_fails_only_its_job(broker, client):
+    client.queue("q").process(gate := Gate())
+    call, _ = start(broker)
+    for number, result in enumerate([float("nan"), object(), "x" * 2**24]):
+        call.send(job={"delivery_id": b"%d" % number})
+        gate.open(result)
+        assert call.take().update.results[0].failed.unrecoverable
+
+
+def test_a_job_that_outlasts_the_shutdown_is_released(broker, client):
+    worker = client.queue("q").process(gate := Gate())
+    call, _ = start(broker, b"a")
+    job = gate.entered.get()
+    worker.stop(0)
+    assert results_until_leaving(call) == ["released"] and job.is_lost
+
+
+def test_run_raises_the_final_error_of_a_worker(broker, client):
+    client.queue("q").process(print)
+    broker.accept("ProcessJobs").fail("NOT_FOUND", "UNKNOWN_TOPIC_OR_PARTITION: it was deleted")
+    with pytest.raises(tidemark.NotFoundError):
+        client.run()
+
+
+def test_heartbeats_continue_while_a_handler_blocks_the_loop(broker, monkeypatch):
+    monkeypatch.setattr(_streams, "HEARTBEAT_SECONDS", 0.01)
+    gate = Gate()
+
+    async def main():
+        async def block(job):
+            gate(job)
+            worker.stop()
+
+        async with tidemark.aio.connect(broker.address) as client:
+            worker = client.queue("q").process(block)
+            await client.run()
+
+    program = runtime.in_thread(lambda: asyncio.run(main()))
+    call, _ = start(broker, b"a")
+    gate.entered.get()
+    for _ in range(3):
+        call.heartbeat.clear()
+        call.heartbeat.wait()
+    gate.open()
+    assert results_until_leaving(call) == ["completed"]
+    program.result()
+
+
+def test_the_end_of_the_loop_costs_a_job_no_attempt(broker):
+    async def main():
+        async def hang(job):
+            entered.set()
+            await asyncio.Future()
+
+        entered = asyncio.Event()
+        tidemark.aio.connect(broker.address).queue("q").process(hang)
+        await entered.wait()
+
+    runtime.in_thread(lambda: asyncio.run(main()))
+    call, _ = start(broker, b"a")
+    assert results_until_leaving(call) == ["released"]

@@ -1,0 +1,230 @@
+"""The library against a node of this repository, which `make build` must have built."""
+
+import asyncio
+import queue
+import re
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import tidemark
+from tidemark.v1.admin_pb2 import DeleteTopicRequest, DeleteTopicResponse, ListTopicsRequest
+from tidemark.v1.admin_pb2_grpc import AdminServiceStub
+from tidemark.v1.queues_pb2 import FindJobRequest, FindJobResponse
+
+CLI = Path(__file__).parents[3] / "packages/cli/dist/main.js"
+MIB = 1024 * 1024
+
+
+@pytest.fixture(scope="module")
+def address():
+    command = ["node", CLI, "dev", "--port", "0", "--kafka-port", "0"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as node:
+        try:
+            yield next(found[1] for line in node.stdout if (found := re.search(r"clients +(\S+:\d+)", line)))
+        finally:
+            node.terminate()
+            node.communicate()
+
+
+@pytest.fixture
+def client(address):
+    with tidemark.connect(["127.0.0.1:1", address]) as client:
+        yield client
+
+
+def fill(topic, count):
+    with topic.producer() as producer:
+        for number in range(count):
+            producer.send(number, key=str(number % 10))
+    return topic
+
+
+def first(topic, count):
+    topic.create()
+    return list(topic.read(follow=True, limit=count))
+
+
+def program(address, source):
+    source = f"import asyncio, os, signal, tidemark\naddress = {address!r}\n{source}"
+    return subprocess.run([sys.executable, "-c", source], capture_output=True, text=True, timeout=50)
+
+
+@pytest.mark.parametrize("acks", ["all", 1, 0])
+def test_records_arrive_as_they_were_sent(client, acks):
+    topic = client.topic(f"plain-{acks}", partitions=1, acks=acks)
+    topic.send({"a": 1}, key="ann", headers={"h": "v", "null": None})
+    topic.send(None)
+    topic.send(b"", key=b"")
+    first(topic, 3)
+    full, tombstone, empty, batched = first(fill(topic, 1), 4)
+    assert (full.data, full.key, full.headers) == ({"a": 1}, "ann", {"h": b"v", "null": None})
+    assert (tombstone.value, tombstone.key, empty.value, empty.key, batched.data) == (None, None, b"", "", 0)
+    assert len(list(topic.read(start={0: 3}))) == 1
+
+
+def test_a_closed_client_can_be_entered_again(address):
+    client = tidemark.connect(address)
+    for _ in range(2):
+        with client:
+            client.topic("again").send(1)
+        with pytest.raises(tidemark.ClosedError):
+            client.topic("again").send(1)
+
+
+def test_a_deleted_topic_is_created_again(client):
+    topic = client.topic("deleted")
+    topic.send(1)
+    client.call(DeleteTopicRequest(topic="deleted"), DeleteTopicResponse)
+    topic.send(2)
+    assert [record.data for record in topic.read()] == [2]
+
+
+def test_a_producer_continues_in_order_after_bad_records(client):
+    topic = client.topic("refusing", partitions=1)
+    with pytest.raises(tidemark.DeliveryError) as raised, topic.producer() as producer:
+        for number, (bad, delay) in enumerate([(bytes(2 * MIB), None), (b"", -5), (bytes(101 * MIB), None)]):
+            producer.send(number)
+            producer.send(bad, delay=delay)
+        producer.send(3)
+    assert raised.value.count == 3
+    assert [record.data for record in topic.read()] == [0, 1, 2, 3]
+
+
+def test_a_large_record_is_read_and_processed(client):
+    topic = client.topic("large", configs={"max.message.bytes": str(8 * MIB)})
+    topic.send(bytes(5 * MIB))
+    topic.process("large", (seen := queue.Queue()).put)
+    assert len(seen.get().value) == len(next(topic.read()).value) == 5 * MIB
+
+
+def test_only_the_bad_record_of_a_batch_becomes_a_dead_letter(client):
+    def handle(records):
+        if any(record.data == 7 for record in records):
+            raise ValueError("seven")
+        for record in records:
+            seen.put(record.data)
+
+    seen = queue.Queue()
+    fill(client.topic("batches", partitions=1), 20).process_batches(
+        "batches", handle, attempts=3, backoff=0.01
+    )
+    assert [seen.get() for _ in range(19)] == [number for number in range(20) if number != 7]
+    [letter] = client.topic("batches-dead").read()
+    assert (letter.data, letter.headers["__dlq.errors.delivery.count"]) == (7, b"3")
+
+
+def test_a_transform_stores_each_output_once_while_members_change(client):
+    def copy(record, transaction):
+        transaction.send(target, bytes(2 * MIB) if record.data == 0 else record.data, key=record.key)
+        if record.data % 500 == 1 and record.attempt == 1:
+            raise ValueError
+
+    source, target = fill(client.topic("source", partitions=4), 2000), client.topic("target")
+    workers = [source.transform("copy", copy, backoff=0) for _ in range(2)]
+    first(target, 200)
+    workers[0].close()
+    first(target, 1999)
+    workers[1].close()
+    assert sorted(record.data for record in target.read()) == list(range(1, 2000))
+
+
+def test_a_transaction_stores_all_or_nothing(client):
+    topic = client.topic("atomic", partitions=1)
+    with pytest.raises(tidemark.InvalidRequestError), client.transaction() as transaction:
+        transaction.send(topic, 0)
+        transaction.send(topic, bytes(2 * MIB))
+    for number in (1, 2):
+        with client.transaction() as transaction:
+            transaction.send(topic, number)
+    assert [record.data for record in first(topic, 2)] == [1, 2]
+
+
+def test_jobs_with_asyncio(address):
+    async def main():
+        async def run(job):
+            if job.attempt == 1:
+                raise tidemark.RetryAfter(0)
+            job.progress(50)
+            job.log("half")
+            job.transaction.add(later, job.data, id=f"after-{job.data}")
+            return "x" * job.data
+
+        async with tidemark.aio.connect(address) as client:
+            jobs, later = client.queue("jobs", attempts=2), client.queue("later")
+            jobs.process(lambda job: run(job))
+            later.process(lambda job: job.data + 1)
+            huge, small = await jobs.add(2 * MIB), await jobs.add(2)
+            with pytest.raises(tidemark.JobFailedError):
+                await jobs.wait(huge.id)
+            assert await jobs.wait(small.id) == "xx"
+            assert await later.wait("after-2") == 3
+            found = await client.call(FindJobRequest(queue="jobs", id=small.id), FindJobResponse)
+            assert (found.job.progress, found.job.logs) == (b"50", ["half"])
+            async with await client.channel() as channel:
+                assert (await AdminServiceStub(channel).ListTopics(ListTopicsRequest())).topics
+
+    asyncio.run(main())
+
+
+ENDINGS = {
+    "exit": (0, "tidemark.connect(address).topic('exit').producer().send(1)"),
+    "sigterm": (
+        143,
+        """
+with tidemark.connect(address) as client:
+    client.topic('sigterm').producer().send(1)
+    signal.raise_signal(signal.SIGTERM)""",
+    ),
+    "interrupt": (
+        -signal.SIGINT,
+        """
+signal.signal(signal.SIGINT, signal.default_int_handler)
+async def main():
+    async with tidemark.aio.connect(address) as client:
+        await client.topic('interrupt').producer().send(1)
+        signal.raise_signal(signal.SIGINT)
+        await asyncio.Future()
+asyncio.run(main())""",
+    ),
+    "worker": (
+        0,
+        """
+with tidemark.connect(address) as client:
+    before = signal.getsignal(signal.SIGTERM)
+    def run(job):
+        while signal.getsignal(signal.SIGTERM) is before: pass
+        os.kill(os.getpid(), signal.SIGTERM)
+        job.transaction.send(client.topic('worker'), 1)
+    client.queue('signalled').add(1)
+    client.queue('signalled').process(run)
+    client.run()""",
+    ),
+    "fork": (
+        0,
+        """
+topic = tidemark.connect(address).topic('fork')
+if os.fork() == 0:
+    topic.producer().send(1)
+else:
+    assert os.wait()[1] == 0""",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", ENDINGS)
+def test_nothing_is_lost_when_a_program_ends(address, client, name):
+    code, source = ENDINGS[name]
+    ended = program(address, source)
+    assert ended.returncode == code, ended.stderr
+    assert first(client.topic(name), 1)[0].data == 1
+
+
+def test_a_fork_after_the_first_call_fails_clearly(address):
+    ended = program(
+        address, "t = tidemark.connect(address).topic('f'); t.send(1); os.wait() if os.fork() else t.send(2)"
+    )
+    assert "ForkError" in ended.stderr and ended.returncode == 0
