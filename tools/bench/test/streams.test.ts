@@ -49,7 +49,10 @@ describe('options of the stream benchmark', () => {
   it('give each system its clients, and measure only Tidemark and the Go clients with TLS', () => {
     const clients = (...args: string[]) =>
       systemPlans(parseStreamOptions(args)).map((plan) => plan.clients.join());
-    expect(clients()).to.deep.equal(['franz-go,grpc,node', 'franz-go,kafkajs']);
+    expect(clients()).to.deep.equal([
+      'franz-go,grpc,node,python,aiokafka,confluent-kafka',
+      'franz-go,kafkajs',
+    ]);
     expect(clients('--loads', 'handlers-ids')).to.deep.equal(['grpc']);
     expect(clients('--identities')).to.deep.equal(['franz-go,grpc']);
     expect(() => clients('--tls', '--clients', 'node')).to.throw('only franz-go and grpc');

@@ -25,12 +25,14 @@ export const isReplay = (load: Load | undefined): boolean =>
 const BASE_LOADS = LOADS.filter((load) => baseLoad(load) === load);
 const withoutLz4 = (loads: readonly Load[]): readonly Load[] => loads.filter((load) => load !== 'lz4');
 
-export const CLIENT_NAMES = ['franz-go', 'grpc', 'node', 'kafkajs'] as const;
+/** These clients are in `load/python`. */
+export const PYTHON_CLIENTS = ['python', 'aiokafka', 'confluent-kafka'] as const;
+export const CLIENT_NAMES = ['franz-go', 'grpc', 'node', 'kafkajs', ...PYTHON_CLIENTS] as const;
 export type Client = (typeof CLIENT_NAMES)[number];
 
 interface ClientDescription {
   readonly label: string;
-  /** The Go clients are in `load/streams`, and the others in `node/`. */
+  /** The Go clients are in `load/streams`, and those for Node in `node/`. */
   readonly isGo: boolean;
   readonly loads: readonly Load[];
 }
@@ -40,4 +42,7 @@ export const CLIENTS: Readonly<Record<Client, ClientDescription>> = {
   grpc: { label: 'plain gRPC (Go stubs)', isGo: true, loads: withoutLz4(LOADS) },
   node: { label: 'Node client', isGo: false, loads: withoutLz4(BASE_LOADS) },
   kafkajs: { label: 'Kafka client (kafkajs)', isGo: false, loads: withoutLz4(BASE_LOADS) },
+  python: { label: 'Python library', isGo: false, loads: ['bulk', 'replay', 'replay-group'] },
+  aiokafka: { label: 'Kafka client (aiokafka)', isGo: false, loads: ['bulk', 'replay'] },
+  'confluent-kafka': { label: 'Kafka client (confluent-kafka)', isGo: false, loads: ['bulk', 'replay'] },
 };

@@ -3,10 +3,11 @@ import { familyOf, familyUsage, messageOf } from '@tidemark/harness';
 import { outputOf } from '../child.ts';
 import { Application } from '../side-by-side/application.ts';
 import type { MeasuredSystem } from '../system.ts';
-import { CLIENTS, type Client, type Load } from './clients.ts';
+import { CLIENTS, PYTHON_CLIENTS, type Client, type Load } from './clients.ts';
 import { runLoadProgram } from './load-program.ts';
 import type { LoadRequest } from './node/application-process.ts';
 import type { StreamOptions } from './options.ts';
+import { pythonLoads } from './python-loads.ts';
 import type { Figures } from './results.ts';
 import type { SystemPlan } from './systems.ts';
 import { loadProgramTlsFlags } from './tls.ts';
@@ -60,7 +61,9 @@ export function loadTarget(
   };
   const runLoad = CLIENTS[client].isGo
     ? goLoads
-    : nodeLoads(system, client === 'kafkajs' ? client : { checkout }, options.acks);
+    : PYTHON_CLIENTS.some((each) => each === client)
+      ? pythonLoads(system, client, options.acks, GRACE_MS)
+      : nodeLoads(system, client === 'kafkajs' ? client : { checkout }, options.acks);
   return {
     createTopic: async (topic, stableMs) => {
       await call(topic, ['-create', `-stable=${stableMs}ms`]);

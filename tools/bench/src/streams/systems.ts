@@ -4,7 +4,7 @@ import { KAFKA_VERSION, requireKafka } from '../kafka-jars.ts';
 import { startKafka } from '../kafka-system.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { startTidemark } from '../tidemark-system.ts';
-import { CLIENTS, type Client } from './clients.ts';
+import { CLIENTS, PYTHON_CLIENTS, type Client } from './clients.ts';
 import type { StreamOptions } from './options.ts';
 import { brokerTlsSettings } from './tls.ts';
 import { DELETE_DELAY_MS } from './turn.ts';
@@ -55,7 +55,7 @@ function tidemarkPlans(options: StreamOptions): readonly SystemPlan[] {
       return {
         name: [label, ...host].join(', '),
         brokersPerHost,
-        clients: selectClients(options, ['franz-go', 'grpc', 'node']),
+        clients: selectClients(options, ['franz-go', 'grpc', 'node', ...PYTHON_CLIENTS]),
         checkout: build.before,
         maxWarmSeconds: options.warmTidemark,
         start: () =>
