@@ -1,0 +1,232 @@
+// These tests run against a real broker, from the build of this repository. The flag -short skips them.
+
+package tidemark
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	pb "tidemark/v1"
+)
+
+func startBroker(t *testing.T) (address string) {
+	const cli = "../../packages/cli/dist/main.js"
+	if _, err := os.Stat(cli); err != nil || testing.Short() {
+		t.Skip("it needs `make build`, and no -short")
+	}
+	broker := exec.Command("node", cli, "dev", "--port", "0", "--kafka-port", "0")
+	output, _ := broker.StdoutPipe()
+	broker.Stderr = broker.Stdout
+	is(t, broker.Start(), nil)
+	t.Cleanup(func() {
+		broker.Process.Signal(os.Interrupt)
+		broker.Wait()
+	})
+	for lines := bufio.NewScanner(output); address == "" && lines.Scan(); {
+		t.Log(lines.Text())
+		// The address of gRPC is the first one that is no URL.
+		address = regexp.MustCompile(` 127\.0\.0\.1:\d+`).FindString(lines.Text())
+	}
+	equal(t, address != "", true)
+	go io.Copy(io.Discard, output)
+	return address
+}
+
+func TestWithABroker(t *testing.T) {
+	address := startBroker(t)
+	for name, story := range map[string]func(*testing.T, context.Context, *Client){
+		"many records": manyRecords, "bad records": badRecords, "large records": largeRecords, "rebalance": rebalance,
+		"transform": transform, "jobs": jobs, "deleted topic": deletedTopic,
+	} {
+		t.Run(name, func(t *testing.T) {
+			client, err := Connect(address, &ClientOptions{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
+			is(t, err, nil)
+			defer client.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			story(t, ctx, client)
+		})
+	}
+}
+
+func readAll[T any](t *testing.T, ctx context.Context, topic *Topic[T], options *ReadOptions) (all []T) {
+	t.Helper()
+	is(t, topic.Create(ctx), nil)
+	for record, err := range topic.Read(ctx, options) {
+		is(t, err, nil)
+		all = append(all, record.Data)
+	}
+	return all
+}
+
+// numbers returns a topic with the numbers below count, in four partitions.
+func numbers(t *testing.T, ctx context.Context, client *Client, count int) *Topic[int] {
+	topic := NewTopic[int](client, rand.Text(), &TopicOptions{Partitions: 4})
+	producer := topic.NewProducer(nil)
+	for number := range count {
+		producer.Send(ctx, number, &SendOptions{Key: string(rune(number))})
+	}
+	is(t, producer.Close(ctx), nil)
+	return topic
+}
+
+func manyRecords(t *testing.T, ctx context.Context, client *Client) {
+	const count = 5000
+	for _, acks := range []Acks{AcksAll, AcksNone} {
+		topic := NewTopic[[]byte](client, rand.Text(), &TopicOptions{Partitions: 1, Acks: acks})
+		producer := topic.NewProducer(&ProducerOptions{BufferBytes: 1 << 20})
+		var buffer []byte
+		for number := range count {
+			buffer = fmt.Appendf(buffer[:0], "%700d", number)
+			producer.Send(ctx, buffer, nil)
+		}
+		is(t, producer.Close(ctx), nil)
+		for number, value := range readAll(t, ctx, topic, &ReadOptions{Follow: true, Limit: count}) {
+			equal(t, string(value), fmt.Sprintf("%700d", number))
+		}
+	}
+}
+
+func badRecords(t *testing.T, ctx context.Context, client *Client) {
+	for _, acks := range []Acks{AcksAll, AcksLeader} {
+		topic := NewTopic[[]byte](client, rand.Text(), &TopicOptions{Partitions: 1, Acks: acks})
+		producer := topic.NewProducer(nil)
+		producer.Send(ctx, []byte("a"), nil)
+		producer.Send(ctx, make([]byte, 2<<20), nil)
+		producer.Send(ctx, []byte("b"), nil)
+		producer.Send(ctx, nil, &SendOptions{Delay: 400 * 24 * time.Hour})
+		producer.Send(ctx, []byte{}, nil)
+		producer.Send(ctx, make([]byte, 101<<20), nil)
+		producer.Send(ctx, nil, nil)
+		var failed *DeliveryError
+		equal(t, errors.As(producer.Close(ctx), &failed), true)
+		equal(t, failed.Count, 3)
+		equal(t, readAll(t, ctx, topic, nil), [][]byte{[]byte("a"), []byte("b"), {}, nil})
+		equal(t, detailsOf(errorOf(topic.Send(ctx, make([]byte, 2<<20), nil))).Name, "MESSAGE_TOO_LARGE")
+	}
+}
+
+func largeRecords(t *testing.T, ctx context.Context, client *Client) {
+	topic := NewTopic[[]byte](client, "large", &TopicOptions{Partitions: 1, Configs: map[string]string{"max.message.bytes": "20000000"}})
+	is(t, errorOf(topic.Send(ctx, make([]byte, 5<<20), nil)), nil)
+	is(t, errorOf(topic.Send(ctx, make([]byte, 9<<20), nil)), nil)
+	dead := NewTopic[[]byte](client, "copy-dead", nil)
+	is(t, deadLetterTopic(client, dead.Name()).ensure(ctx), nil)
+	go topic.Transform(ctx, "copy", func(_ context.Context, record *Record[[]byte], tx *Transaction) error {
+		return topic.SendIn(tx, record.Data, nil)
+	}, nil)
+	letters := readAll(t, ctx, dead, &ReadOptions{Follow: true, Limit: 2})
+	equal(t, []int{len(letters[0]), len(letters[1])}, []int{5 << 20, 0})
+}
+
+// The first member slows down while it holds thousands of records. The second one must not wait for those.
+func rebalance(t *testing.T, ctx context.Context, client *Client) {
+	const count = 20_000
+	topic := numbers(t, ctx, client, count)
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var seen sync.Map
+	var total atomic.Int32
+	note := func(record *Record[int]) {
+		if _, isRepeated := seen.LoadOrStore(record.Data, true); isRepeated {
+			t.Errorf("%d was processed twice", record.Data)
+		}
+		if total.Add(1) == count {
+			stop()
+		}
+	}
+	fast, slowDown := context.WithCancel(ctx)
+	alone, takeOver := context.WithCancel(ctx)
+	first := background(func() error {
+		return topic.Process(ctx, "g", func(_ context.Context, record *Record[int]) error {
+			if note(record); total.Load() > count/4 {
+				slowDown()
+				sleep(alone, 100*time.Millisecond)
+			}
+			return nil
+		}, nil)
+	})
+	<-fast.Done()
+	began := time.Now()
+	context.AfterFunc(alone, func() { t.Log("the rebalance took", time.Since(began)) })
+	is(t, topic.Process(ctx, "g", func(_ context.Context, record *Record[int]) error {
+		takeOver()
+		note(record)
+		return nil
+	}, nil), nil)
+	is(t, next(t, first), nil)
+	equal(t, total.Load(), count)
+}
+
+func transform(t *testing.T, ctx context.Context, client *Client) {
+	const count = 2000
+	source, target := numbers(t, ctx, client, count), NewTopic[int](client, "copies", nil)
+	is(t, client.Transaction(ctx, func(tx *Transaction) error { return source.SendIn(tx, count, nil) }), nil)
+	running, stop := context.WithCancel(ctx)
+	member := func() error {
+		return source.Transform(running, "copier", func(_ context.Context, record *Record[int], tx *Transaction) error {
+			if target.SendIn(tx, record.Data, nil); record.Data%300 == 0 && record.Attempt == 1 {
+				return errors.New("the first attempt fails")
+			}
+			return nil
+		}, &ProcessOptions{Backoff: time.Millisecond})
+	}
+	first, second := background(member), background(member)
+	readAll(t, ctx, target, &ReadOptions{Follow: true, Limit: count + 1})
+	stop()
+	is(t, errors.Join(next(t, first), next(t, second)), nil)
+	copies := map[int]int{}
+	for _, number := range readAll(t, ctx, target, nil) {
+		copies[number]++
+	}
+	for number := range count + 1 {
+		equal(t, copies[number], 1)
+	}
+}
+
+func jobs(t *testing.T, ctx context.Context, client *Client) {
+	queue := NewQueue[int](client, "texts", &QueueOptions{Attempts: 2, Backoff: time.Millisecond, Partitions: 1})
+	audit := NewTopic[int](client, "audit", nil)
+	go queue.Process(ctx, func(_ context.Context, job *Job[int]) (any, error) {
+		audit.SendIn(job.Transaction, job.Data, nil)
+		queue.AddIn(job.Transaction, -1, &AddOptions{ID: "panics", Headers: job.Headers})
+		return strings.Repeat("x", job.Data), job.Progress(1)
+	}, nil)
+	const length = maxResultBytes - len(`""`)
+	added, err := queue.Add(ctx, length, nil)
+	is(t, err, nil)
+	var result string
+	is(t, queue.Wait(ctx, added.ID, &result), nil)
+	equal(t, len(result), length)
+	var failed *JobFailedError
+	equal(t, errors.As(queue.Wait(ctx, "panics", nil), &failed) && strings.HasPrefix(failed.LastError, "panic"), true)
+	is(t, queue.Wait(ctx, "unknown", nil), ErrNotFound)
+	equal(t, readAll(t, ctx, audit, nil), []int{length})
+}
+
+func deletedTopic(t *testing.T, ctx context.Context, client *Client) {
+	topic := numbers(t, ctx, client, 1)
+	is(t, errorOf(client.AdminService().DeleteTopic(ctx, &pb.DeleteTopicRequest{Topic: topic.Name()})), nil)
+	for _, isDuplicate := range []bool{false, true} {
+		receipt, err := topic.Send(ctx, 7, &SendOptions{ID: "x"})
+		is(t, err, nil)
+		equal(t, receipt.Duplicate, isDuplicate)
+	}
+	equal(t, readAll(t, ctx, topic, nil), []int{7})
+	stream, err := client.RecordService().ReadRecords(ctx, &pb.ReadRecordsRequest{Topic: topic.Name(), Follow: true})
+	is(t, err, nil)
+	is(t, errorOf(stream.Recv()), nil)
+}

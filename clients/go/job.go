@@ -1,0 +1,174 @@
+package tidemark
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	pb "tidemark/v1"
+)
+
+// These limits are the broker's. Applying them here bounds the memory of a worker, and the size of its requests.
+const (
+	maxResultBytes   = 1 << 20
+	maxProgressBytes = 4 << 10
+	maxLineBytes     = 4 << 10
+	maxStackBytes    = 16 << 10
+	maxLogLines      = 1000
+	maxFollowUps     = 10_000
+	maxJobDelay      = 7 * 24 * time.Hour
+)
+
+// Job is one attempt of a job.
+type Job[T any] struct {
+	Data T
+	// These fields have the values of [AddOptions] and [AddResult].
+	ID, Key, Name string
+	Revision      int
+	Headers       Headers
+	// Topic is the bound topic from which the job has come, or else the name of the queue.
+	Topic string
+	// Attempt counts from 1.
+	Attempt int
+	// LastAttempt means that the job is dead if this attempt fails.
+	LastAttempt bool
+	// Transaction takes jobs and records that are stored exactly once, when this attempt completes the job.
+	Transaction *Transaction
+
+	report *jobReport // It is nil in a job that an application's test has made.
+}
+
+// Progress reports any JSON of up to 4 KiB. The latest value is sent five times per second, and can be lost.
+func (j *Job[T]) Progress(progress any) error {
+	value, err := marshalJSON(progress)
+	if err != nil {
+		return invalid("the progress cannot be serialized: %w", err)
+	}
+	if len(value) > maxProgressBytes {
+		return invalid("the progress has %d bytes, above the limit of %d", len(value), maxProgressBytes)
+	}
+	j.report.change(func(report *pb.JobReport) { report.Progress = value })
+	return nil
+}
+
+// Log adds a line to the job's log. An attempt keeps up to 1,000 lines, and an outage can lose some.
+func (j *Job[T]) Log(line string) {
+	j.report.change(func(report *pb.JobReport) {
+		if len(report.Logs) < maxLogLines {
+			report.Logs = append(report.Logs, cutText(line, maxLineBytes))
+		}
+	})
+}
+
+// A jobReport collects the progress and log lines that are not sent yet.
+type jobReport struct {
+	deliveryID []byte
+	changed    wakeup
+	mu         sync.Mutex
+	unsent     *pb.JobReport
+}
+
+func (r *jobReport) change(apply func(*pb.JobReport)) {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.unsent == nil {
+		r.unsent = &pb.JobReport{DeliveryId: r.deliveryID}
+		r.changed.notify()
+	}
+	apply(r.unsent)
+}
+
+func (r *jobReport) take() (report *pb.JobReport) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	report, r.unsent = r.unsent, nil
+	return report
+}
+
+// WorkerOptions configures [Queue.Process].
+type WorkerOptions struct {
+	// Concurrency is the number of jobs that run at the same time, up to 1,000. The default is 1.
+	Concurrency int
+	// MaxProcessingTime fails an attempt, and ends the context of its handler. The default is an hour.
+	MaxProcessingTime time.Duration
+}
+
+// Process runs a worker, which calls the handler for each job that it gets. The handler's value is the job's
+// result: nil, or JSON of up to 1 MiB. An error or a panic fails the attempt; see also [Unrecoverable],
+// [RetryAfter] and [Postpone]. A job is dead at once if its data or result cannot be converted.
+//
+// When ctx ends, Process lets the running handlers finish, stores their results, and returns nil. The context of
+// a handler has the values of ctx, but ends only if its job is cancelled, lost or timed out, or after
+// ShutdownTimeout. Process outlasts outages, and returns early only with a permanent error.
+func (q *Queue[T]) Process(ctx context.Context, handler func(context.Context, *Job[T]) (any, error), options *WorkerOptions) error {
+	o := orZero(options)
+	if o.Concurrency = cmp.Or(o.Concurrency, 1); o.Concurrency < 1 || o.Concurrency > 1000 {
+		return invalid("Concurrency is %d; use 1 to 1000", o.Concurrency)
+	}
+	handle := func(ctx context.Context, delivered *pb.DeliveredJob, report *jobReport) (*pb.CompleteJob, error) {
+		tx := &Transaction{belongsToJob: true}
+		job := &Job[T]{
+			ID: delivered.Id, Key: delivered.Key, Name: delivered.Name, Revision: int(delivered.Revision),
+			Headers: headersOf(delivered.Headers), Topic: q.client.options.shortName(delivered.Topic),
+			Attempt: int(delivered.Attempt), LastAttempt: delivered.LastAttempt, Transaction: tx, report: report,
+		}
+		if err := decode(q.codec, delivered.Data, &job.Data); err != nil {
+			return nil, Unrecoverable(err)
+		}
+		result, err := handler(ctx, job)
+		content, err := tx.end(err)
+		if err != nil {
+			return nil, err
+		}
+		return completion(ctx, result, content)
+	}
+	return q.client.runWorker(ctx, q.ensure, newWorker(q.client, q.fullName, o, handle).run)
+}
+
+func completion(ctx context.Context, result any, content transactionContent) (_ *pb.CompleteJob, err error) {
+	completed := &pb.CompleteJob{Jobs: content.jobs}
+	if result != nil {
+		if completed.Value, err = marshalJSON(result); err != nil {
+			return nil, Unrecoverable(invalid("the result cannot be serialized: %w", err))
+		}
+	}
+	if size := len(completed.Value); size > maxResultBytes {
+		return nil, Unrecoverable(invalid("the result has %d bytes, above the limit of %d; store it elsewhere", size, maxResultBytes))
+	}
+	for _, write := range content.writes {
+		for _, record := range write.Records {
+			followUp := &pb.FollowUpRecord{Topic: write.Topic, Key: string(record.Key), Value: record.Value, Headers: record.Headers}
+			completed.Records = append(completed.Records, followUp)
+		}
+	}
+	if count := len(completed.Jobs) + len(completed.Records); count > maxFollowUps {
+		return nil, Unrecoverable(invalid("the transaction has %d jobs and records, above the limit of %d", count, maxFollowUps))
+	}
+	// The broker would create the targets too, but without their options.
+	return completed, withDeclared(ctx, func() error { return nil }, content.targets...)
+}
+
+func jobResult(deliveryID []byte, completed *pb.CompleteJob, err error) *pb.JobResult {
+	result := &pb.JobResult{DeliveryId: deliveryID}
+	var postponed postponeError
+	switch {
+	case err == nil:
+		result.Outcome = &pb.JobResult_Completed{Completed: completed}
+	case errors.As(err, &postponed):
+		result.Outcome = &pb.JobResult_Released{Released: &pb.ReleaseJob{DelayMs: milliseconds(min(postponed.delay, maxJobDelay))}}
+	default:
+		failed := &pb.FailJob{Error: cutText(err.Error(), maxLineBytes), Stack: cutText(stackOf(err), maxStackBytes)}
+		if isUnrecoverable(err) {
+			failed.Retry = &pb.FailJob_Unrecoverable{Unrecoverable: true}
+		} else if chosen := (retryAfterError{}); errors.As(err, &chosen) {
+			failed.Retry = &pb.FailJob_DelayMs{DelayMs: milliseconds(min(chosen.delay, maxJobDelay))}
+		}
+		result.Outcome = &pb.JobResult_Failed{Failed: failed}
+	}
+	return result
+}

@@ -1,0 +1,152 @@
+package tidemark
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"maps"
+
+	"google.golang.org/grpc/codes"
+
+	pb "tidemark/v1"
+)
+
+// Acks says which replicas must have a record before it counts as stored. The zero value means [AcksAll].
+type Acks string
+
+const (
+	// AcksAll waits for all in-sync replicas, so the record survives the failure of a broker.
+	AcksAll Acks = "all"
+	// AcksLeader waits for the partition's leader. A failure can lose the record, or store it twice.
+	AcksLeader Acks = "1"
+	// AcksNone waits only until a broker has received the record, which can be lost without an error.
+	AcksNone Acks = "0"
+)
+
+func (a Acks) toProto() (pb.Acks, error) {
+	switch a {
+	case "", AcksAll:
+		return pb.Acks_ACKS_ALL, nil
+	case AcksLeader:
+		return pb.Acks_ACKS_LEADER, nil
+	case AcksNone:
+		return pb.Acks_ACKS_NONE, nil
+	}
+	return 0, invalid("Acks is %q; use AcksAll, AcksLeader or AcksNone", a)
+}
+
+// TopicOptions configures [NewTopic].
+type TopicOptions struct {
+	// Partitions and ReplicationFactor apply when the topic is created. The defaults are the cluster's.
+	Partitions, ReplicationFactor int
+	// Configs holds settings such as "retention.ms", which apply when the topic is created.
+	Configs map[string]string
+	// Acks applies to Send and to producers. Transactions and dead letters always use [AcksAll].
+	Acks  Acks
+	Codec Codec
+}
+
+// Topic is a log of records whose data has the type T.
+type Topic[T any] struct {
+	client   *Client
+	name     string
+	acks     Acks
+	codec    Codec
+	creation *pb.CreateTopicRequest
+	*declaration
+}
+
+// NewTopic returns a handle to a topic. The first write or consumer of each handle creates the topic if it
+// is missing, so keep the handle.
+func NewTopic[T any](client *Client, name string, options *TopicOptions) *Topic[T] {
+	o := orZero(options)
+	request := &pb.CreateTopicRequest{
+		Topic: client.options.fullName(name), Configs: maps.Clone(o.Configs),
+		PartitionCount: clamp32(o.Partitions), ReplicationFactor: clamp32(o.ReplicationFactor),
+	}
+	create := func(ctx context.Context) error {
+		if err := client.createTopic(ctx, request); !errors.Is(err, ErrPermissionDenied) {
+			return err
+		}
+		return nil // The topic may only be hidden from this user. The write or read names the ACL that it needs.
+	}
+	return &Topic[T]{client, name, o.Acks, o.Codec, request, newDeclaration(request.Topic, create)}
+}
+
+// Name returns the topic's name, without the client's namespace.
+func (t *Topic[T]) Name() string { return t.name }
+
+// Create creates the topic now, unless it exists. An existing topic keeps its partitions and settings.
+func (t *Topic[T]) Create(ctx context.Context) error {
+	ctx, cancel := t.client.withSendTimeout(ctx)
+	defer cancel()
+	return t.client.createTopic(ctx, t.creation)
+}
+
+// createTopic looks for the topic first, so that an application needs no permission to create it. Unlike a
+// description, a list does not wait for the leaders of the partitions.
+func (c *Client) createTopic(ctx context.Context, request *pb.CreateTopicRequest) error {
+	list := &pb.ListTopicsResponse{}
+	err := c.invoke(ctx, call{
+		method: pb.AdminService_ListTopics_FullMethodName, firstAttempt: shortAttempt,
+		request: &pb.ListTopicsRequest{Prefix: request.Topic, PageSize: 1}, response: list,
+	})
+	if err != nil || len(list.Topics) > 0 && list.Topics[0].Topic == request.Topic {
+		return err
+	}
+	err = c.invoke(ctx, call{
+		method: pb.AdminService_CreateTopic_FullMethodName, firstAttempt: longAttempt,
+		request: request, response: &pb.CreateTopicResponse{},
+	})
+	if detailsOf(err).Code == codes.AlreadyExists {
+		return nil
+	}
+	return err
+}
+
+// Send stores one record, and returns when it is stored. It retries until ctx ends or SendTimeout has passed;
+// the record may then be stored or not. All attempts carry the same ID, so the record is stored once, unless
+// partitions are added between two of them. Concurrent calls are stored in any order.
+func (t *Topic[T]) Send(ctx context.Context, data T, options *SendOptions) (Receipt, error) {
+	acks, err := t.acks.toProto()
+	if err != nil {
+		return Receipt{}, err
+	}
+	o := orZero(options)
+	id := o.ID
+	o.ID = ""
+	record, err := t.newRecord(data, o)
+	if err != nil {
+		return Receipt{}, err
+	}
+	record.Id = id
+	ctx, cancel := t.client.withSendTimeout(ctx)
+	defer cancel()
+	return t.client.send(ctx, t.declaration, o.partition(), acks, record)
+}
+
+func (c *Client) send(ctx context.Context, topic *declaration, partition *int32, acks pb.Acks, record *pb.NewRecord) (Receipt, error) {
+	if record.Id == "" {
+		record.Id = rand.Text()
+	}
+	request := &pb.ProduceRecordsRequest{Topic: topic.fullName, Partition: partition, Acks: acks, Records: []*pb.NewRecord{record}}
+	response := &pb.ProduceRecordsResponse{}
+	err := withDeclared(ctx, func() error {
+		return c.invoke(ctx, call{
+			method: pb.RecordService_ProduceRecords_FullMethodName, firstAttempt: shortAttempt,
+			request: request, response: response, check: func() error { return onlyItemError(response.Receipts) },
+		})
+	}, topic)
+	if err != nil {
+		return Receipt{}, err
+	}
+	return receiptOf(response.Receipts[0]), nil
+}
+
+// onlyItemError checks the response to a request with one record or job.
+func onlyItemError[Item interface{ GetError() *pb.ItemError }](items []Item) error {
+	if len(items) != 1 {
+		return unavailable("the response has %d results instead of 1", len(items))
+	}
+	return itemError(items[0].GetError())
+}
