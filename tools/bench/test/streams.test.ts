@@ -50,12 +50,12 @@ describe('options of the stream benchmark', () => {
     const clients = (...args: string[]) =>
       systemPlans(parseStreamOptions(args)).map((plan) => plan.clients.join());
     expect(clients()).to.deep.equal([
-      'franz-go,grpc,node,python,aiokafka,confluent-kafka',
+      'franz-go,grpc,go,node,python,aiokafka,confluent-kafka',
       'franz-go,kafkajs',
     ]);
-    expect(clients('--loads', 'handlers-ids')).to.deep.equal(['grpc']);
-    expect(clients('--identities')).to.deep.equal(['franz-go,grpc']);
-    expect(() => clients('--tls', '--clients', 'node')).to.throw('only franz-go and grpc');
+    expect(clients('--loads', 'handlers-ids')).to.deep.equal(['grpc,go']);
+    expect(clients('--identities')).to.deep.equal(['franz-go,grpc,go']);
+    expect(() => clients('--tls', '--clients', 'node')).to.throw('only franz-go, grpc, go');
   });
 
   it('run replay directly after bulk, and reject it without bulk', () => {

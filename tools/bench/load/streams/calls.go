@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/proto"
-	pb "tidemark/stream-load/dist/tidemark/v1"
+	pb "tidemark/v1"
 )
 
 const (

@@ -1,5 +1,5 @@
-// Plain gRPC with nothing but generated stubs and default settings. src/streams/load-program.ts generates
-// the stubs. Connections go to the brokers in turn, as they would behind a load balancer.
+// Plain gRPC with nothing but generated stubs and default settings. The stubs are those of clients/go.
+// Connections go to the brokers in turn, as they would behind a load balancer.
 package main
 
 import (
@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
-	pb "tidemark/stream-load/dist/tidemark/v1"
+	pb "tidemark/v1"
 )
 
 var acksLevels = map[string]pb.Acks{"all": pb.Acks_ACKS_ALL, "1": pb.Acks_ACKS_LEADER}
@@ -22,20 +22,25 @@ const maxRecordsPerWrite = 200
 
 type grpcProtocol struct {
 	withIds, inGroup bool
-	dialed           atomic.Int64
 }
 
 type grpcProducer struct {
 	stream pb.RecordService_ProduceRecordStreamClient
 }
 
-func (g *grpcProtocol) dial() pb.RecordServiceClient {
+var dialed atomic.Int64
+
+func nextGrpcServer() string {
 	all := strings.Split(*grpcServers, ",")
+	return all[int(dialed.Add(1))%len(all)]
+}
+
+func (g *grpcProtocol) dial() pb.RecordServiceClient {
 	transport := insecure.NewCredentials()
 	if *authority != "" {
 		transport = credentials.NewTLS(tlsConfig())
 	}
-	connection, err := grpc.NewClient(all[int(g.dialed.Add(1))%len(all)], grpc.WithTransportCredentials(transport))
+	connection, err := grpc.NewClient(nextGrpcServer(), grpc.WithTransportCredentials(transport))
 	must(err)
 	return pb.NewRecordServiceClient(connection)
 }

@@ -13,7 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
-	pb "tidemark/stream-load/dist/tidemark/v1"
+	pb "tidemark/v1"
 )
 
 const (

@@ -19,6 +19,7 @@ var (
 	brokers     = flag.String("brokers", "", "bootstrap addresses, separated by commas")
 	load        = flag.String("load", "bulk", "one of the loads in src/streams/clients.ts")
 	grpcServers = flag.String("grpc", "", "run the load over plain gRPC on these addresses, separated by commas")
+	library     = flag.Bool("library", false, "with -grpc, use the library in clients/go instead of plain stubs")
 	pids        = flag.String("pids", "", "processes of the brokers, separated by spaces")
 	authority   = flag.String("tls", "", "PEM file with the brokers' self-signed certificate and its key")
 	identities  = flag.Bool("identities", false, "each client has its own certificate, and so its own principal")
@@ -67,7 +68,9 @@ func main() {
 	default:
 		name, variant, _ := strings.Cut(*load, "-")
 		var p protocol = kafkaProtocol{lz4: name == "lz4"}
-		if *grpcServers != "" {
+		if *library {
+			p = libraryProtocol{inGroup: variant == "group"}
+		} else if *grpcServers != "" {
 			p = &grpcProtocol{withIds: variant == "ids", inGroup: variant == "group"}
 		}
 		must(json.NewEncoder(os.Stdout).Encode(runLoad(name, p, admin)))

@@ -1,6 +1,6 @@
 // The loads of the stream benchmark, and the clients that run them.
 
-/** In the order in which they run. A name with a dash is a variant, which only plain gRPC runs. */
+/** In the order in which they run. A name with a dash is a variant, which needs `tidemark.v1`. */
 export const LOADS = [
   'bulk',
   'replay',
@@ -27,7 +27,7 @@ const withoutLz4 = (loads: readonly Load[]): readonly Load[] => loads.filter((lo
 
 /** These clients are in `load/python`. */
 export const PYTHON_CLIENTS = ['python', 'aiokafka', 'confluent-kafka'] as const;
-export const CLIENT_NAMES = ['franz-go', 'grpc', 'node', 'kafkajs', ...PYTHON_CLIENTS] as const;
+export const CLIENT_NAMES = ['franz-go', 'grpc', 'go', 'node', 'kafkajs', ...PYTHON_CLIENTS] as const;
 export type Client = (typeof CLIENT_NAMES)[number];
 
 interface ClientDescription {
@@ -40,6 +40,8 @@ interface ClientDescription {
 export const CLIENTS: Readonly<Record<Client, ClientDescription>> = {
   'franz-go': { label: 'Kafka client (franz-go)', isGo: true, loads: BASE_LOADS },
   grpc: { label: 'plain gRPC (Go stubs)', isGo: true, loads: withoutLz4(LOADS) },
+  // The library gives every single record an ID.
+  go: { label: 'Go library', isGo: true, loads: withoutLz4(LOADS).filter((load) => load !== 'handlers') },
   node: { label: 'Node client', isGo: false, loads: withoutLz4(BASE_LOADS) },
   kafkajs: { label: 'Kafka client (kafkajs)', isGo: false, loads: withoutLz4(BASE_LOADS) },
   python: { label: 'Python library', isGo: false, loads: ['bulk', 'replay', 'replay-group'] },

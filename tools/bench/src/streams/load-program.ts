@@ -9,27 +9,11 @@ const SOURCE = inRepository('tools/bench/load/streams');
 export const LOAD_PROGRAM = inRepository('node_modules/.cache/stream-load');
 const BUILD_MS = 600_000;
 
-async function generateStubs(): Promise<void> {
-  const plugins = ['protoc-gen-go', 'protoc-gen-go-grpc'].map((name) => ({
-    local: ['go', '-C', SOURCE, 'tool', name],
-    out: `${SOURCE}/dist`,
-    opt: 'paths=source_relative',
-  }));
-  const template = JSON.stringify({ version: 'v2', clean: true, plugins });
-  const input = [inRepository('proto'), '--path', inRepository('proto/tidemark/v1')];
-  await outputOf(
-    inRepository('node_modules/.bin/buf'),
-    ['generate', ...input, '--template', template],
-    BUILD_MS,
-  );
-}
-
 /** Builds the program. Throws `Skipped` if that is not possible. */
 export async function requireLoadProgram(): Promise<void> {
   if (process.platform !== 'linux') throw new Skipped('it needs Linux');
   requirePrograms('go');
   try {
-    await generateStubs();
     const build = ['go', 'build', '-C', SOURCE, '-buildvcs=false', '-o', LOAD_PROGRAM, '.'];
     await outputOf('env', ['CGO_ENABLED=0', ...build], BUILD_MS);
   } catch (error) {

@@ -49,6 +49,7 @@ export function loadTarget(
     `-acks=${options.acks}`,
     `-sticky=${options.sticky}`,
     ...(client === 'grpc' ? [`-grpc=${servers}`] : []),
+    ...(client === 'go' ? [`-grpc=${servers}`, '-library'] : []),
     ...loadProgramTlsFlags(options),
   ];
   const call = (topic: string, flags: readonly string[], maxMs = ADMIN_MS): Promise<string> => {

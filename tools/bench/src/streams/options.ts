@@ -44,7 +44,7 @@ export function resolveStreamOptions({ node, set, ...values }: OptionValues<type
   const loads: readonly Load[] = values.loads ?? defaults.loads;
   const clients: readonly Client[] = values.clients ?? defaults.clients;
   if (clients.some((client) => !possibleClients.includes(client)))
-    throw new UsageError(`--clients: only ${possibleClients.join(' and ')} are measured with TLS`);
+    throw new UsageError(`--clients: only ${possibleClients.join(', ')} are measured with TLS`);
   if (loads.some(isReplay) && !loads.includes('bulk'))
     throw new UsageError('--loads: replay needs bulk, which writes its records');
   if (set.some((text) => text.startsWith('host.brokers=')))

@@ -55,7 +55,7 @@ function tidemarkPlans(options: StreamOptions): readonly SystemPlan[] {
       return {
         name: [label, ...host].join(', '),
         brokersPerHost,
-        clients: selectClients(options, ['franz-go', 'grpc', 'node', ...PYTHON_CLIENTS]),
+        clients: selectClients(options, ['franz-go', 'grpc', 'go', 'node', ...PYTHON_CLIENTS]),
         checkout: build.before,
         maxWarmSeconds: options.warmTidemark,
         start: () =>
