@@ -41,7 +41,7 @@ func startBroker(t *testing.T) (address string) {
 		address = regexp.MustCompile(` 127\.0\.0\.1:\d+`).FindString(lines.Text())
 	}
 	equal(t, address != "", true)
-	go io.Copy(io.Discard, output)
+	go io.Copy(os.Stderr, output)
 	return address
 }
 
