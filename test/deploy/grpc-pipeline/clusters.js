@@ -9,8 +9,8 @@ import { run } from '../compose/steps.js';
 
 export const NODE_IDS = [1, 2, 3];
 
-const securitySettings = (tls, id) => ({
-  'listener.security.protocol.map': 'CLIENT_HOST:SASL_SSL,KAFKA_HOST:SASL_SSL,CONSOLE:SASL_SSL,PEER:SSL',
+const securitySettings = (tls, id, listeners) => ({
+  'listener.security.protocol.map': [...listeners.map((name) => `${name}:SASL_SSL`), 'PEER:SSL'].join(),
   'ssl.keystore.location': `${tls}/node${id}.crt`,
   'ssl.keystore.key.location': `${tls}/node${id}.key`,
   'ssl.truststore.location': `${tls}/ca.pem`,
@@ -25,7 +25,8 @@ export async function startContainers(tls, existingImage, { folder, signal, defe
   const missing = await missingEngine(signal);
   if (missing !== undefined) throw new Skipped(`Docker with compose is not available. ${missing}`);
   const services = NODE_IDS.map((id) => {
-    const environment = Object.entries(securitySettings('/run/tls', id)).map(
+    const settings = securitySettings('/run/tls', id, ['CLIENT_HOST', 'KAFKA_HOST', 'CONSOLE']);
+    const environment = Object.entries(settings).map(
       ([name, value]) => `TIDEMARK_${name.toUpperCase().replaceAll('.', '_')}=${value}`,
     );
     return [`node${id}`, { environment, volumes: [`${tls}:/run/tls:ro`] }];
@@ -53,7 +54,7 @@ export async function startContainers(tls, existingImage, { folder, signal, defe
 
 export async function startProcesses(tls, { folder, signal, defer }) {
   const listeners = ['CLIENT', 'CLIENT_HOST', 'PEER', 'HTTP'];
-  const nodes = NODE_IDS.map((id) => ({ id, settings: securitySettings(tls, id) }));
+  const nodes = NODE_IDS.map((id) => ({ id, settings: securitySettings(tls, id, ['CLIENT_HOST']) }));
   const cluster = await LocalCluster.start({ ...processOptions({}), listeners, nodes });
   defer(() => cluster.dispose());
   defer(() => writeFile(`${folder}/brokers.log`, cluster.stderr));
