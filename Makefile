@@ -1,6 +1,7 @@
-# All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
+# The targets work in a fresh clone with Node >= 20.19 and npm. Those for clients/ also need Python 3.11 and Go 1.26.
+# `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build format generate docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack release-files publish clean
+.PHONY: help build format generate generate-clients client-tools check-clients docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack release-files publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-build check-format check-generated check-lint check-types run-tests
 BIN := node_modules/.bin
@@ -46,6 +47,17 @@ generate: node_modules/.package-lock.json ## Regenerate files from the protos, t
 	$(TSC) -b --stopBuildOnErrors packages/foundation/config
 	node packages/foundation/config/generate-config-docs.js
 	node --import=tsx packages/server/kafka/test/differential/generate-docs.ts
+
+generate-clients: node_modules/.package-lock.json ## Regenerate the stubs of the libraries for Python and Go
+	clients/python/generate.sh
+	clients/go/generate.sh
+
+client-tools: ## Download what the extended tests of those libraries need
+	test/clients/install-tools.sh
+
+check-clients: build ## Check their types and stubs, and run their own tests with the oldest and newest gRPC
+	clients/python/check.sh
+	clients/go/check.sh
 
 docs: build ## Write the API reference of the client to dist/api
 	$(BIN)/typedoc --options tools/build/typedoc.json
@@ -135,7 +147,7 @@ pack: build ## Write the npm packages to dist/*.tgz
 	rm -rf dist
 	node tools/build/pack.js
 
-release-files: pack ## Also write the chart, compose files and protos to dist/release: ARGS='--registry HOST/OWNER'
+release-files: pack ## Also write the chart, compose files, protos and libraries to dist/release: ARGS='--registry HOST/OWNER'
 	$(TSX) tools/release/publish/main.ts $(or $(NAME),write) $(ARGS)
 
 publish: pack ## Publish the packages that are not in the registry yet: ARGS=--dry-run

@@ -7,10 +7,7 @@ const REQUIREMENTS = {
   helm: 'Helm: micromamba install -c conda-forge kubernetes-helm, or see https://helm.sh/docs/intro/install',
   kcat: 'kcat: apt-get install kcat',
   'kafka-python': 'kafka-python: apt-get install python3-kafka',
-  'grpc-go':
-    'Go 1.26, protoc and gRPC for Go: apt-get install protobuf-compiler; go -C test/clients/go build tool google.golang.org/grpc',
-  'grpc-python':
-    'gRPC for Python: apt-get install python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc',
+  'client-tools': 'Python 3.11, Go 1.26 and their gRPC packages: make client-tools',
   minio: 'MinIO: micromamba install -c conda-forge minio-server',
   'own-minio': 'a store that it can control: unset TEST_S3_BUCKET',
   ps: 'ps: apt-get install procps',

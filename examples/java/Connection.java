@@ -36,8 +36,7 @@ record Connection(ManagedChannel channel) implements AutoCloseable {
     return new Connection(Grpc.newChannelBuilder(address, credentials)
         .defaultServiceConfig(new Gson().fromJson(serviceConfig, new TypeToken<Map<String, Object>>() {}))
         .intercept(MetadataUtils.newAttachHeadersInterceptor(headers))
-        .keepAliveTime(10, TimeUnit.SECONDS) // Pings replace a dead connection, which new calls would reuse.
-        .keepAliveTimeout(5, TimeUnit.SECONDS)
+        .maxInboundMessageSize(Integer.MAX_VALUE)
         .build());
   }
 
@@ -52,7 +51,8 @@ record Connection(ManagedChannel channel) implements AutoCloseable {
         System.err.println("trying again: " + error.getMessage());
       }
       if (System.nanoTime() - began > TimeUnit.SECONDS.toNanos(5)) delayMs = 100;
-      channel.resetConnectBackoff(); // The channel itself would wait for up to two minutes.
+      // The channel would keep using a dead host. New calls now get new connections, to the brokers that answer.
+      channel.enterIdle();
       Thread.sleep(ThreadLocalRandom.current().nextInt(delayMs / 2, delayMs));
     }
   }

@@ -18,6 +18,8 @@ public class Consume {
 
   private Void attempt(Channel channel, String group, String topic) throws InterruptedException {
     var join = ConsumeJoin.newBuilder().setGroup(group).addTopics(topic).setLiveness(Stream.LIVENESS)
+        .setMaxMessageBytes(Integer.MAX_VALUE) // With the default of 4 MiB, larger records lose their content.
+        .setMaxUnacknowledged(100) // A rebalance waits up to 30 s for these records.
         .setResumeToken(token).setStreamNumber(++streamNumber).addAllProcessedDeliveryIds(processed);
     try (var stream = new Stream<>(channel, RecordServiceGrpc.getConsumeRecordsMethod(),
         ConsumeRecordsRequest.newBuilder().setJoin(join).build(),

@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import io.grpc.Deadline;
 import io.grpc.Status;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
 import tidemark.v1.*;
 
 /** Stores one record. Usage: java Send TOPIC KEY VALUE */
@@ -13,8 +14,11 @@ public class Send {
     var request = ProduceRecordsRequest.newBuilder().setTopic(topic).addRecords(record).build();
     var service = RecordServiceGrpc.newBlockingStub(connection.channel());
     var deadline = Deadline.after(30, SECONDS); // The retries must end while the broker remembers the ID.
+    var attempts = new AtomicInteger();
     return connection.retry(() -> {
-      var receipt = service.withDeadlineAfter(10, SECONDS).produceRecords(request).getReceipts(0);
+      // A short deadline detects a dead host. Later ones are longer, in case the network is only slow.
+      var seconds = Math.min(3 * attempts.incrementAndGet(), 10);
+      var receipt = service.withDeadlineAfter(seconds, SECONDS).produceRecords(request).getReceipts(0);
       if (!receipt.hasError()) return receipt;
       var status = receipt.getError().getRetriable() ? Status.UNAVAILABLE : Status.FAILED_PRECONDITION;
       throw status.withDescription(receipt.getError().getMessage()).asRuntimeException();

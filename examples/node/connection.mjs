@@ -7,10 +7,15 @@ import { loadSync } from '@grpc/proto-loader';
 const PROTOS = `${import.meta.dirname}/proto`;
 const HEARTBEAT_MS = 1000;
 export const liveness = { heartbeatIntervalMs: HEARTBEAT_MS, clientTimeoutMs: 10_000 };
+export const maxMessageBytes = 2 ** 31 - 1; // With the default of 4 MiB, larger records lose their content.
 const PROXY_OUTAGES = ['INTERNAL', 'CANCELLED', 'UNKNOWN', 'UNIMPLEMENTED'];
 const RETRIABLE = new Set(['UNAVAILABLE', 'DEADLINE_EXCEEDED', 'RESOURCE_EXHAUSTED', ...PROXY_OUTAGES]);
 
-export function connect() {
+const options = { includeDirs: [PROTOS], longs: Number, defaults: true, oneofs: true };
+const files = ['tidemark/v1/records.proto', 'tidemark/v1/queues.proto'];
+const { tidemark } = grpc.loadPackageDefinition(loadSync(files, options));
+
+function connect() {
   const { BROKER_ADDRESS = '127.0.0.1:9290', BROKER_CA_FILE, BROKER_USER, BROKER_PASSWORD } = process.env;
   let credentials = grpc.credentials.createInsecure();
   if (BROKER_CA_FILE || BROKER_USER) {
@@ -25,30 +30,36 @@ export function connect() {
     const login = grpc.credentials.createFromMetadataGenerator((_, done) => done(null, header));
     credentials = grpc.credentials.combineChannelCredentials(credentials, login);
   }
-  const options = { includeDirs: [PROTOS], longs: Number, defaults: true, oneofs: true };
-  const { tidemark } = grpc.loadPackageDefinition(loadSync('tidemark/v1/records.proto', options));
-  return new tidemark.v1.RecordService(BROKER_ADDRESS, credentials, {
+  const channel = new grpc.Channel(BROKER_ADDRESS, credentials, {
     'grpc.service_config': readFileSync(`${PROTOS}/tidemark/v1/service-config.json`, 'utf8'),
-    'grpc.max_reconnect_backoff_ms': 1000, // The default is two minutes.
-    'grpc.keepalive_time_ms': 10_000, // Pings replace a dead connection, which new calls would reuse.
-    'grpc.keepalive_timeout_ms': 5000,
+    'grpc.max_receive_message_length': maxMessageBytes,
     'grpc.use_local_subchannel_pool': 1, // A new channel gets new connections.
   });
+  const stub = (name) => new tidemark.v1[name](BROKER_ADDRESS, credentials, { channelOverride: channel });
+  return { channel, recordService: stub('RecordService'), queueService: stub('QueueService') };
 }
 
 /** A failure without a gRPC status, after which another attempt may succeed. */
 export class TryAgain extends Error {}
 
-/** Calls `attempt` until it resolves, its error is final, or `signal` is aborted. */
-export async function retry(attempt, signal) {
+let shared = connect();
+export const close = () => shared.channel.close();
+
+/** Calls `attempt(connection)` until it resolves, its error is final, or `giveUp` is true. */
+export async function retry(attempt, giveUp = () => false) {
   for (let delayMs = 100; ; delayMs = Math.min(2 * delayMs, 1000)) {
     const beganMs = performance.now();
+    const connection = shared;
     try {
-      return await attempt();
+      return await attempt(connection);
     } catch (error) {
-      if (signal?.aborted || !(error instanceof TryAgain || RETRIABLE.has(grpc.status[error.code])))
-        throw error;
+      if (giveUp() || !(error instanceof TryAgain || RETRIABLE.has(grpc.status[error.code]))) throw error;
       console.error('trying again:', error.message);
+    }
+    // The old channel would keep using a dead host. A new one uses only the brokers that answer.
+    if (connection === shared) {
+      close(); // Running calls continue.
+      shared = connect();
     }
     if (performance.now() - beganMs > 5000) delayMs = 100;
     await sleep((delayMs * (1 + Math.random())) / 2);

@@ -1,16 +1,18 @@
 // Prints records as a member of a group, until Ctrl-C. Usage: node consume.mjs GROUP TOPIC
-import { connect, liveness, retry, withStream } from './connection.mjs';
+import { close, liveness, maxMessageBytes, retry, withStream } from './connection.mjs';
 
 /** Leaves the group when `signal` is aborted, so that other members take over at once. */
 async function consume(group, topic, handle, signal) {
   const processed = new Map(); // The broker has not confirmed these acknowledgements yet.
+  // A rebalance waits up to 30 s for the unacknowledged records, so their number is kept small.
+  const join = { group, topics: [topic], liveness, maxMessageBytes, maxUnacknowledged: 100 };
   let resumeToken;
   let streamNumber = 0;
 
   async function attempt(send, receive) {
     const processedDeliveryIds = [...processed.values()];
     streamNumber++;
-    send({ join: { group, topics: [topic], resumeToken, streamNumber, processedDeliveryIds, liveness } });
+    send({ join: { ...join, resumeToken, streamNumber, processedDeliveryIds } });
     while (!signal.aborted) {
       const response = await receive();
       const { kind, joined, records, acknowledged, lost } = response;
@@ -25,14 +27,12 @@ async function consume(group, topic, handle, signal) {
       }
     }
   }
-  await retry(() => {
-    // Each attempt has a new channel, because the old one may still use a dead host.
-    const service = connect();
-    return withStream(service.consumeRecords(), attempt).finally(() => service.close());
-  }, signal);
+  const giveUp = () => signal.aborted;
+  await retry(({ recordService }) => withStream(recordService.consumeRecords(), attempt), giveUp);
 }
 
 const stop = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
 const [group, topic] = process.argv.slice(2);
 await consume(group, topic, ({ key = '', value = '' }) => console.log(`${key} ${value}`), stop.signal);
+close();

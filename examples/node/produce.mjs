@@ -1,12 +1,12 @@
 // Stores each line "KEY VALUE" of the input once and in order. Usage: node produce.mjs TOPIC
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { connect, liveness, retry, withStream } from './connection.mjs';
+import { close, liveness, retry, withStream } from './connection.mjs';
 
 const [MAX_PENDING_WRITES, WRITE_RECORDS, WRITE_BYTES] = [8, 500, 256 * 1024];
 
 /** Stores the records of a Readable in object mode, until it ends. */
-async function produce(service, topic, records) {
+async function produce(topic, records) {
   const batches = inBatches(records);
   const pending = []; // These writes have no result yet.
   let resumeToken;
@@ -32,7 +32,7 @@ async function produce(service, topic, records) {
       for (const { error } of result.receipts) if (error) throw new Error(`${error.name}: ${error.message}`);
     }
   }
-  await retry(() => withStream(service.produceRecordStream(), attempt));
+  await retry(({ recordService }) => withStream(recordService.produceRecordStream(), attempt));
 }
 
 /** Each batch waits for one record and adds those that are ready. */
@@ -54,6 +54,5 @@ async function* readLines() {
   }
 }
 
-const service = connect();
-await produce(service, process.argv[2], Readable.from(readLines(), { highWaterMark: 1000 }));
-service.close();
+await produce(process.argv[2], Readable.from(readLines(), { highWaterMark: 1000 }));
+close();

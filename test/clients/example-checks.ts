@@ -1,53 +1,25 @@
 // What the examples must do in each language, with TLS and a password, behind a proxy that fails.
-import { freePorts } from '@tidemark/launcher';
 import { expect } from 'chai';
-import { Authority } from '../integration/certificates.ts';
-import { startServer } from '../integration/start-server.ts';
-import type { Language, StartProgram } from './examples.ts';
-import { FaultyProxy } from './faulty-proxy.ts';
+import type { StartProgram } from './examples.ts';
 import type { Program } from './program.ts';
-
-const PASSWORD = 'a:password with ü';
+import { PASSWORD, startProxiedBroker } from './proxied-broker.ts';
 
 /** Starts a broker and a proxy for the programs of one language. */
 export async function startFixture(folder: string, startProgram: StartProgram) {
-  const authority = new Authority(folder, 'ca');
-  const identity = authority.issue({ commonName: 'broker', names: ['localhost'] });
-  const [port] = await freePorts(1);
-  const server = await startServer({
-    settings: {
-      listeners: `CLIENT://127.0.0.1:0,CLIENT_SECURE://127.0.0.1:${port}`,
-      'listener.security.protocol.map': 'CLIENT_SECURE:SASL_SSL',
-      'ssl.keystore.location': identity.certificate,
-      'ssl.keystore.key.location': identity.key,
-    },
-  });
-  async function cli(command: string, input: readonly string[] = []): Promise<string[]> {
-    const { code, stdout, stderr } = await server.cli(command.split(' '), input.join('\n'));
-    expect(code, stderr).to.equal(0);
-    return stdout.split('\n').slice(0, -1);
-  }
-  await cli('user create ann', [PASSWORD]);
-  const proxy = new FaultyProxy(`localhost:${port}`, identity, authority.file);
-  const variables = {
-    BROKER_ADDRESS: await proxy.listen(),
-    BROKER_CA_FILE: authority.file,
-    BROKER_USER: 'ann',
-  };
+  const broker = await startProxiedBroker(folder);
+  const { proxy, address } = await broker.openProxy();
+  const variables = { BROKER_ADDRESS: address, BROKER_CA_FILE: broker.caFile, BROKER_USER: 'ann' };
   const programs: Program[] = [];
   return {
+    ...broker,
     proxy,
-    cli,
-    values: (topic: string) =>
-      cli(`consume ${topic} --from start -e -f %v\\n -X isolation.level=read_committed`),
     start: (command: string, password = PASSWORD): Program => {
       programs.push(startProgram(command.split(' '), { ...variables, BROKER_PASSWORD: password }));
       return programs.at(-1)!;
     },
     async stop(): Promise<void> {
       await Promise.all(programs.map((program) => program.end('SIGKILL')));
-      proxy.close();
-      await server.dispose();
+      await broker.stop();
     },
   };
 }
@@ -60,7 +32,7 @@ const orders = (from: number, to: number): string[] =>
 const withKey = (values: readonly string[]): string[] => values.map((value) => `ann ${value}`);
 const printed = ({ lines }: Program): string[] => lines.map((line) => line.trim());
 
-const everywhere: Checks = {
+export const checks: Checks = {
   async 'sends a record once although the response is lost'({ cli, proxy, start, values }) {
     await cli('topic create sent -p 1');
     proxy.cutsAtResponse = 'ProduceRecords';
@@ -68,6 +40,15 @@ const everywhere: Checks = {
     expect(await sender.end(), sender.stderr).to.equal(0);
     expect(proxy.cutsAtResponse).to.equal(undefined);
     expect(await values('sent')).to.deep.equal(['order']);
+  },
+
+  async 'leaves a connection that does not answer'({ cli, proxy, start, values }) {
+    await cli('topic create rerouted -p 1');
+    proxy.hangsAtCall = 'ProduceRecords';
+    const sender = start('send rerouted ann order');
+    expect(await sender.end(), sender.stderr).to.equal(0);
+    expect(proxy.hangsAtCall).to.equal(undefined);
+    expect(await values('rerouted')).to.deep.equal(['order']);
   },
 
   async 'produces once and in order through a cut, statuses of a proxy, and silence'({
@@ -125,42 +106,5 @@ const everywhere: Checks = {
     await successor.until(() => successor.lines.length >= 1);
     expect(printed(successor)).to.deep.equal(['last']);
     await successor.end('SIGKILL');
-  },
-};
-
-export const checks: Readonly<Record<Language, Checks>> = {
-  node: everywhere,
-  java: everywhere,
-  go: {
-    ...everywhere,
-    async 'reads each record once through a cut'({ cli, proxy, start }) {
-      await cli('topic create read -p 1');
-      await cli('produce read', orders(0, 10));
-      const reader = start('read read');
-      await reader.until(() => reader.lines.length >= 10);
-      proxy.lose('responses');
-      await cli('produce read', orders(10, 20));
-      proxy.cut();
-      await reader.until(() => reader.lines.length >= 20);
-      expect(await reader.end('SIGTERM'), reader.stderr).to.equal(0);
-      expect(printed(reader)).to.deep.equal(orders(0, 20));
-    },
-  },
-  python: {
-    ...everywhere,
-    async 'transforms each record once although the outcome of a commit is lost'({
-      cli,
-      proxy,
-      start,
-      values,
-    }) {
-      for (const topic of ['source', 'target']) await cli(`topic create ${topic} -p 1`);
-      await cli('produce source', orders(0, 500));
-      proxy.cutsAtResponse = 'CommitTransaction';
-      const step = start('transform capitals source target');
-      await step.until(async () => (await values('target')).length >= 500);
-      expect(await step.end('SIGTERM'), step.stderr).to.equal(0);
-      expect(await values('target')).to.deep.equal(orders(0, 500).map((value) => value.toUpperCase()));
-    },
   },
 };

@@ -8,15 +8,9 @@ import { promisify } from 'node:util';
 import { Program } from './program.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const GO_MODULE = join(ROOT, 'test/clients/go');
-const PROTOS = ['-I', 'proto', 'proto/tidemark/v1/records.proto', 'proto/tidemark/v1/types.proto'];
-/** Go uses only the packages that are on this machine already. */
-const ENVIRONMENT = { ...process.env, CGO_ENABLED: '0', GOPROXY: 'off', GOTOOLCHAIN: 'local' };
-/** Debian's, which finds the packages that were installed with apt. */
-export const PYTHON = '/usr/bin/python3';
 
 type Command = readonly string[];
-export type Language = 'python' | 'go' | 'java' | 'node';
+export type Language = 'java' | 'node';
 
 interface Example {
   /** Commands that must succeed. The example is skipped if one of them does not. */
@@ -26,37 +20,9 @@ interface Example {
   readonly command: (program: string) => Command;
 }
 
-const run = (cwd: string, [command, ...args]: Command) =>
-  promisify(execFile)(command!, args, { cwd, env: ENVIRONMENT });
+const run = (cwd: string, [command, ...args]: Command) => promisify(execFile)(command!, args, { cwd });
 
 export const examples: Readonly<Record<string, Example>> = {
-  python: {
-    needs: [
-      [PYTHON, '-c', 'import grpc'],
-      ['protoc', '--version'],
-      ['which', 'grpc_python_plugin'],
-    ],
-    build(folder) {
-      const plugin = '--plugin=protoc-gen-grpc=/usr/bin/grpc_python_plugin';
-      return run(folder, ['protoc', plugin, '--python_out=.', '--grpc_out=.', ...PROTOS]);
-    },
-    command: (program) => [PYTHON, `${program}.py`],
-  },
-  go: {
-    needs: [
-      ['go', '-C', GO_MODULE, 'list', '-deps', 'tool', 'google.golang.org/grpc'],
-      ['protoc', '--version'],
-    ],
-    async build(folder) {
-      await cp(GO_MODULE, folder, { recursive: true });
-      await run(folder, ['go', 'mod', 'edit', '-module', 'orders']);
-      await run(folder, ['go', 'build', '-o', 'bin/', 'tool']);
-      const plugins = ['--plugin=bin/protoc-gen-go', '--plugin=bin/protoc-gen-go-grpc'];
-      await run(folder, ['protoc', ...plugins, '--go_out=.', '--go-grpc_out=.', ...PROTOS]);
-      await run(folder, ['go', 'build']);
-    },
-    command: (program) => ['./orders', program],
-  },
   java: {
     needs: [
       ['java', '-version'],

@@ -6,6 +6,7 @@ import {
   connect,
   createSecureServer,
   type Http2SecureServer,
+  type Http2Session,
   type IncomingHttpHeaders,
   type ServerHttp2Stream,
 } from 'node:http2';
@@ -19,6 +20,11 @@ export class FaultyProxy {
   readonly errorStatuses: number[] = [];
   /** When the broker next answers this method, the connections are cut instead. */
   cutsAtResponse: string | undefined;
+  /** The connection that next calls this method answers no call from then on, like one to a dead host. */
+  hangsAtCall: string | undefined;
+  /** The methods of all calls so far. */
+  readonly calls: string[] = [];
+  readonly #hanging = new WeakSet<Http2Session>();
   readonly #server: Http2SecureServer;
   readonly #sockets = new Set<Socket>();
   readonly #losses = new Set<Set<Direction>>();
@@ -28,6 +34,12 @@ export class FaultyProxy {
     this.#server.on('secureConnection', (socket: Socket) => this.#sockets.add(socket));
     this.#server.on('stream', (client, headers) => {
       client.on('error', () => client.destroy());
+      this.calls.push(headers[':path']!.split('/').at(-1)!);
+      if (this.calls.at(-1) === this.hangsAtCall) {
+        this.hangsAtCall = undefined;
+        this.#hanging.add(client.session!);
+      }
+      if (this.#hanging.has(client.session!)) return;
       const status = this.errorStatuses.shift();
       if (status === undefined) this.#forward(client, headers, target, readFileSync(caFile));
       else client.resume().respond({ ':status': status }, { endStream: true });

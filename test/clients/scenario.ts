@@ -4,10 +4,10 @@ import { defineScenario, option, print } from '@tidemark/harness';
 import { checks, startFixture } from './example-checks.ts';
 import { buildExample, examples, isAvailable } from './examples.ts';
 
-const LANGUAGES = ['node', 'python', 'go', 'java'] as const;
+const LANGUAGES = ['node', 'java'] as const;
 
 export const scenario = defineScenario({
-  summary: 'The client examples (needs Python, Go or Java)',
+  summary: 'The examples with generated stubs (needs Java and Maven)',
   options: { languages: option.choice(LANGUAGES, 'the examples to check').list().default(LANGUAGES) },
   async run({ languages }, { folder }) {
     for (const language of languages) {
@@ -17,7 +17,7 @@ export const scenario = defineScenario({
       }
       const fixture = await startFixture(folder, await buildExample(language, folder));
       try {
-        for (const [title, check] of Object.entries(checks[language])) {
+        for (const [title, check] of Object.entries(checks)) {
           print(`${language} ${title}`);
           await check(fixture);
         }

@@ -14,15 +14,15 @@ export class Ledger {
     return this.#sentAtMs.length;
   }
 
-  /** Returns the next lines for the producer. */
+  /** Returns the next records for the producer. */
   take(count) {
     return Array.from({ length: count }, () => {
       const number = this.#sentAtMs.push(performance.now()) - 1;
-      return `key-${number % KEYS} order-${number}`;
+      return { key: `key-${number % KEYS}`, data: `order-${number}` };
     });
   }
 
-  /** Checks a line of the reader. */
+  /** Checks the key and the data of a record that the reader has got. */
   receive(line) {
     this.received++;
     const number = Number(line.split('-').at(-1));

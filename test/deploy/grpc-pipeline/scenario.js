@@ -1,12 +1,13 @@
-// `make suite NAME=grpc-pipeline`: the examples' Go producer, Python transactions and Go reader work through
-// HAProxy, with TLS and passwords, while each broker is killed in turn. Each record must arrive once, in the
-// order of its key, and without a long pause.
+// `make suite NAME=grpc-pipeline`: a producer, an exactly-once step and a reader use the libraries for Python
+// and Go through HAProxy, with TLS and passwords, while each broker is killed in turn. Each record must
+// arrive once, in the order of its key, and without a long pause.
 import { chmodSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { defineScenario, option, requirePrograms, Skipped } from '@tidemark/harness';
 import { freePorts } from '@tidemark/launcher';
-import { buildExample, examples, isAvailable } from '../../clients/examples.ts';
+import { buildDrivers, LIBRARIES } from '../../clients/library-client.ts';
 import { Program } from '../../clients/program.ts';
+import { hasClientTools } from '../../clients/toolchains.ts';
 import { Authority } from '../../integration/certificates.ts';
 import { pause, REPOSITORY, say, step, until } from '../compose/steps.js';
 import { NODE_IDS, startContainers, startProcesses } from './clusters.js';
@@ -31,36 +32,39 @@ const PERMISSIONS = {
 
 export const scenario = defineScenario({
   summary:
-    'Exactly once with generated stubs while brokers are killed (needs Docker, HAProxy, Go and Python)',
+    'Exactly once in Python and Go while brokers are killed (needs Docker, HAProxy and `make client-tools`)',
   options: {
     records: option.positive('the number of records').default(100_000),
+    producer: option.choice(LIBRARIES, 'the library of the producer').default('go'),
+    step: option.choice(LIBRARIES, 'the library of the step').default('python'),
+    reader: option.choice(LIBRARIES, 'the library of the reader').default('go'),
     local: option.flag('run the brokers as plain processes'),
     image: option.text('name', 'use this image instead of building one'),
   },
   run: testPipeline,
 });
 
-async function testPipeline({ records, local, image }, context) {
+async function testPipeline({ records, local, image, ...libraries }, context) {
   requirePrograms('haproxy');
-  for (const language of ['go', 'python']) {
-    if (!(await isAvailable(examples[language])))
-      throw new Skipped(`gRPC for ${language} is not installed: see .ci/run`);
-  }
-  say('building and starting the cluster and the examples');
+  if (!(await hasClientTools())) throw new Skipped('run `make client-tools` first');
+  say('building and starting the cluster and the clients');
   const tls = issueCertificates(`${context.folder}/tls`);
   const cluster = await (local ? startProcesses(tls, context) : startContainers(tls, image, context));
-  const programs = await startPrograms(cluster, tls, context);
+  const { proxy, clients } = await startPrograms(cluster, tls, libraries, context);
   const ledger = new Ledger();
-  programs.reader.onLine = (line) => ledger.receive(line);
+  clients.step.capitalize('orders', 'capitals', 'invoices');
+  clients.reader.follow('invoices', ({ key, data }) => ledger.receive(`${key} ${data}`));
+  const fail = (error) => clients.producer.failures.push(new Error(error.message));
 
   /** Produces at an even rate until there are `total` records, and waits until all have arrived. */
   async function flow(total, durationMs, signal) {
     const [first, beganMs] = [ledger.sent, performance.now()];
     while (ledger.sent < total || ledger.received < total) {
       await pause(20, signal);
-      for (const program of Object.values(programs)) program.requireRunning();
+      for (const program of [proxy, ...Object.values(clients)]) program.requireRunning();
       const share = Math.min(1, (performance.now() - beganMs) / durationMs);
-      programs.producer.write(ledger.take(first + Math.floor(share * (total - first)) - ledger.sent));
+      const due = ledger.take(first + Math.floor(share * (total - first)) - ledger.sent);
+      clients.producer.produce('orders', due).then((failures) => failures.forEach(fail), fail);
     }
   }
 
@@ -78,10 +82,7 @@ async function testPipeline({ records, local, image }, context) {
       return formatLongest(longest);
     });
   }
-  for (const name of Object.keys(PERMISSIONS)) {
-    const code = await programs[name].end(name === 'producer' ? undefined : 'SIGTERM');
-    if (code !== 0) ledger.problems.push(`the ${name} exited with ${code}`);
-  }
+  for (const client of Object.values(clients)) await client.close();
   for (const problem of ledger.problems.slice(0, 10)) say(problem);
   return {
     passed: ledger.problems.length === 0 && ledger.received === records && pauseMs <= MAX_PAUSE_MS,
@@ -122,8 +123,8 @@ function issueCertificates(tls) {
   return tls;
 }
 
-async function startPrograms(cluster, tls, { folder, signal, defer }) {
-  const [go, python] = [await buildExample('go', folder), await buildExample('python', folder)];
+async function startPrograms(cluster, tls, libraries, { folder, signal, defer }) {
+  const connect = await buildDrivers(folder);
   const cli = (command, input) => cluster.cli(command.split(' '), input);
   for (const topic of ['orders', 'invoices']) await cli(`topic create ${topic} -p 6 -r 3`);
   for (const [user, permissions] of Object.entries(PERMISSIONS)) {
@@ -139,21 +140,17 @@ async function startPrograms(cluster, tls, { folder, signal, defer }) {
     .replace(/node(\d):9290/g, (_, id) => cluster.addresses[id - 1])
     .replace(/(?<=node(\d) port )9292/g, (_, id) => cluster.httpPorts[id - 1]);
   writeFileSync(`${folder}/haproxy.cfg`, configuration);
-  const login = (user) => ({
-    BROKER_ADDRESS: address,
-    BROKER_CA_FILE: `${tls}/ca.pem`,
-    BROKER_USER: user,
-    BROKER_PASSWORD: `secret of ${user}`,
-  });
-  const programs = {
-    proxy: new Program(['haproxy', '-db', '-f', 'haproxy.cfg'], folder),
-    producer: go(['produce', 'orders'], login('producer')),
-    step: python(['transform', 'capitals', 'orders', 'invoices'], login('step')),
-    reader: go(['read', 'invoices'], login('reader')),
-  };
+  const proxy = new Program(['haproxy', '-db', '-f', 'haproxy.cfg'], folder);
+  const programs = { proxy };
+  const clients = {};
+  for (const user of Object.keys(PERMISSIONS)) {
+    const settings = { brokers: address, caFile: `${tls}/ca.pem`, user, password: `secret of ${user}` };
+    clients[user] = connect(libraries[user], settings);
+    programs[user] = clients[user].program;
+  }
   for (const [name, program] of Object.entries(programs)) {
     program.process.stderr.on('data', (text) => say(`    ${name}: ${String(text).trim().slice(0, 200)}`));
     defer(() => program.end('SIGKILL'));
   }
-  return programs;
+  return { proxy, clients };
 }

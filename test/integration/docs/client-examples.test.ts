@@ -3,36 +3,50 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { connect } from '@tidemark/client';
 import { checks, startFixture, type Fixture } from '../../clients/example-checks.ts';
-import { buildExample, examples, isAvailable } from '../../clients/examples.ts';
-import { needs } from '../../requirements.ts';
+import { buildExample } from '../../clients/examples.ts';
 
 const GUIDE = new URL('../../../docs/guides/clients.md', import.meta.url);
 
 describe('the guide to clients', () => {
   it('shows only code from the example that it links before each block', () => {
     const guide = readFileSync(GUIDE, 'utf8');
-    const blocks = [...guide.matchAll(/\(([^()]+)\):\n\n```(?:python|go)\n(.*?)```/gs)];
+    const blocks = [...guide.matchAll(/\(([^()]+)\):\n\n```js\n(.*?)```/gs)];
     expect(blocks).to.have.length(guide.match(/^```(python|go|java|js)$/gm)!.length);
     for (const [, link, code] of blocks) expect(readFileSync(new URL(link!, GUIDE), 'utf8')).to.contain(code);
   });
 
-  for (const language of ['node', 'python', 'go'] as const) {
-    describe(`the example in ${language} @extended`, () => {
-      let folder: string;
-      let fixture: Fixture | undefined;
+  describe('the example in Node @extended', () => {
+    let folder: string;
+    let fixture: Fixture | undefined;
 
-      before(async function () {
-        folder = mkdtempSync(join(tmpdir(), 'tidemark-example-'));
-        if (language !== 'node') needs(this, `grpc-${language}`, await isAvailable(examples[language]!));
-        fixture = await startFixture(folder, await buildExample(language, folder));
-      });
-      after(async () => {
-        await fixture?.stop();
-        rmSync(folder, { recursive: true, force: true });
-      });
-
-      for (const [title, check] of Object.entries(checks[language])) it(title, () => check(fixture!));
+    before(async () => {
+      folder = mkdtempSync(join(tmpdir(), 'tidemark-example-'));
+      fixture = await startFixture(folder, await buildExample('node', folder));
     });
-  }
+    after(async () => {
+      await fixture?.stop();
+      rmSync(folder, { recursive: true, force: true });
+    });
+
+    for (const [title, check] of Object.entries(checks)) it(title, () => check(fixture!));
+
+    it('runs each job once although its result is lost, and reports a failure', async () => {
+      const { openAddress, proxy, start } = fixture!;
+      await using tidemark = connect(openAddress);
+      const mails = tidemark.queue('mails', { attempts: 2, backoff: 0 });
+      await mails.add({ to: 'nobody' });
+      const worker = start('work mails');
+      await worker.until(async () => (await mails.list('dead')).length === 1);
+      expect((await mails.list('dead'))[0]!.lastError).to.contain('invalid address: nobody');
+      proxy.lose('requests');
+      await mails.add({ to: 'ann@example.com' }, { id: 'ann' });
+      await worker.until(() => worker.lines.length > 0);
+      proxy.cut();
+      await worker.until(async () => (await mails.find('ann'))?.state === 'completed');
+      expect(await worker.end('SIGTERM'), worker.stderr).to.equal(0);
+      expect(worker.lines).to.deep.equal(['sent to ann@example.com']);
+    });
+  });
 });

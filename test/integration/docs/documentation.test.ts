@@ -9,6 +9,7 @@ const INDEX = 'docs/README.md';
 const FOLDERS = [
   '.ci',
   '.github',
+  'clients',
   'deploy',
   'docs',
   'examples',
@@ -18,7 +19,7 @@ const FOLDERS = [
   'test',
   'tools',
 ];
-const BUILD_OUTPUT = /(^|\/)(node_modules|dist|target)(\/|$)/;
+const BUILD_OUTPUT = /(^|\/)(node_modules|dist|target|\.venv)(\/|$)/;
 const CODE_BLOCK = /^ *```[^]*?^ *```$/gm;
 const SOURCE_FILE = /(\.(ts|c?js|json|ya?ml|sh|proto|md)|[A-Z]\w+file|\.ci\/run)$/;
 
@@ -95,8 +96,8 @@ describe('documentation', () => {
       !BUILD_OUTPUT.test(text) &&
       (FOLDERS.some((folder) => text.startsWith(`${folder}/`)) ||
         /\w\.ts$/.test(text) ||
-        // In docs/, other folders are those of a running node.
-        (text.endsWith('/') && !page.startsWith('docs/')));
+        // In docs/, other folders are those of a running node. In clients/, they are prefixes of IDs.
+        (text.endsWith('/') && !/^(docs|clients)\//.test(page)));
     expectNoneBroken(
       pages,
       (page) => codeSpansOf(page).filter((text) => isPath(text, page)),

@@ -1,20 +1,18 @@
 // Runs examples/uploads in real processes while workers and a broker are killed.
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { buildSync } from 'esbuild';
 import { connect, Consumer, stringDeserializer, type Tidemark } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
 import { startCluster, type TestCluster } from '@tidemark/testing';
-import { temporaryFolder } from '../../../packages/server/broker/test/harness.ts';
-import { examples, isAvailable, PYTHON } from '../../clients/examples.ts';
+import { hasClientTools, PYTHON, PYTHON_VARIABLES } from '../../clients/toolchains.ts';
 import { eventually } from '../../eventually.ts';
 import { needs } from '../../requirements.ts';
 import { ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
@@ -46,7 +44,6 @@ describe('the example upload service in real processes @extended', function () {
   let cluster: TestCluster | undefined;
   let tidemark: Tidemark | undefined;
   let webhook: Server | undefined;
-  let stubs: string | undefined;
   let isThrottling = true;
   /** The keys of the calls that the webhook has accepted. */
   const acceptedKeys = new Set<unknown>();
@@ -58,7 +55,6 @@ describe('the example upload service in real processes @extended', function () {
     webhook?.close().closeAllConnections();
     await tidemark?.close({ timeout: 0 });
     await cluster?.stop();
-    if (stubs !== undefined) rmSync(stubs, { recursive: true, force: true });
   });
 
   const until = <T>(what: string, probe: () => Promise<T | undefined> | T | undefined): Promise<T> =>
@@ -86,7 +82,7 @@ describe('the example upload service in real processes @extended', function () {
       TIDEMARK_BROKERS: cluster!.brokers.join(),
       WEBHOOK_URL: `http://127.0.0.1:${(webhook!.address() as AddressInfo).port}`,
       PORT: '0',
-      PYTHONPATH: stubs,
+      ...PYTHON_VARIABLES,
     };
     const child = spawn(command, args, { env, cwd: ROOT });
     createInterface({ input: child.stdout }).on('line', (line) => {
@@ -133,12 +129,7 @@ describe('the example upload service in real processes @extended', function () {
   }
 
   it('publishes each upload once, while workers and a broker are killed', async function () {
-    needs(this, 'grpc-python', await isAvailable(examples['python']!));
-    stubs = temporaryFolder();
-    const protos = ['queues', 'types'].map((name) => `proto/tidemark/v1/${name}.proto`);
-    const plugin = '--plugin=protoc-gen-grpc=/usr/bin/grpc_python_plugin';
-    const outputs = [`--python_out=${stubs}`, `--grpc_out=${stubs}`];
-    await promisify(execFile)('protoc', ['-I', 'proto', ...outputs, plugin, ...protos], { cwd: ROOT });
+    needs(this, 'client-tools', await hasClientTools());
     cluster = await startCluster({ brokers: 3, settings: SETTINGS });
     tidemark = connect(cluster.brokers.join());
     await startWebhook();

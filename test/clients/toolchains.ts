@@ -1,0 +1,53 @@
+// Builds and starts programs that use the libraries in clients/. It needs what `make client-tools` installs,
+// and no network.
+import { execFile } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { Program } from './program.ts';
+
+export const CLIENTS = fileURLToPath(new URL('../../clients', import.meta.url));
+const VENV = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'tidemark/client-tools');
+export const PYTHON = join(VENV, 'bin/python');
+/** Python imports the library from its sources, so a test never runs an outdated copy. */
+export const PYTHON_VARIABLES = { PYTHONPATH: join(CLIENTS, 'python/src'), PYTHONUNBUFFERED: '1' };
+
+export type LibraryLanguage = 'python' | 'go';
+
+export function go(cwd: string, ...args: readonly string[]): Promise<unknown> {
+  const env = { ...process.env, CGO_ENABLED: '0', GOPROXY: 'off', GOTOOLCHAIN: 'local' };
+  return promisify(execFile)('go', args, { cwd, env });
+}
+
+export async function hasClientTools(): Promise<boolean> {
+  const [listing] = await Promise.allSettled([go(join(CLIENTS, 'go'), 'list', '-deps', '.')]);
+  return listing.status === 'fulfilled' && existsSync(join(VENV, 'complete'));
+}
+
+/** Builds a program of one file in the new folder `folder`, and returns the function that starts it. */
+export async function buildProgram(
+  language: LibraryLanguage,
+  source: string,
+  folder: string,
+): Promise<(...args: readonly string[]) => Program> {
+  mkdirSync(folder);
+  if (language === 'python') {
+    writeFileSync(join(folder, 'app.py'), source);
+    return (...args) => new Program([PYTHON, 'app.py', ...args], folder, PYTHON_VARIABLES);
+  }
+  writeFileSync(join(folder, 'main.go'), source);
+  // The library's own requirements stand in for `go mod tidy`, which needs the network.
+  for (const file of ['go.mod', 'go.sum']) cpSync(join(CLIENTS, 'go', file), join(folder, file));
+  await go(
+    folder,
+    'mod',
+    'edit',
+    '-module=app',
+    '-require=tidemark@v0.0.0',
+    `-replace=tidemark=${CLIENTS}/go`,
+  );
+  await go(folder, 'build', '-ldflags=-s');
+  return (...args) => new Program(['./app', ...args], folder);
+}
