@@ -14,6 +14,7 @@ await runProgram({
     'grpc-pipeline': () => import('./deploy/grpc-pipeline/scenario.js'),
     hosts: () => import('./deploy/hosts/scenario.js'),
     kubernetes: () => import('./deploy/kubernetes/scenario.js'),
+    libraries: () => import('./clients/pauses-scenario.ts'),
     migration: () => import('./migration/scenario.ts'),
     monitoring: () => import('./deploy/monitoring/scenario.js'),
     proxies: () => import('./proxies/scenario.ts'),

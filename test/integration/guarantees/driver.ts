@@ -1,4 +1,4 @@
-// The three kinds of client behind one interface, for guarantees.test.ts. Each uses only its own API.
+// All kinds of client behind one interface, for guarantees.test.ts. Each uses only its own API.
 import type { QueueUser } from '../queues/queue-users.ts';
 
 export type Acks = 'all' | 'leader';
@@ -22,5 +22,5 @@ export interface Driver {
    */
   copyNext(input: string, outputs: readonly string[]): Promise<void>;
   /** It is connected to the first broker. */
-  readonly jobs: QueueUser;
+  readonly jobs: Pick<QueueUser, 'add' | 'work'>;
 }

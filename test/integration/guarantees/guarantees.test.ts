@@ -5,12 +5,15 @@ import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import type { Admin } from '@tidemark/client/admin';
 import { adminService } from '@tidemark/grpc';
+import { LIBRARIES } from '../../clients/library-client.ts';
 import { eventually, until } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
+import { useLibraries } from '../libraries/each-library.ts';
 import { nextJob } from '../queues/queue-users.ts';
 import type { Defer, Driver } from './driver.ts';
 import { grpcDriver } from './grpc-driver.ts';
 import { kafkaDriver } from './kafka-driver.ts';
+import { libraryDriver } from './library-driver.ts';
 import { nodeDriver } from './node-driver.ts';
 
 interface Scene {
@@ -27,7 +30,7 @@ interface Row {
   /** As in bold in the README. */
   readonly guarantee: string;
   readonly title: string;
-  /** The sizes of the clusters on which it runs. */
+  /** The sizes of the clusters on which it runs. The libraries run every row on three brokers. */
   readonly brokers: readonly (1 | 3)[];
   readonly check: (scene: Scene) => Promise<void>;
 }
@@ -199,6 +202,12 @@ const SETTINGS = {
   'share.coordinator.state.topic.num.partitions': '1',
 };
 
+const SETUPS = [
+  { name: 'on one node', size: 1, hasLibraries: false },
+  { name: 'on three brokers @extended', size: 3, hasLibraries: false },
+  { name: 'with the libraries for Python and Go @extended', size: 3, hasLibraries: true },
+] as const;
+
 describe('the guarantees of the README', () => {
   it('each have a row', () => {
     const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
@@ -207,8 +216,9 @@ describe('the guarantees of the README', () => {
     expect([...new Set(table.map(({ guarantee }) => guarantee))]).to.have.members(listed);
   });
 
-  for (const size of [1, 3] as const) {
-    describe(size === 1 ? 'on one node' : 'on three brokers @extended', () => {
+  for (const { name, size, hasLibraries } of SETUPS) {
+    describe(name, () => {
+      const connect = hasLibraries ? useLibraries() : undefined;
       const ids = [1, 2, 3].slice(0, size);
       const closers: (() => unknown)[] = [];
       const defer: Defer = (close) => void closers.unshift(close);
@@ -233,22 +243,35 @@ describe('the guarantees of the README', () => {
         );
         for (const close of closers.splice(0)) await close();
       });
-      after(() => cluster.dispose());
+      // There is no cluster if the tests were skipped.
+      after(() => (cluster as Cluster | undefined)?.dispose());
+
+      function openClients(admin: Admin): [kind: string, client: Driver][] {
+        const addresses = ids.map((id) => cluster.node(id).address);
+        if (connect !== undefined) {
+          const brokers = addresses.join();
+          return LIBRARIES.map((library) => [
+            library,
+            libraryDriver((settings) => connect(library, { brokers, ...settings }), admin),
+          ]);
+        }
+        return Object.entries({
+          node: nodeDriver(addresses, defer),
+          'grpc-stream': grpcDriver(addresses, defer, 'stream'),
+          'grpc-unary': grpcDriver(addresses, defer, 'unary'),
+          kafka: kafkaDriver(
+            ids.map((id) => cluster.node(id).server.listeners.KAFKA!),
+            defer,
+          ),
+        });
+      }
 
       for (const [at, { guarantee, title, brokers, check }] of table.entries()) {
-        if (!brokers.includes(size)) continue;
+        if (!hasLibraries && !brokers.includes(size)) continue;
         it(`${guarantee}: ${title}`, async () => {
-          const addresses = ids.map((id) => cluster.node(id).address);
-          const clients = Object.entries({
-            node: nodeDriver(addresses, defer),
-            'grpc-stream': grpcDriver(addresses, defer, 'stream'),
-            'grpc-unary': grpcDriver(addresses, defer, 'unary'),
-            kafka: kafkaDriver(
-              ids.map((id) => cluster.node(id).server.listeners.KAFKA!),
-              defer,
-            ),
-          });
-          const [admin, together] = [cluster.admin(addresses.slice(0, 1)), barrier(clients.length)];
+          const admin = cluster.admin([cluster.node(1).address]);
+          const clients = openClients(admin);
+          const together = barrier(clients.length);
           // kafkajs does not wait until the first coordinator is ready.
           await admin.groups.listOffsets('none');
           const runs = clients.map(async ([kind, client]) => {

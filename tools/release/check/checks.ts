@@ -1,5 +1,6 @@
 // The list of release checks, in the order in which they run.
 import { delimiter, join } from 'node:path';
+import { PYTHON } from '../../../test/clients/toolchains.ts';
 import type { Check, CheckContext } from './check.ts';
 import { requireLine, scenarioFigures, testFigures } from './outputs.ts';
 import { mutants, seeds } from './simulation-checks.ts';
@@ -17,10 +18,9 @@ const programs = (...names: readonly string[]): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, `command -v ${name}`]));
 
 const DOCKER = { 'a Docker engine with compose': 'docker info && docker compose version' };
-const GRPC_TOOLS = {
-  ...programs('protoc', 'grpc_python_plugin'),
-  'gRPC for Python (see .ci/run)': '/usr/bin/python3 -c "import grpc, google.protobuf"',
-  'gRPC for Go (see .ci/run)': 'GOPROXY=off go -C test/clients/go list -deps tool google.golang.org/grpc',
+const CLIENT_TOOLS = {
+  'gRPC for Python (make client-tools)': `"${PYTHON}" -c "import grpc"`,
+  'gRPC for Go (make client-tools)': 'GOPROXY=off go -C clients/go list -deps .',
 };
 
 const testAll = (major: number): Check => ({
@@ -28,7 +28,7 @@ const testAll = (major: number): Check => ({
   title: `\`make test-all\` on Node ${major}`,
   needs: {
     ...programs('chromium', 'helm', 'kcat', 'minio', 'ps'),
-    ...GRPC_TOOLS,
+    ...CLIENT_TOOLS,
     'kafka-python': '/usr/bin/python3 -c "import kafka"',
   },
   async run(context) {
@@ -91,7 +91,7 @@ const kubernetes = ({
 const publish: Check = {
   name: 'publish',
   title: '`make publish ARGS=--dry-run` and `make release-files`',
-  needs: programs('helm'),
+  needs: { ...programs('helm'), ...CLIENT_TOOLS },
   async run({ run }) {
     await run('make', 'release-files', 'ARGS=--registry registry.example/owner');
     const output = await run('make', 'publish', 'ARGS=--dry-run');
@@ -114,7 +114,7 @@ const soak: Check = {
 
 /** These suites need many more programs of other projects, so they run only on request. */
 const OPTIONAL = [
-  suite('clients', { ...GRPC_TOOLS, ...programs('java', 'mvn') }),
+  suite('clients', programs('java', 'mvn')),
   suite('differential', programs('java', 'mvn')),
   suite('follower-reads', programs('java', 'go', 'python3')),
   suite('monitoring', programs('prometheus', 'promtool')),
@@ -124,11 +124,12 @@ const OPTIONAL = [
 export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   publish,
   ...[20, 22, 24, 26].map(testAll),
-  suite('compose', { ...DOCKER, ...programs('grpcurl') }, /\d+ of \d+ sent, no client errors/),
+  suite('compose', { ...DOCKER, ...programs('grpcurl', 'python3') }, /\d+ of \d+ sent, no client errors/),
   suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
   suite('upgrade', {}, /\d+ plain records/, /slowest acknowledgement \d+ ms/),
   kubernetes(options),
-  suite('grpc-pipeline', { ...DOCKER, ...GRPC_TOOLS, ...programs('haproxy') }),
+  suite('grpc-pipeline', { ...DOCKER, ...CLIENT_TOOLS, ...programs('haproxy') }),
+  { ...suite('libraries', CLIENT_TOOLS), isExclusive: true },
   suite('rolling-restart', {}, /\d+ of \d+ sent/, /slowest acknowledgement [\d.]+ s/),
   suite('fuzz'),
   suite('migration', programs('java', 'javac', 'mvn'), /\d+ planted differences found/),

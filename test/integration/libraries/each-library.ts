@@ -1,0 +1,52 @@
+// Hooks for tests that check all libraries at the same time, so that they share the waiting and the faults.
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import {
+  buildDrivers,
+  LIBRARIES,
+  type ConnectLibrary,
+  type Library,
+  type LibraryClient,
+} from '../../clients/library-client.ts';
+import { hasClientTools } from '../../clients/toolchains.ts';
+import { needs } from '../../requirements.ts';
+
+/** Call this first in `describe`. Clients are killed after each test, and a failed test prints their logs. */
+export function useLibraries(): ConnectLibrary {
+  const clients: [Library, LibraryClient][] = [];
+  let folder: string;
+  let connect: ConnectLibrary;
+  before(async function () {
+    folder = mkdtempSync(join(tmpdir(), 'tidemark-drivers-'));
+    needs(this, 'client-tools', await hasClientTools());
+    connect = await buildDrivers(folder);
+  });
+  afterEach(async function () {
+    for (const [library, client] of clients.splice(0)) {
+      await client.kill();
+      if (this.currentTest?.state === 'failed' && client.program.stderr !== '')
+        process.stderr.write(`${library} has logged:\n${client.program.stderr.slice(-2000)}`);
+    }
+  });
+  after(() => rmSync(folder, { recursive: true }));
+  return (library, settings) => {
+    const client = connect(library, settings);
+    clients.push([library, client]);
+    return client;
+  };
+}
+
+/** Rejects with the failures of all libraries. */
+export async function forEachLibrary(check: (library: Library) => Promise<void>): Promise<void> {
+  const failures: string[] = [];
+  await Promise.all(
+    LIBRARIES.map((library) =>
+      check(library).catch((error: unknown) => failures.push(`${library}: ${(error as Error).stack}`)),
+    ),
+  );
+  if (failures.length > 0) throw new Error(failures.join('\n'));
+}
+
+export const numbers = (from: number, to: number): number[] =>
+  Array.from({ length: to - from }, (_, at) => from + at);

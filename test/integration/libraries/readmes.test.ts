@@ -1,0 +1,105 @@
+// Runs the programs in the README of each library, from top to bottom, against one new broker. A program must
+// exit with 0. Comments before a block change its test:
+//
+//   <!-- ten lines -->                    it has at most ten lines
+//   <!-- runs until it prints: TEXT -->   it gets SIGTERM after this output
+//   <!-- runs in the background -->       it gets SIGTERM after the last program
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { temporaryFolder } from '../../../packages/server/broker/test/harness.ts';
+import { Program } from '../../clients/program.ts';
+import { QUICK_COORDINATORS } from '../../clients/proxied-broker.ts';
+import {
+  buildProgram,
+  CLIENTS,
+  hasClientTools,
+  PYTHON,
+  PYTHON_VARIABLES,
+  type LibraryLanguage,
+} from '../../clients/toolchains.ts';
+import { needs } from '../../requirements.ts';
+import { startServer, type ServerProcess } from '../start-server.ts';
+
+const GO_BOILERPLATE = /^package main$|^import \([^)]*\)|^\t+if err != nil \{\n.*\n\t+\}$/gm;
+
+function programsOf(language: LibraryLanguage): { comments: string; code: string }[] {
+  const readme = readFileSync(join(CLIENTS, language, 'README.md'), 'utf8');
+  const blocks = readme.matchAll(/((?:<!--.*-->\n+)*)^```(?:python|go)\n([^]*?)^```$/gm);
+  return [...blocks].map(([, comments = '', code = '']) => ({ comments, code }));
+}
+
+describe('the README of the library', () => {
+  const started: Program[] = [];
+  let folder: string;
+  let server: ServerProcess | undefined;
+
+  beforeEach(() => (folder = temporaryFolder()));
+  afterEach(async () => {
+    await Promise.all(started.splice(0).map((program) => program.end('SIGKILL')));
+    await server?.dispose();
+    server = undefined;
+    rmSync(folder, { recursive: true });
+  });
+
+  async function tryWebService(directory: string): Promise<void> {
+    const service = new Program(
+      [PYTHON, '-m', 'uvicorn', 'app:app', '--port', '0'],
+      directory,
+      PYTHON_VARIABLES,
+    );
+    started.push(service);
+    const url = () => /running on (\S+) /.exec(service.stderr)?.[1];
+    await service.until(() => url() !== undefined);
+    const response = await fetch(`${url()!}/mails?to=ann`, { method: 'POST' });
+    expect(await response.text(), service.stderr).to.contain('sent to ann');
+    await service.end('SIGTERM');
+    expect(service.stderr).to.contain('Application shutdown complete').and.not.contain('Traceback');
+  }
+
+  for (const language of ['python', 'go'] as const) {
+    it(`for ${language} has a producer, a consumer and a worker of at most ten lines`, () => {
+      const short = programsOf(language).filter(({ comments }) => comments.includes('ten lines'));
+      for (const use of [/\.send\(/i, /topic.*\.process\(/is, /queue.*\.process\(/is])
+        expect(
+          short.some(({ code }) => use.test(code)),
+          use.source,
+        ).to.equal(true);
+      for (const { code } of short)
+        expect(code.replace(GO_BOILERPLATE, '').match(/^.*\S/gm)!.length, code).to.be.at.most(10);
+    });
+
+    it(`for ${language} has only programs that run @extended`, async function () {
+      needs(this, 'client-tools', await hasClientTools());
+      server = await startServer({ settings: QUICK_COORDINATORS });
+      const background: Program[] = [];
+      for (const [at, { comments, code }] of programsOf(language).entries()) {
+        const directory = join(folder, `${at}`);
+        const start = await buildProgram(
+          language,
+          code.replaceAll(/(127\.0\.0\.1|localhost):9290/g, server.address),
+          directory,
+        );
+        if (code.includes('FastAPI(')) {
+          await tryWebService(directory);
+          continue;
+        }
+        const program = start();
+        started.push(program);
+        const awaited = /runs until it prints: (.*) -->/.exec(comments)?.[1];
+        if (awaited !== undefined)
+          await program.until(() => program.lines.some((line) => line.includes(awaited)));
+        if (comments.includes('runs in the background')) background.push(program);
+        else
+          expect(
+            await program.end(awaited === undefined ? undefined : 'SIGTERM'),
+            code + program.stderr,
+          ).to.equal(0);
+      }
+      for (const program of background) {
+        program.requireRunning();
+        expect(await program.end('SIGTERM'), program.stderr).to.equal(0);
+      }
+    });
+  }
+});
