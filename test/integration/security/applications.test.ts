@@ -14,6 +14,7 @@ import { queueService, recordService } from '@tidemark/grpc';
 import type { ProcessJobsRequest, ProcessJobsResponseOutput } from '@tidemark/messages';
 import { temporaryFolder, TestStream } from '../../../packages/server/broker/test/harness.ts';
 import { SecuredBroker, TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
+import { buildProgram, hasClientTools } from '../../clients/toolchains.ts';
 import { until } from '../../eventually.ts';
 import { needs } from '../../requirements.ts';
 import { Authority } from '../certificates.ts';
@@ -94,6 +95,26 @@ describe('app create @extended', () => {
       stream.on('data', (chunk) => (printed += String(chunk)));
     await until(() => printed.split('\n').length > 2);
     expect(printed.trim().split('\n').sort()).to.deep.equal(['a job', 'a record']);
+  });
+
+  it('prints code for Python and Go that runs', async function () {
+    needs(this, 'client-tools', await hasClientTools());
+    const output = await run('app create both --produce notes --consume notes --add-jobs tasks --work tasks');
+    const main = `package main
+      import ("context"; "tidemark")
+      func main() {
+        ${section(output, 'Go')}
+        if err == nil { _, err = tidemark.NewTopic[string](client, "notes", nil).Send(context.Background(), "from Go", nil) }
+        if err != nil { panic(err) }
+      }`;
+    const go = (await buildProgram('go', main, join(folder, 'go')))();
+    const python = (await buildProgram('python', section(output, 'Python'), join(folder, 'python')))();
+    cleanUp.push(() => Promise.all([go.end('SIGKILL'), python.end('SIGKILL')]));
+    expect(await go.end(), go.stderr).to.equal(0);
+    await python.until(() =>
+      ['a job', 'a record', 'from Go'].every((text) => python.lines.join().includes(text)),
+    );
+    expect(await python.end('SIGTERM'), python.stderr).to.equal(0);
   });
 
   it('allows process() with retries and dead letters, and transactions', async () => {

@@ -17,6 +17,9 @@ type Settings = Readonly<Record<string, string | undefined>>;
 const defined = (settings: Settings) =>
   Object.entries(settings).flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const]));
 const escaped = (value: string): string => value.replaceAll(/['\\]/g, '\\$&');
+/** Returns a string literal for Python or Go. */
+const quoted = (value: string): string => JSON.stringify(value);
+const first = (names: readonly string[], line: (name: string) => string) => names.slice(0, 1).map(line);
 const section = (title: string, lines: readonly string[]): string =>
   `${[`${title}:`, ...lines].join('\n  ')}\n`;
 
@@ -43,7 +46,9 @@ export function connectionExamples(
       : [`Give the application a copy of ${login.authorityFile}.\n`]),
     ...(grpc === undefined ? [] : [nodeExample(grpc, shown, application)]),
     // A broker accepts the password in a header only over TLS.
-    ...(grpc !== undefined && isTls(grpc.protocol) ? [grpcExample(grpc, login)] : []),
+    ...(grpc !== undefined && isTls(grpc.protocol)
+      ? [pythonExample(grpc, shown, application), goExample(grpc, shown), grpcExample(grpc, login)]
+      : []),
     ...(kafka === undefined ? [] : kafkaExamples(kafka, shown)),
   ];
 }
@@ -53,7 +58,6 @@ function nodeExample(
   login: Login,
   { produce, consume, groups, addJobs, work }: Application,
 ): string {
-  const first = (names: readonly string[], line: (name: string) => string) => names.slice(0, 1).map(line);
   return section('Node.js', [
     "import { connect } from '@tidemark/client';",
     `const tidemark = connect('${listener.addresses.join()}', {`,
@@ -68,6 +72,43 @@ function nodeExample(
       (name) => `tidemark.topic('${name}').process('${groups[0]!}', (event) => console.log(event.data));`,
     ),
     ...first(work, (name) => `tidemark.queue('${name}').process((job) => console.log(job.data));`),
+  ]);
+}
+
+function pythonExample(
+  { addresses }: PasswordListener,
+  { user, password, authorityFile }: Login,
+  { produce, consume, groups, addJobs, work }: Application,
+): string {
+  const lines = [
+    'Python:',
+    'import tidemark',
+    'client = tidemark.connect(',
+    `    ${quoted(addresses.join())},`,
+    ...defined({ ca_file: authorityFile, user, password }).map(
+      ([name, value]) => `    ${name}=${quoted(value)},`,
+    ),
+    ')',
+    ...first(produce, (name) => `client.topic("${name}").send("a record")`),
+    ...first(addJobs, (name) => `client.queue("${name}").add("a job")`),
+    ...first(
+      consume,
+      (name) => `client.topic("${name}").process(${quoted(groups[0]!)}, lambda record: print(record.data))`,
+    ),
+    ...first(work, (name) => `client.queue("${name}").process(lambda job: print(job.data))`),
+    ...first([...consume, ...work], () => 'client.run()'),
+  ];
+  // Python would refuse a copy of indented lines.
+  return `${lines.join('\n')}\n`;
+}
+
+function goExample({ addresses }: PasswordListener, { user, password, authorityFile }: Login): string {
+  return section('Go', [
+    `client, err := tidemark.Connect(${quoted(addresses.join())}, &tidemark.ClientOptions{`,
+    ...defined({ CAFile: authorityFile, User: user, Password: password }).map(
+      ([name, value]) => `    ${name}: ${quoted(value)},`,
+    ),
+    '})',
   ]);
 }
 
