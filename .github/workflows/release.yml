@@ -27,7 +27,17 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: make release-files ARGS="--registry ${REGISTRY:?set this variable of the repository} --tag $GITHUB_REF_NAME"
+      - uses: actions/setup-python@v6
+        with:
+          python-version: '3.11'
+      - uses: actions/setup-go@v6
+        with:
+          go-version: '1.26'
+          cache: false
+      - run: make client-tools
+      - run: make release-files ARGS="--registry ${REGISTRY:?set this variable of the repository} --go-module $GO_MODULE --tag $GITHUB_REF_NAME"
+        env:
+          GO_MODULE: ${{ vars.GO_MODULE || 'tidemark' }}
       - uses: actions/upload-artifact@v4
         with:
           name: dist

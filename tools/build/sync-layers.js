@@ -27,6 +27,13 @@ function put(file, content) {
   else writeFileSync(file, text);
 }
 
+/** @param {string} file @param {string} text */
+function putText(file, text) {
+  if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
+  if (check) stale.push(file);
+  else writeFileSync(file, text);
+}
+
 for (const [name, layer] of Object.entries(layers)) {
   const dir = folderOf(name);
   if (!existsSync(dir)) mkdirSync(`${dir}/src`, { recursive: true });
@@ -67,10 +74,12 @@ for (const [name, layer] of Object.entries(layers)) {
 }
 const versionFile = 'packages/foundation/core/src/version.ts';
 const versionSource = `// Written by tools/build/sync-layers.js from the root package.json.\n\n/** The version that \`tidemark --version\` prints and that clients see. */\nexport const VERSION = '${version}';\n`;
-if (!existsSync(versionFile) || readFileSync(versionFile, 'utf8') !== versionSource) {
-  if (check) stale.push(versionFile);
-  else writeFileSync(versionFile, versionSource);
-}
+putText(versionFile, versionSource);
+const pythonProject = 'clients/python/pyproject.toml';
+putText(
+  pythonProject,
+  readFileSync(pythonProject, 'utf8').replace(/^version = .*/m, `version = "${version}"`),
+);
 put('tsconfig.json', {
   files: [],
   references: Object.keys(layers).map((name) => ({ path: folderOf(name) })),

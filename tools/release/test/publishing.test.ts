@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isInstalled } from '@tidemark/harness';
 import { expect } from 'chai';
+import { hasClientTools, PYTHON } from '../../../test/clients/toolchains.ts';
 import { needs } from '../../../test/requirements.ts';
+import { writeGoModule, writePythonPackage } from '../publish/library-files.ts';
 import { checkTag, ROOT, writeReleaseFiles } from '../publish/release-files.ts';
 
 describe('publishing', () => {
@@ -53,6 +55,32 @@ describe('publishing', () => {
     run('tar', '-xzf', `${protos}.tar.gz`);
     expect(readdirSync(join(folder, protos, 'tidemark'))).to.deep.equal(['v1']);
     run(join(ROOT, 'node_modules/.bin/buf'), 'build', protos);
+  });
+
+  it('builds a wheel that pip installs, and a Go module with the path of the owner @extended', async function () {
+    needs(this, 'client-tools', await hasClientTools());
+    const run = (program: string, ...args: string[]): string =>
+      execFileSync(program, args, { cwd: folder, encoding: 'utf8', stdio: 'pipe' });
+    writePythonPackage(folder);
+    expect(readdirSync(folder).sort().join()).to.match(
+      /^tidemark_client-.*\.whl,tidemark_client-.*\.tar\.gz$/,
+    );
+    run(
+      PYTHON,
+      ...'-m pip install --no-index --no-deps --find-links . --target .'.split(' '),
+      `tidemark-client==${version}`,
+    );
+    run(PYTHON, '-c', 'import tidemark.aio, tidemark.v1.admin_pb2_grpc');
+    expect(readdirSync(join(folder, 'tidemark'))).to.include('py.typed');
+
+    const [path, name] = ['host.example/owner/tidemark-go', `tidemark-go-${version}`];
+    await writeGoModule(path, version, join(folder, 'scratch'), folder);
+    const packed = (file: string): string => run('tar', '-xzOf', `${name}.tar.gz`, `${name}/${file}`);
+    expect(packed('go.mod')).to.contain(`module ${path}\n`);
+    expect(packed('README.md')).to.contain(`go get ${path}@`).and.contain(`"${path}"`);
+    expect(packed('v1/records.pb.go')).to.equal(
+      readFileSync(join(ROOT, 'clients/go/v1/records.pb.go'), 'utf8'),
+    );
   });
 
   /**
