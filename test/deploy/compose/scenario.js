@@ -104,6 +104,7 @@ async function readme(project, stop) {
       environment: project.environment,
       signal,
     });
+    await project.compose(['down', '-v'], { signal });
     return `${commands} commands`;
   });
 }

@@ -1,7 +1,9 @@
 // The README's walk-through without Docker and grpcurl: three local processes stand in for the containers,
-// and `buf` sends the gRPC requests.
+// and `buf` sends the gRPC requests. pip takes the dependencies from `make client-tools`.
 import { expect } from 'chai';
+import { hasClientTools, PYTHON } from '../../clients/toolchains.ts';
 import { eventually } from '../../eventually.ts';
+import { needs } from '../../requirements.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { cleanEnvironment, CLI } from '../start-server.ts';
 import { followReadme } from './walk-through.ts';
@@ -9,6 +11,9 @@ import { followReadme } from './walk-through.ts';
 const PRELUDE = `
 make() { :; }
 docker() { [ "$1 $2 $3 $4 $5" = 'compose exec -T node1 tidemark' ] && "${process.execPath}" "${CLI}" "\${@:6}"; }
+python3() { :; }
+.venv/bin/pip() { "${PYTHON}" -m pip "$@" --no-index --no-build-isolation --no-deps --target .; }
+.venv/bin/python() { "${PYTHON}" "$@"; }
 grpcurl() {
   local buf=node_modules/.bin/buf request=$5 address=$6 method=$7
   $buf convert proto --type "tidemark.v1.\${method##*/}Request" --from '-#format=txtpb' --to '-#format=json' <<<"$request" |
@@ -50,11 +55,12 @@ describe('the walk-through of the README @extended', function () {
         'node 3 is healthy',
         async () => (await fetch(`http://${server.listeners.HTTP!}/readyz`)).ok || undefined,
       );
-    } else return /^docker compose (up -d --build --wait|down -v)$/.test(command);
+    } else return command === 'docker compose up -d --build --wait';
     return true;
   }
 
-  it('prints what the README shows', async () => {
+  it('prints what the README shows', async function () {
+    needs(this, 'client-tools', await hasClientTools());
     const environment = { ...cleanEnvironment(), TIDEMARK_BROKERS: cluster.addresses().join(',') };
     const commands = await followReadme({
       address: cluster.node(1).address,

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const README_ADDRESS = '127.0.0.1:19290';
-const PROGRAM = /`(\w+\.mjs)`[^`]*```js\n([^]*?)^```$/gm;
+const PROGRAM = /`(\w+\.(?:mjs|py))`[^`]*```(?:js|python)\n([^]*?)^```$/gm;
 const SESSION = /^```console\n([^]*?)^```$/gm;
 /** A command that changes the shell for later ones. */
 const DEFINITION = /^(export |\w+\(\) \{)/;
@@ -37,7 +37,7 @@ export async function followReadme(options: WalkThroughOptions): Promise<number>
   const definitions = ['set -o pipefail', 'exec 2>&1 </dev/null', prelude];
   const run = (command: string, exitCode = 0): Promise<string> =>
     new Promise((resolve, reject) => {
-      const cwd = command.startsWith('node ') ? folder : ROOT;
+      const cwd = /^(node |python3 |\.venv\/)/.test(command) ? folder : ROOT;
       execFile(
         'bash',
         ['-c', [...definitions, command].join('\n')],
@@ -50,7 +50,7 @@ export async function followReadme(options: WalkThroughOptions): Promise<number>
       );
     });
   try {
-    await symlink(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+    for (const name of ['node_modules', 'clients']) await symlink(join(ROOT, name), join(folder, name));
     for (const [, name, code] of readme.matchAll(PROGRAM)) await writeFile(join(folder, name!), code!);
     for (const step of steps) {
       const [command = '', ...lines] = step.replaceAll('\\\n', '').split('\n');
