@@ -62,7 +62,8 @@ func (c *consumer) partition(number int32) *partition {
 }
 
 func (c *consumer) enqueue(received *pb.ReceivedRecords) {
-	message := &heldMessage{id: received.DeliveryId, count: len(received.Records)}
+	count := len(received.Records)
+	message := &heldMessage{id: received.DeliveryId, count: count, processed: make([][]byte, 0, count)}
 	for _, record := range received.Records {
 		p := c.partition(record.Partition)
 		p.queue, p.isRecalled = append(p.queue, &heldRecord{ReceivedRecord: record, message: message}), false
