@@ -6,11 +6,12 @@ import { errorTable, type ErrorName } from '@tidemark/core';
 import { errorDetail, type FetchPartitionResponse, type ProducePartitionResponse } from '@tidemark/messages';
 import { fetchHandler } from '../src/requests/fetch.ts';
 import { initProducerIdHandler } from '../src/requests/init-producer-id.ts';
+import { KnownGaps } from '../src/requests/known-gaps.ts';
 import { produceResponse } from '../src/requests/produce.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import type { KafkaCall } from '../src/server/handler.ts';
 
-const context = { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext;
+const context = { clock: { monotonicMs: () => 0 }, metadata: {} } as unknown as BrokerContext;
 const topicPartition = { topic: 'orders', topicId: '', partition: 0 };
 
 const callWith = (response: object): KafkaCall =>
@@ -20,6 +21,7 @@ const callWith = (response: object): KafkaCall =>
     caller: ANONYMOUS_CALLER,
     fetchSessions: new FetchSessionCache(0),
     connection: {},
+    knownGaps: new KnownGaps(context, {} as never),
     run: () => Promise.resolve(response),
   }) as unknown as KafkaCall;
 

@@ -40,7 +40,9 @@ describe('a broker that stays away', () => {
         await fixture.pause(3_000);
         expect((await cluster.listPartitionReassignments())[0]).to.include({ repairCause: 'absent-broker' });
         expect(await health())
-          .to.include('brokers that have stayed away. It is copying orders-0 to broker 2')
+          .to.include(
+            'brokers that have stayed away or cannot store them. It is copying orders-0 to broker 2',
+          )
           .and.include('because every running host already has a replica: wide-0');
         await fixture.until(
           async () => (await topics.describe('orders')).partitions[0]!.replicas.join() === '1,2',
