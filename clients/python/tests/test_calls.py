@@ -89,8 +89,9 @@ def test_the_patience_grows_for_a_message_that_takes_long():
     assert waits == [12, 24, 48]
 
 
-@pytest.mark.usefixtures("broker")
-def test_a_rejected_token_is_renewed_once_over_mutual_tls(tmp_path):
+@pytest.fixture
+def tls(broker, tmp_path):
+    """A broker with mutual TLS, and the options that fit it."""
     command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out cert"
     subprocess.run(
         [*command.split(), "-subj", "/CN=b", "-addext", "subjectAltName=DNS:b"], cwd=tmp_path, check=True
@@ -99,7 +100,33 @@ def test_a_rejected_token_is_renewed_once_over_mutual_tls(tmp_path):
     secure = ScriptedBroker(
         grpc.ssl_server_credentials([(key.read_bytes(), cert.read_bytes())], cert.read_bytes(), True)
     )
-    options = {"ca_file": cert, "cert_file": cert, "key_file": key, "server_name": "b"}
+    yield secure, {"ca_file": cert, "cert_file": cert, "key_file": key, "server_name": "b"}
+    secure.stop()
+
+
+@pytest.mark.parametrize("mistake", ["ca_file", "server_name", "listener"])
+def test_a_tls_mistake_is_final(broker, tls, mistake):
+    secure, options = tls
+    options.pop(mistake, None)
+    with tidemark.connect((broker if mistake == "listener" else secure).address, **options) as client:
+        with pytest.raises(tidemark.AuthenticationError, match=mistake):
+            client.topic("t").send(1)
+        with pytest.raises(tidemark.AuthenticationError, match=mistake):
+            client.queue("q").process(print).wait()
+
+
+def test_one_address_with_a_tls_mistake_is_only_an_outage(broker, tls):
+    secure, options = tls
+    with tidemark.connect([broker.address, secure.address], **options) as client:
+        sent = start_send(client)
+        for _ in range(2):
+            secure.accept("ProduceRecords").fail()
+        secure.accept("ProduceRecords").reply(receipts=[{}])
+        sent.result()
+
+
+def test_a_rejected_token_is_renewed_once_over_mutual_tls(tls):
+    secure, options = tls
     with tidemark.connect(secure.address, token=iter(["old", "new"]).__next__, **options) as client:
         sent = start_send(client)
         for token in ("old", "new"):
@@ -114,7 +141,6 @@ def test_a_rejected_token_is_renewed_once_over_mutual_tls(tmp_path):
         pending = channel.unary_unary("/tidemark.v1.QueueService/FindJob").future(b"")
         assert secure.accept("FindJob").metadata["authorization"] == "Basic YW5uOnNlY3JldA=="
         pending.cancel()
-    secure.stop()
 
 
 @pytest.mark.parametrize("name", ["Client", "Delivery", "Producer", "Queue", "Topic", "Worker"])

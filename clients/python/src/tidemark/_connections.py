@@ -14,7 +14,16 @@ from collections.abc import Iterator, Sequence
 import grpc
 from google.protobuf.message import Message
 
-from ._errors import AuthenticationError, NetworkError, TidemarkError, UnavailableError, closed, invalid, log
+from ._errors import (
+    AuthenticationError,
+    NetworkError,
+    TidemarkError,
+    UnavailableError,
+    closed,
+    invalid,
+    log,
+    raise_if_tls_mistake,
+)
 from ._runtime import runtime
 from ._security import Security
 from .v1 import admin_pb2, queues_pb2, records_pb2
@@ -72,6 +81,8 @@ class Connections:
         self._current: Connection | None = None
         self._open: set[Connection] = set()
         self.is_closed = False
+        self.is_verified = False
+        """A broker has answered, so the client's TLS options are right."""
 
     def open_channel(self, address: str, credentials: grpc.ChannelCredentials | None) -> grpc.Channel:
         if credentials is None:
@@ -97,6 +108,7 @@ class Connections:
         connection.users += 1
         try:
             yield connection
+            self.is_verified = True
         except UnavailableError as error:
             # New connections would add to an overload, and would evade a quota.
             if isinstance(error, NetworkError) or not error.was_refused:
@@ -157,6 +169,9 @@ class Retries:
                 return 0
         if not isinstance(error, UnavailableError):
             raise error
+        # One broker with a bad certificate is only an outage, so every address gets its turn first.
+        if not self._connections.is_verified and self._failures + 1 >= len(self._connections.addresses):
+            raise_if_tls_mistake(error)
         self._has_renewed_token = False
         before = self.cause
         if before is None or isinstance(before, NetworkError) or not isinstance(error, NetworkError):

@@ -40,7 +40,7 @@ class NetworkError(UnavailableError):
 
 
 class AuthenticationError(TidemarkError):
-    """The password or token is missing, wrong or expired."""
+    """A password, token or certificate is missing, wrong or expired."""
 
 
 class PermissionDeniedError(TidemarkError):
@@ -152,12 +152,28 @@ def from_status(failure: grpc.RpcError) -> TidemarkError:
         return _FINAL_STATUSES[status](name, message)
     if name == "MESSAGE_TOO_LARGE" or "larger than max" in text:
         return InvalidRequestError("MESSAGE_TOO_LARGE", message)
+    if re.search("last error: .*(Socket closed|Connection reset)", text):
+        text += "; if this lasts, check whether the listener needs TLS or a client certificate"
     error = UnavailableError(name, message) if named else network_error(f"{text} ({status})")
     error.was_refused = status == "RESOURCE_EXHAUSTED" or text.startswith("failed to connect")
     for trailer in failure.trailing_metadata() or ():
         if trailer.key == "grpc-retry-pushback-ms" and trailer.value.isdigit():
             error.retry_after = int(trailer.value) / 1000
     return error
+
+
+# gRPC reports a failed handshake like any outage. Only the text identifies it, and differs between versions.
+_TLS_ADVICE = {
+    "CERTIFICATE_VERIFY_FAILED": "set ca_file to the authority that has signed the brokers' certificates",
+    "not in peer certificate|Hostname Verification": "check the address, or set server_name",
+    "WRONG_VERSION_NUMBER": "use a listener with TLS",
+}
+
+
+def raise_if_tls_mistake(error: TidemarkError) -> None:
+    for pattern, advice in _TLS_ADVICE.items():
+        if isinstance(error, NetworkError) and re.search(pattern, error.message):
+            raise AuthenticationError(error.name, f"{error.message}; {advice}")
 
 
 def from_item(error: ItemError) -> TidemarkError:

@@ -109,6 +109,7 @@ class Stream(Generic[R]):
         end: TidemarkError | None = None
         try:
             for response in self._call:
+                self._series.connections.is_verified = True
                 is_heartbeat = response.HasField("heartbeat") and not getattr(response, "resume_token", b"")
                 if is_heartbeat:
                     self._loop.call_soon_threadsafe(self._on_heartbeat)
@@ -147,7 +148,7 @@ class StreamSeries(Generic[R]):
     def __init__(self, connections: Connections, response: type[R], subject: str) -> None:
         self.response = response
         self.current: Stream[R] | None = None
-        self._connections = connections
+        self.connections = connections
         self.retries = Retries(connections, subject)
         self._patience_ticks = SILENT_TICKS
         self._lively_ticks = 0
@@ -155,8 +156,8 @@ class StreamSeries(Generic[R]):
     @contextlib.asynccontextmanager
     async def open(self, first: Callable[[], Message]) -> AsyncIterator[Stream[R]]:
         """Opens a stream, and cancels it after the block. No task runs between `first` and the block."""
-        login = await self._connections.security.metadata()
-        with self._connections.use() as connection:
+        login = await self.connections.security.metadata()
+        with self.connections.use() as connection:
             stream = self.current = Stream(self, connection, first(), login)
             try:
                 yield stream
