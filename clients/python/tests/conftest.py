@@ -1,10 +1,13 @@
+import asyncio
 import contextlib
+from concurrent.futures import Future
 
 import pytest
 from scripted_broker import ScriptedBroker
 
 import tidemark
 from tidemark import _calls, _producer, _streams, _worker
+from tidemark._runtime import runtime
 
 
 @pytest.fixture
@@ -26,3 +29,16 @@ def client(broker, monkeypatch):
     monkeypatch.setattr(_producer, "CLEANUP_SECONDS", 0)
     with contextlib.suppress(tidemark.DeliveryError):
         client.close(0)
+
+
+@pytest.fixture
+def in_loop(client):
+    """Calls a function with the asyncio interface of `client`, in a loop that lasts as long as the test."""
+    end = Future()
+
+    async def main(function):
+        function(tidemark.aio.Client(client._session))
+        await asyncio.wrap_future(end)
+
+    yield lambda function: runtime.in_thread(lambda: asyncio.run(main(function)))
+    end.set_result(None)

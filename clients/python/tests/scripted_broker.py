@@ -1,11 +1,13 @@
 """A gRPC server whose calls the test answers message by message, so that it controls every race."""
 
+import asyncio
 import queue
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import grpc
 
+from tidemark._runtime import runtime
 from tidemark.v1 import admin_pb2, queues_pb2, records_pb2
 
 MODULES = {"AdminService": admin_pb2, "QueueService": queues_pb2, "RecordService": records_pb2}
@@ -108,3 +110,18 @@ class Gate:
 
     def open(self, outcome=None):
         self._outcomes.put(outcome)
+
+
+class Hanging(Gate):
+    """An async handler that waits until it is cancelled, and then passes the gate as its cleanup."""
+
+    def __init__(self):
+        super().__init__()
+        self.begun = queue.Queue()
+
+    async def handle(self, argument):
+        self.begun.put(argument)
+        try:
+            await asyncio.Future()
+        except asyncio.CancelledError:
+            await asyncio.wrap_future(runtime.in_thread(lambda: self(argument)))

@@ -1,4 +1,4 @@
-from scripted_broker import Gate
+from scripted_broker import Gate, Hanging
 
 import tidemark
 
@@ -105,3 +105,27 @@ def test_a_dead_letter_that_is_too_large_keeps_its_position(broker, client):
     assert call.requests.empty()
     letter.reply(receipts=[{}])
     assert call.take().HasField("acknowledge")
+
+
+def test_a_lost_partition_cancels_its_handler_and_waits_for_it(broker, in_loop):
+    hanging = Hanging()
+    in_loop(lambda client: client.topic("t").process("g", hanging.handle))
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    hanging.begun.get()
+    call.send(revoked={"positions": [{"partition": 0}], "lost": True})
+    hanging.entered.get()
+    deliver(call, 0, 0)
+    deliver(call, 1, 0)
+    assert hanging.begun.get().partition == 1
+    hanging.open()
+    again = hanging.begun.get()
+    assert (again.partition, again.attempt) == (0, 1) and call.requests.empty()
+
+
+def test_an_attempt_fails_after_the_max_processing_time(broker, in_loop, caplog):
+    (hanging := Hanging()).open()
+    in_loop(lambda client: client.topic("t").process("g", hanging.handle, max_processing_time=1))
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    assert call.take().HasField("pause") and "max_processing_time (1 s)" in caplog.text

@@ -1,7 +1,7 @@
 import asyncio
 
 import pytest
-from scripted_broker import Gate
+from scripted_broker import Gate, Hanging
 
 import tidemark
 from tidemark import _streams
@@ -95,3 +95,17 @@ def test_the_end_of_the_loop_costs_a_job_no_attempt(broker):
     runtime.in_thread(lambda: asyncio.run(main()))
     call, _ = start(broker, b"a")
     assert results_until_leaving(call) == ["released"]
+
+
+@pytest.mark.parametrize("is_wrapped", [False, True])
+def test_a_lost_job_is_cancelled_and_keeps_its_slot_until_its_handler_ends(broker, in_loop, is_wrapped):
+    hanging = Hanging()
+    handler = (lambda job: hanging.handle(job)) if is_wrapped else hanging.handle
+    in_loop(lambda client: client.queue("q").process(handler))
+    call, _ = start(broker, b"a")
+    hanging.begun.get()
+    call.send(lost={"delivery_id": b"a"})
+    hanging.entered.get().log("cleaning up")
+    assert call.take().update.reports
+    hanging.open()
+    assert call.take().update.results[0].HasField("released")

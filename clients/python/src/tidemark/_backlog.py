@@ -6,6 +6,7 @@ import itertools
 import threading
 from collections.abc import Iterable, Sequence
 
+from ._handlers import Run
 from .v1.records_pb2 import ReceivedRecord
 
 
@@ -31,6 +32,7 @@ class Backlog:
         self.done = 0
         self.is_recalled = False
         self.is_lost = False
+        self.run: Run | None = None
         self._origins: list[Origin] = []
         self._lock = threading.Lock()
 

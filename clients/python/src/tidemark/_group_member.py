@@ -162,6 +162,8 @@ class GroupMember(WorkerCore):
         if backlog := self._backlogs.pop(partition, None):
             backlog.is_lost = True
             backlog.drop_waiting()
+            if backlog.run:
+                backlog.run.interrupt()
 
     def _start_over(self, backlog: Backlog, name: str, message: str) -> None:
         """Drops a backlog and resumes, so that the broker delivers whatever still belongs to this member."""

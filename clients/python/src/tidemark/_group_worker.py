@@ -26,10 +26,11 @@ from ._errors import (
     require_range,
 )
 from ._group_member import GroupMember
-from ._handlers import Handler
+from ._handlers import Handler, Run
 from ._options import Backoff, Start, milliseconds
 from ._producer import ENTRY_BYTES
 from ._records import Record, start_position
+from ._runtime import first_of
 from ._streams import MUTUAL_LIVENESS
 from ._topic import TopicCore
 from ._transaction import Output, Transaction, commit
@@ -40,6 +41,8 @@ Mode = Literal["records", "batches", "transactions"]
 TURN_SECONDS: dict[Mode, float] = {"records": 0.02, "batches": 0.02, "transactions": 0.1}
 TURN_OUTPUT_BYTES = 1024 * 1024
 MAX_DOUBLED_BACKOFF_SECONDS = 3600
+# A handler that was cancelled has this long to end, before the broker takes the worker's partitions.
+CANCELLATION_SECONDS = 60
 
 
 @dataclass
@@ -81,18 +84,20 @@ class GroupWorker(GroupMember):
         require_range("attempts", attempts, 1, 100)
         require_range("max_records", max_records, 1, 10_000)
         require_range("max_processing_time", max_processing_time, 1, 86_400)
+        grace = CANCELLATION_SECONDS if handler.is_async else 0
         join = pb.ConsumeJoin(
             group=topic.session.qualify(group),
             topics=[topic.name],
             start=start_position(start),
             member=member,
             min_unacknowledged=max(2 * concurrency, max_records),
-            processing_timeout_ms=milliseconds(max_processing_time),
+            processing_timeout_ms=milliseconds(min(max_processing_time + grace, 86_400)),
             max_message_bytes=MAX_MESSAGE_BYTES,
             liveness=MUTUAL_LIVENESS,
         )
         super().__init__(topic, handler, join)
         self._mode = mode
+        self._max_processing_time = max_processing_time
         self._max_records = max_records
         self._slots = asyncio.Semaphore(concurrency)
         self._delays = retry_delays(backoff, attempts)
@@ -137,16 +142,26 @@ class GroupWorker(GroupMember):
             await self._dead_letters.store(first, failure.attempt, failure.error)
             backlog.done = 1
         else:
-            running = self._handler.start(self._call_handler(backlog, turn))
-            try:
-                await asyncio.wait([running])
-            finally:
-                self._handler.interrupt(running)
+            await self._run_handler(backlog, turn)
         if backlog.done:
             self._failures.pop(backlog.partition, None)
         return turn
 
-    async def _call_handler(self, backlog: Backlog, turn: _Turn) -> None:
+    async def _run_handler(self, backlog: Backlog, turn: _Turn) -> None:
+        run = backlog.run = Run(self._handler)
+        running = run.start(self._call_handler(backlog, turn, run))
+        try:
+            if not await first_of(running, timeout=self._max_processing_time + TURN_SECONDS[self._mode]):
+                run.interrupt()
+                await first_of(running)
+                if turn.error is not None:
+                    timeout = TimeoutError(f"max_processing_time ({self._max_processing_time} s) has passed")
+                    timeout.__cause__, turn.error = turn.error, timeout
+        except asyncio.CancelledError:
+            run.interrupt()
+            raise
+
+    async def _call_handler(self, backlog: Backlog, turn: _Turn, run: Run) -> None:
         """Runs in the handler's thread or loop."""
         function, deserializer, attempt = self._handler.function, self._topic.deserializer, turn.attempt
         limit, seconds = (1, 0.0) if turn.is_single else (self._max_records, TURN_SECONDS[self._mode])
@@ -165,7 +180,7 @@ class GroupWorker(GroupMember):
                         Record(messages[0], deserializer, attempt), transaction := Transaction()
                     )
                 if result is not None:
-                    await self._handler.resolve(result)
+                    await run.resolve(result)
                 if transaction:
                     outputs = transaction._end()
                     turn.outputs += outputs

@@ -30,12 +30,12 @@ class Handler:
         self._loop = loop
         self.is_async = inspect.iscoroutinefunction(function)
         if self.is_async:
-            self._require_loop()
+            self.require_loop()
         # `asyncio.run` cancels all tasks when it ends. This one tells that apart from a failing handler.
         self._lifetime: asyncio.Future[None] | None = loop.create_future() if loop else None
         self._sentinel = loop.create_task(_await(self._lifetime)) if loop and self._lifetime else None
 
-    def _require_loop(self) -> asyncio.AbstractEventLoop:
+    def require_loop(self) -> asyncio.AbstractEventLoop:
         if self._loop is None:
             raise invalid("the handler is async, but the client is not; use tidemark.aio.connect")
         return self._loop
@@ -48,27 +48,59 @@ class Handler:
         return self._lifetime.cancelled() or self._loop.is_closed()
 
     def release(self) -> None:
-        if self._loop and self._sentinel and not self._loop.is_closed():
-            self._loop.call_soon_threadsafe(self._sentinel.cancel)
+        if self._sentinel:
+            self.call_in_loop(self._sentinel.cancel)
+
+    def call_in_loop(self, callback: Callable[[], object]) -> None:
+        if self._loop:
+            with contextlib.suppress(RuntimeError):  # The loop is closed.
+                self._loop.call_soon_threadsafe(callback)
+
+
+class Run:
+    """One visit to the handler's thread or loop. It ends only when the handler does, even if interrupted."""
+
+    def __init__(self, handler: Handler) -> None:
+        self._handler = handler
+        # The next two fields belong to the application's loop.
+        self._task: asyncio.Task[Any] | None = None
+        self._is_cancelled = False
+
+    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Future[None]:
+        """Starts a coroutine that calls the function. It must check `has_lost_loop` first."""
+        if not self._handler.is_async or self._handler.has_lost_loop:
+            return asyncio.wrap_future(runtime.in_thread(lambda: _run_without_loop(work)))
+        return asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self._handler.require_loop()))
 
     async def resolve(self, result: object) -> object:
         """Awaits the result of the function if necessary. A lambda can return a coroutine, too."""
         if not inspect.isawaitable(result):
             return result
-        if self.is_async:
-            return await result
-        return asyncio.run_coroutine_threadsafe(_await(result), self._require_loop()).result()
+        if self._handler.is_async:
+            return await self._cancellable(result)
+        loop = self._handler.require_loop()
+        return asyncio.run_coroutine_threadsafe(self._cancellable(result), loop).result()
 
-    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Future[None]:
-        """Starts a coroutine that calls the function. It must check `has_lost_loop` first."""
-        if not self.is_async or self.has_lost_loop:
-            return asyncio.wrap_future(runtime.in_thread(lambda: _run_without_loop(work)))
-        return asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, self._require_loop()))
+    def interrupt(self) -> None:
+        """Cancels the handler's coroutine. A thread cannot be stopped."""
+        self._handler.call_in_loop(self._cancel)
 
-    def interrupt(self, running: asyncio.Future[None]) -> None:
-        """Cancels an `async` handler. A thread cannot be stopped, so its future stays pending."""
-        if self.is_async:
-            running.cancel()
+    def _cancel(self) -> None:
+        self._is_cancelled = True
+        if self._task:
+            self._task.cancel()
+
+    async def _cancellable(self, awaitable: Awaitable[T]) -> T:
+        self._task = asyncio.current_task()
+        if self._is_cancelled:
+            self._cancel()
+        try:
+            result = await awaitable
+        finally:
+            self._task = None
+        if self._is_cancelled:
+            raise asyncio.CancelledError  # The handler may have returned early.
+        return result
 
 
 async def _await(awaitable: Awaitable[T]) -> T:

@@ -9,7 +9,7 @@ from typing import Any
 
 from ._connections import MAX_MESSAGE_BYTES
 from ._errors import Postpone, RetryAfter, TidemarkError, UnrecoverableError, invalid, log, require_range
-from ._handlers import Handler, describe
+from ._handlers import Handler, Run, describe
 from ._job import Job
 from ._options import milliseconds
 from ._queue import QueueCore
@@ -30,7 +30,7 @@ REPORT_SECONDS = 0.1
 @dataclass
 class _Attempt:
     job: Job[Any]
-    running: asyncio.Future[None] | None = None
+    run: Run
     outcome: pb.JobResult | None = None
 
 
@@ -98,7 +98,9 @@ class QueueWorker(WorkerCore):
             case "started":
                 self._token = response.started.resume_token
             case "job" if not self._is_leaving:
-                attempt = _Attempt(Job(response.job, self._queue.deserializer, self._report))
+                attempt = _Attempt(
+                    Job(response.job, self._queue.deserializer, self._report), Run(self._handler)
+                )
                 self._attempts[response.job.delivery_id] = attempt
                 self._spawn(self._process(response.job.delivery_id, attempt))
             case "confirmed":
@@ -116,14 +118,12 @@ class QueueWorker(WorkerCore):
 
     def _interrupt(self, attempt: _Attempt) -> None:
         attempt.job.is_lost = True
-        if attempt.running:
-            self._handler.interrupt(attempt.running)
+        attempt.run.interrupt()
 
     async def _process(self, delivery_id: bytes, attempt: _Attempt) -> None:
         result = pb.JobResult(released=pb.ReleaseJob())
         try:
-            attempt.running = self._handler.start(self._call_handler(attempt))
-            await asyncio.wait([attempt.running])
+            await asyncio.wait([attempt.run.start(self._call_handler(attempt))])
             if attempt.outcome and not attempt.job.is_lost:
                 if attempt.outcome.HasField("completed"):
                     for target in attempt.job.transaction._targets.values():
@@ -147,7 +147,7 @@ class QueueWorker(WorkerCore):
         job = attempt.job
         try:
             if self._may_call_handler() and not self._is_paused and not job.is_lost:
-                attempt.outcome = _completion(job, await self._handler.resolve(self._handler.function(job)))
+                attempt.outcome = _completion(job, await attempt.run.resolve(self._handler.function(job)))
         except Postpone as postpone:
             attempt.outcome = pb.JobResult(released=pb.ReleaseJob(delay_ms=milliseconds(postpone.delay)))
         except BaseException as error:
