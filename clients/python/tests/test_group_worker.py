@@ -1,3 +1,4 @@
+import pytest
 from scripted_broker import Gate, Hanging
 
 import tidemark
@@ -129,3 +130,8 @@ def test_an_attempt_fails_after_the_max_processing_time(broker, in_loop, caplog)
     call, _ = join(broker)
     deliver(call, 0, 0)
     assert call.take().HasField("pause") and "max_processing_time (1 s)" in caplog.text
+
+
+def test_a_generator_is_refused_as_a_handler(client):
+    with pytest.raises(tidemark.InvalidRequestError):
+        client.topic("t").process("g", lambda record: (yield record))

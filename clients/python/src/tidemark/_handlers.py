@@ -26,6 +26,8 @@ class Handler:
     def __init__(self, function: Callable[..., object], loop: asyncio.AbstractEventLoop | None) -> None:
         if not callable(function):
             raise invalid(f"the handler is {function!r}; pass a function")
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise invalid("the handler is a generator, whose code would never run; remove its yield")
         self.function = function
         self._loop = loop
         self.is_async = inspect.iscoroutinefunction(function)
