@@ -135,3 +135,11 @@ def test_an_attempt_fails_after_the_max_processing_time(broker, in_loop, caplog)
 def test_a_generator_is_refused_as_a_handler(client):
     with pytest.raises(tidemark.InvalidRequestError):
         client.topic("t").process("g", lambda record: (yield record))
+
+
+def test_a_postponed_record_uses_no_attempt(broker, client):
+    client.topic("t").process("g", gate := Gate(), backoff=0)
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    gate.open(tidemark.Postpone(0))
+    assert [gate.entered.get().attempt for _ in range(2)] == [1, 1]

@@ -100,7 +100,7 @@ class RetryAfter(Exception):
 
 
 class Postpone(Exception):
-    """The handler of a job raises this to run it again after up to 7 days, without using an attempt."""
+    """A handler raises this to repeat its job or record after up to 7 days, without using an attempt."""
 
     def __init__(self, delay: float) -> None:
         super().__init__(delay)

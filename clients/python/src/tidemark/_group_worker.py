@@ -19,6 +19,7 @@ from ._dead_letters import DeadLetters
 from ._errors import (
     ConflictError,
     InvalidRequestError,
+    Postpone,
     RetryAfter,
     UnrecoverableError,
     invalid,
@@ -194,6 +195,9 @@ class GroupWorker(GroupMember):
 
     def _note_failure(self, failed: Sequence[pb.ReceivedRecord], attempt: int, error: BaseException) -> None:
         first = failed[0]
+        if isinstance(error, Postpone):
+            self._back_off(first.partition, error.delay)
+            return
         place = f"offset {first.offset} of partition {first.partition}"
         if len(failed) > 1:
             log.warning(
