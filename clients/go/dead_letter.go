@@ -53,27 +53,27 @@ func deadLetters(record *pb.ReceivedRecord, group string, attempt int, failure e
 	return whole, &pb.NewRecord{Headers: append(origin, deadLetterHeader("omitted.bytes", proto.Size(record)))}
 }
 
-// storeDeadLetter finishes the failed record. No size may stop the partition, so a dead letter that does not
-// fit into a transaction is stored before it, and one that its topic refuses is replaced by a reference.
+// storeDeadLetter finishes the failed record. No record may stop its partition, so a dead letter that the topic
+// refuses is replaced by a reference.
 func (t *turn) storeDeadLetter() error {
 	c := t.consumer
 	whole, reference := deadLetters(t.current[0].ReceivedRecord, c.group, t.attempt, t.err)
-	if c.handler.isTransactional {
-		if err := t.commit(t.current, recordContent(c.deadLetters, nil, whole)); !errors.Is(err, ErrInvalidRequest) {
-			return err
-		}
-	}
-	_, err := c.client.send(t.ctx, c.deadLetters, nil, pb.Acks_ACKS_ALL, whole)
+	err := t.finishWith(whole)
 	if errors.Is(err, ErrInvalidRequest) {
 		c.log.Error("tidemark: a dead letter was refused, so only the position of its record is stored", "error", err)
-		_, err = c.client.send(t.ctx, c.deadLetters, nil, pb.Acks_ACKS_ALL, reference)
+		err = t.finishWith(reference)
 	}
-	if err != nil {
-		return err
-	}
+	return err
+}
+
+func (t *turn) finishWith(letter *pb.NewRecord) error {
+	c := t.consumer
 	if c.handler.isTransactional {
-		return t.commit(t.current, transactionContent{})
+		return t.commit(t.current, recordContent(c.deadLetters, nil, letter))
 	}
-	t.acknowledge()
-	return nil
+	_, err := c.client.send(t.ctx, c.deadLetters, nil, pb.Acks_ACKS_ALL, letter)
+	if err == nil {
+		t.acknowledge()
+	}
+	return err
 }

@@ -143,3 +143,16 @@ def test_a_postponed_record_uses_no_attempt(broker, client):
     deliver(call, 0, 0)
     gate.open(tidemark.Postpone(0))
     assert [gate.entered.get().attempt for _ in range(2)] == [1, 1]
+
+
+def test_a_transform_commits_a_dead_letter_with_its_position(broker, client):
+    client.topic("t").transform("g", lambda record, transaction: 1 / 0, attempts=1)
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    for is_reference in (False, True):
+        commit = broker.accept("CommitTransaction")
+        request = commit.take()
+        assert (request.writes[0].topic, request.consumed.delivery_ids) == ("g-dead", [b"0:0"])
+        assert ("__dlq.errors.omitted.bytes" in str(request)) == is_reference
+        if not is_reference:
+            commit.fail("INVALID_ARGUMENT", "MESSAGE_TOO_LARGE: too large")

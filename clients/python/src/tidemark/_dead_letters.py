@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import hashlib
 import math
+from collections.abc import Awaitable, Callable
 
 from ._errors import InvalidRequestError, UnrecoverableError, log
 from ._handlers import describe
 from ._records import Record, to_headers
 from ._session import Session
 from ._topic import TopicCore
+from ._transaction import Output
 from .v1 import records_pb2 as pb
 
 _PREFIX = "__dlq.errors."
@@ -28,8 +30,14 @@ class DeadLetters:
         self.topic = TopicCore(session, topic, bytes, partitions=1, configs=_CONFIGS)
         self._group = group
 
-    async def store(self, message: pb.ReceivedRecord, attempts: int, error: BaseException) -> None:
-        """Keeps trying through any outage, because the record must not be skipped."""
+    async def store(
+        self,
+        message: pb.ReceivedRecord,
+        attempts: int,
+        error: BaseException,
+        commit: Callable[[list[Output]], Awaitable[None]] | None,
+    ) -> None:
+        """Uses `commit`, if there is one. Outlasts any outage, because the record must not be skipped."""
         record = Record(message, bytes)
         facts = {
             "topic": record.topic,
@@ -47,9 +55,13 @@ class DeadLetters:
             if header.key.startswith(_ACTIVE_HEADERS):
                 header.key = _PREFIX + header.key
         id = hashlib.sha256(f"{self._group} {record!r} {message.timestamp_ms}".encode()).hexdigest()
+
+        def write(letter: pb.NewRecord) -> Awaitable[object]:
+            return commit([(self.topic, letter)]) if commit else self.topic.store(letter, id, math.inf)
+
         try:
-            await self.topic.store(letter, id, math.inf)
+            await write(letter)
         except InvalidRequestError as refusal:
             log.error("the dead letter of %r has only its position: %s", record, refusal)
-            origin[_PREFIX + "omitted"] = str(refusal)
-            await self.topic.store(pb.NewRecord(headers=to_headers(origin)), id, math.inf)
+            origin[_PREFIX + "omitted.bytes"] = str(message.ByteSize())
+            await write(pb.NewRecord(headers=to_headers(origin)))

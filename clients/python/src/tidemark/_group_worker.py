@@ -11,6 +11,7 @@ import math
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Literal
 
 from ._backlog import Backlog
@@ -111,42 +112,49 @@ class GroupWorker(GroupMember):
 
     async def _take_turn(self, backlog: Backlog) -> None:
         try:
-            async with self._slots:
-                if not backlog.records:
-                    return
-                turn = await self._process(backlog)
-            failed = backlog.records[backlog.done : backlog.begun]
-            if self._mode == "transactions" and backlog.done:
-                try:
-                    await self._commit(backlog, turn.outputs)
-                except InvalidRequestError as error:
-                    if not turn.outputs:
-                        raise
-                    failed, backlog.done = backlog.records[: backlog.done], 0
-                    turn.error = UnrecoverableError(str(error))
-            if turn.error is not None and not backlog.is_lost:
-                self._note_failure(failed, turn.attempt, turn.error)
+            failure = self._last_failure(backlog)
+            if failure and failure.is_final:
+                await self._store_dead_letter(backlog, failure)
+            else:
+                await self._process(backlog)
         finally:
             records, origins = backlog.end_turn()
             if self._mode != "transactions" and not backlog.is_lost:
                 self._acknowledge(records, origins)
 
-    async def _process(self, backlog: Backlog) -> _Turn:
-        first = backlog.records[0]
-        failure = self._failures.get(backlog.partition)
-        if failure and failure.offset_and_timestamp != (first.offset, first.timestamp_ms):
-            failure = None
-        is_suspect = first.offset in self._suspects.get(backlog.partition, ())
-        turn = _Turn(failure.attempt + 1 if failure else 1, is_single=is_suspect or failure is not None)
-        if failure and failure.is_final:
-            backlog.begin(1)
-            await self._dead_letters.store(first, failure.attempt, failure.error)
-            backlog.done = 1
-        else:
+    def _last_failure(self, backlog: Backlog) -> _Failure | None:
+        first, failure = backlog.records[0], self._failures.get(backlog.partition)
+        is_current = failure and failure.offset_and_timestamp == (first.offset, first.timestamp_ms)
+        return failure if is_current else None
+
+    async def _store_dead_letter(self, backlog: Backlog, failure: _Failure) -> None:
+        [record] = backlog.begin(1)
+        with_position = partial(self._commit, backlog, 1) if self._mode == "transactions" else None
+        await self._dead_letters.store(record, failure.attempt, failure.error, with_position)
+        backlog.done = 1
+        del self._failures[backlog.partition]
+
+    async def _process(self, backlog: Backlog) -> None:
+        async with self._slots:
+            if not backlog.records:
+                return
+            failure = self._last_failure(backlog)
+            is_suspect = backlog.records[0].offset in self._suspects.get(backlog.partition, ())
+            turn = _Turn(failure.attempt + 1 if failure else 1, is_single=is_suspect or failure is not None)
             await self._run_handler(backlog, turn)
         if backlog.done:
             self._failures.pop(backlog.partition, None)
-        return turn
+        failed = backlog.records[backlog.done : backlog.begun]
+        if self._mode == "transactions" and backlog.done:
+            try:
+                await self._commit(backlog, backlog.done, turn.outputs)
+            except InvalidRequestError as error:
+                if not turn.outputs:
+                    raise
+                failed, backlog.done = backlog.records[: backlog.done], 0
+                turn.error = UnrecoverableError(str(error))
+        if turn.error is not None and not backlog.is_lost:
+            self._note_failure(failed, turn.attempt, turn.error)
 
     async def _run_handler(self, backlog: Backlog, turn: _Turn) -> None:
         run = backlog.run = Run(self._handler)
@@ -214,8 +222,8 @@ class GroupWorker(GroupMember):
             delay = error.delay if isinstance(error, RetryAfter) else self._delays[attempt - 1]
             self._back_off(first.partition, delay)
 
-    async def _commit(self, backlog: Backlog, outputs: Sequence[Output]) -> None:
-        ids = [record.delivery_id for record in backlog.records[: backlog.done]]
+    async def _commit(self, backlog: Backlog, count: int, outputs: Sequence[Output]) -> None:
+        ids = [record.delivery_id for record in backlog.records[:count]]
         while True:
             await self._changes.until(lambda: self._has_joined or self.error)
             if backlog.is_lost or not self._has_joined:
