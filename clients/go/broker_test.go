@@ -49,7 +49,7 @@ func TestWithABroker(t *testing.T) {
 	address := startBroker(t)
 	for name, story := range map[string]func(*testing.T, context.Context, *Client){
 		"many records": manyRecords, "bad records": badRecords, "large records": largeRecords, "rebalance": rebalance,
-		"transform": transform, "jobs": jobs, "deleted topic": deletedTopic,
+		"transform": transform, "jobs": jobs, "deleted topic": deletedTopic, "invalid output topic": invalidOutputTopic,
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, err := Connect(address, &ClientOptions{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
@@ -229,4 +229,12 @@ func deletedTopic(t *testing.T, ctx context.Context, client *Client) {
 	stream, err := client.RecordService().ReadRecords(ctx, &pb.ReadRecordsRequest{Topic: topic.Name(), Follow: true})
 	is(t, err, nil)
 	is(t, errorOf(stream.Recv()), nil)
+}
+
+func invalidOutputTopic(t *testing.T, ctx context.Context, client *Client) {
+	target := NewTopic[int](client, "replicated", &TopicOptions{ReplicationFactor: 3})
+	err := numbers(t, ctx, client, 1).Transform(ctx, "blameless", func(_ context.Context, _ *Record[int], tx *Transaction) error {
+		return target.SendIn(tx, 1, nil)
+	}, nil)
+	equal(t, detailsOf(err).Name, "INVALID_REPLICATION_FACTOR")
 }

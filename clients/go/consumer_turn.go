@@ -131,7 +131,7 @@ func (t *turn) end() {
 // settle commits the successful records, and then deals with the failed ones. Its error concerns the consumer.
 func (t *turn) settle() error {
 	if len(t.uncommitted) > 0 {
-		if err := t.commit(t.uncommitted, t.output); errors.Is(err, ErrInvalidRequest) {
+		if err := t.commit(t.uncommitted, t.output); blamesRecords(err) {
 			t.current, t.err = t.uncommitted, Unrecoverable(err)
 		} else if err != nil {
 			return err
@@ -164,6 +164,16 @@ func (t *turn) settle() error {
 		}
 	}
 	return nil
+}
+
+// blamesRecords reports whether a commit has failed because of its records. If an output topic cannot be created
+// with its options, all records would become dead letters.
+func blamesRecords(err error) bool {
+	switch detailsOf(err).Name {
+	case "INVALID_CONFIG", "INVALID_PARTITIONS", "INVALID_REPLICATION_FACTOR":
+		return false
+	}
+	return errors.Is(err, ErrInvalidRequest)
 }
 
 // whileOwned calls change under the lock, unless the turn has lost its records.

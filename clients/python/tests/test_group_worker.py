@@ -156,3 +156,14 @@ def test_a_transform_commits_a_dead_letter_with_its_position(broker, client):
         assert ("__dlq.errors.omitted.bytes" in str(request)) == is_reference
         if not is_reference:
             commit.fail("INVALID_ARGUMENT", "MESSAGE_TOO_LARGE: too large")
+
+
+def test_a_transform_stops_after_a_conflict_that_a_resume_cannot_solve(broker, client):
+    worker = client.topic("t").transform("g", lambda record, transaction: None)
+    call, _ = join(broker)
+    deliver(call, 0, 0)
+    broker.accept("CommitTransaction").fail("FAILED_PRECONDITION", "POLICY_VIOLATION: raise the limit")
+    assert call.take() is None
+    call.end()
+    with pytest.raises(tidemark.ConflictError):
+        worker.wait()

@@ -132,6 +132,12 @@ def test_a_transform_stores_each_output_once_while_members_change(client):
     assert sorted(record.data for record in target.read()) == list(range(1, 2000))
 
 
+def test_a_transform_stops_if_its_output_topic_cannot_be_created(client):
+    source, target = fill(client.topic("blameless"), 1), client.topic("typo", configs={"retention.ms": "x"})
+    with pytest.raises(tidemark.InvalidRequestError, match="INVALID_CONFIG"):
+        source.transform("typo", lambda record, transaction: transaction.send(target, 1)).wait()
+
+
 def test_a_transaction_stores_all_or_nothing(client):
     topic = client.topic("atomic", partitions=1)
     with pytest.raises(tidemark.InvalidRequestError), client.transaction() as transaction:

@@ -59,6 +59,10 @@ class ConflictError(TidemarkError):
     """The request does not fit the state of the cluster, or another worker has taken over."""
 
 
+class AbortedError(ConflictError):
+    """Another stream or member has taken over."""
+
+
 class ClosedError(TidemarkError):
     """The client, producer or transaction has ended."""
 
@@ -131,7 +135,7 @@ def require_range(option: str, value: float, low: float, high: float) -> float:
 
 # All other statuses are temporary, because proxies also report outages as INTERNAL, UNKNOWN and the like.
 _FINAL_STATUSES: dict[str, type[TidemarkError]] = {
-    "ABORTED": ConflictError,
+    "ABORTED": AbortedError,
     "ALREADY_EXISTS": ConflictError,
     "DATA_LOSS": TidemarkError,
     "FAILED_PRECONDITION": ConflictError,

@@ -18,7 +18,7 @@ from ._backlog import Backlog
 from ._connections import MAX_MESSAGE_BYTES
 from ._dead_letters import DeadLetters
 from ._errors import (
-    ConflictError,
+    AbortedError,
     InvalidRequestError,
     Postpone,
     RetryAfter,
@@ -45,6 +45,8 @@ TURN_OUTPUT_BYTES = 1024 * 1024
 MAX_DOUBLED_BACKOFF_SECONDS = 3600
 # A handler that was cancelled has this long to end, before the broker takes the worker's partitions.
 CANCELLATION_SECONDS = 60
+# An output topic cannot be created. No record is to blame, and all of them would become dead letters.
+TOPIC_OPTION_ERRORS = ("INVALID_CONFIG", "INVALID_PARTITIONS", "INVALID_REPLICATION_FACTOR")
 
 
 @dataclass
@@ -149,7 +151,7 @@ class GroupWorker(GroupMember):
             try:
                 await self._commit(backlog, backlog.done, turn.outputs)
             except InvalidRequestError as error:
-                if not turn.outputs:
+                if not turn.outputs or error.name in TOPIC_OPTION_ERRORS:
                     raise
                 failed, backlog.done = backlog.records[: backlog.done], 0
                 turn.error = UnrecoverableError(str(error))
@@ -232,7 +234,7 @@ class GroupWorker(GroupMember):
             try:
                 await commit(self._session, pb.CommitTransactionRequest(consumed=consumed), outputs, math.inf)
                 return
-            except ConflictError as error:
+            except AbortedError as error:
                 # If the worker has resumed meanwhile, it may still own the records under its new token.
                 if self._has_joined and self._token == consumed.resume_token:
                     self._start_over(backlog, error.name, error.message)
