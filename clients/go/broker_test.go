@@ -121,12 +121,12 @@ func badRecords(t *testing.T, ctx context.Context, client *Client) {
 
 func largeRecords(t *testing.T, ctx context.Context, client *Client) {
 	topic := NewTopic[[]byte](client, "large", &TopicOptions{Partitions: 1, Configs: map[string]string{"max.message.bytes": "20000000"}})
-	is(t, errorOf(topic.Send(ctx, make([]byte, 5<<20), nil)), nil)
+	is(t, client.Transaction(ctx, func(tx *Transaction) error { return topic.SendIn(tx, make([]byte, 5<<20), nil) }), nil)
 	is(t, errorOf(topic.Send(ctx, make([]byte, 9<<20), nil)), nil)
 	dead := NewTopic[[]byte](client, "copy-dead", nil)
 	is(t, deadLetterTopic(client, dead.Name()).ensure(ctx), nil)
 	go topic.Transform(ctx, "copy", func(_ context.Context, record *Record[[]byte], tx *Transaction) error {
-		return topic.SendIn(tx, record.Data, nil)
+		return NewTopic[[]byte](client, "small", nil).SendIn(tx, record.Data, nil)
 	}, nil)
 	letters := readAll(t, ctx, dead, &ReadOptions{Follow: true, Limit: 2})
 	equal(t, []int{len(letters[0]), len(letters[1])}, []int{5 << 20, 0})

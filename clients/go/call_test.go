@@ -128,7 +128,7 @@ func TestATransactionKeepsItsNumberInARetry(t *testing.T) {
 
 		is(w, w.client.Transaction(w.ctx, func(tx *Transaction) error {
 			write(tx)
-			w.topic.SendIn(tx, make([]byte, 5<<20), nil) // An ignored error must not commit the rest.
+			w.topic.SendIn(tx, nil, &SendOptions{ID: "x"}) // An ignored error must not commit the rest.
 			return nil
 		}), ErrInvalidRequest)
 	})

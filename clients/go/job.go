@@ -7,18 +7,22 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	pb "tidemark/v1"
 )
 
 // These limits are the broker's. Applying them here bounds the memory of a worker, and the size of its requests.
 const (
-	maxResultBytes   = 1 << 20
-	maxProgressBytes = 4 << 10
-	maxLineBytes     = 4 << 10
-	maxStackBytes    = 16 << 10
-	maxLogLines      = 1000
-	maxFollowUps     = 10_000
-	maxJobDelay      = 7 * 24 * time.Hour
+	maxResultBytes     = 1 << 20
+	maxProgressBytes   = 4 << 10
+	maxLineBytes       = 4 << 10
+	maxStackBytes      = 16 << 10
+	maxLogLines        = 1000
+	maxFollowUps       = 10_000
+	maxFollowUpHeaders = 50_000
+	maxCompletionBytes = 15 << 20
+	maxJobDelay        = 7 * 24 * time.Hour
 )
 
 // Job is one attempt of a job.
@@ -146,11 +150,27 @@ func completion(ctx context.Context, result any, content transactionContent) (_ 
 			completed.Records = append(completed.Records, followUp)
 		}
 	}
-	if count := len(completed.Jobs) + len(completed.Records); count > maxFollowUps {
-		return nil, Unrecoverable(invalid("the transaction has %d jobs and records, above the limit of %d", count, maxFollowUps))
+	if err := checkLimits(completed); err != nil {
+		return nil, Unrecoverable(err)
 	}
 	// The broker would create the targets too, but without their options.
 	return completed, withDeclared(ctx, func() error { return nil }, content.targets...)
+}
+
+// checkLimits refuses a completion for which the broker could end the stream, and so stop the worker.
+func checkLimits(completed *pb.CompleteJob) error {
+	size, count, headers := proto.Size(completed), len(completed.Jobs)+len(completed.Records), 0
+	for _, followUp := range completed.Jobs {
+		headers += len(followUp.Job.Headers)
+	}
+	for _, followUp := range completed.Records {
+		headers += len(followUp.Headers)
+	}
+	if size > maxCompletionBytes || count > maxFollowUps || headers > maxFollowUpHeaders {
+		return invalid("the result has %d bytes, %d follow-ups and %d headers; the limits are %d, %d and %d",
+			size, count, headers, maxCompletionBytes, maxFollowUps, maxFollowUpHeaders)
+	}
+	return nil
 }
 
 func jobResult(deliveryID []byte, completed *pb.CompleteJob, err error) *pb.JobResult {

@@ -9,15 +9,12 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
 	pb "tidemark/v1"
 )
 
 const (
-	// The broker accepts 4 MiB, including the token and the delivery IDs.
-	maxTransactionBytes = 4 << 20
 	// A retry aborts the attempt before it, so a commit gets more time than other calls.
 	commitAttempt = 10 * time.Second
 	// The cluster remembers each transactional ID for days, so a client uses only this many.
@@ -25,7 +22,8 @@ const (
 )
 
 // Transaction collects writes that are stored together or not at all. [Topic.SendIn] and [Queue.AddIn] add to
-// it. It holds up to 4 MiB, and ends when the function that has received it returns.
+// it. It ends when the function that has received it returns. The broker setting socket.request.max.bytes limits
+// its size, and that of a job holds up to 15 MiB.
 type Transaction struct {
 	belongsToJob bool
 
@@ -68,16 +66,12 @@ func (c *transactionContent) append(other transactionContent) {
 func (tx *Transaction) add(content transactionContent, err error) error {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
-	size := tx.content.sizeBytes + content.sizeBytes
 	switch {
 	case tx.hasEnded:
 		return invalid("the transaction has ended; add to it before its function returns")
 	case tx.err != nil:
 	case err != nil:
 		tx.err = err
-	case size > maxTransactionBytes:
-		tx.err = newError(codes.InvalidArgument, "RECORD_LIST_TOO_LARGE",
-			"the transaction has %d bytes, above the limit of %d; write less at a time", size, maxTransactionBytes)
 	default:
 		tx.content.append(content)
 	}

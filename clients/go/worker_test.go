@@ -108,3 +108,16 @@ func TestOnlyTheLatestProgressIsSent(t *testing.T) {
 		call.confirmResult("a", `completed {}`)
 	})
 }
+
+func TestFollowUpsThatWouldEndTheStreamFailOnlyTheirJob(t *testing.T) {
+	simulate(t, func(w *world) {
+		headers := map[string]Headers{"many": make(Headers, 1<<16), "large": {{Value: make([]byte, 16<<20)}}}
+		call, _ := w.startWorker(func(_ context.Context, job *Job[int]) (any, error) {
+			return nil, w.queue.AddIn(job.Transaction, 1, &AddOptions{Headers: headers[job.ID]})
+		})
+		for id := range headers {
+			call.deliverJob(id)
+			call.confirmResult(id, `failed {unrecoverable: true}`)
+		}
+	})
+}

@@ -109,3 +109,10 @@ def test_a_lost_job_is_cancelled_and_keeps_its_slot_until_its_handler_ends(broke
     assert call.take().update.reports
     hanging.open()
     assert call.take().update.results[0].HasField("released")
+
+
+def test_follow_ups_with_too_many_headers_fail_only_their_job(broker, client):
+    queue, headers = client.queue("q"), dict.fromkeys(map(str, range(2**16)))
+    queue.process(lambda job: job.transaction.add(queue, 1, headers=headers))
+    call, _ = start(broker, b"a")
+    assert call.take().update.results[0].failed.unrecoverable

@@ -23,6 +23,7 @@ UPDATE_BYTES = 1024 * 1024
 UPDATE_ENTRIES = 1000
 MAX_RESULT_BYTES = 15 * 1024 * 1024
 MAX_FOLLOW_UPS = 10_000
+MAX_FOLLOW_UP_HEADERS = 50_000
 MAX_STACK_CHARACTERS = 5461
 REPORT_SECONDS = 0.1
 
@@ -184,7 +185,7 @@ class QueueWorker(WorkerCore):
             self._send(pb.WorkerUpdate(reports=[report]))
         update, share = pb.WorkerUpdate(), 0.0
         for result in self._unsent:
-            entries = 1 + len(result.completed.jobs) + len(result.completed.records)
+            entries = 1 + sum(_count_entries(result.completed))
             own_share = max(result.ByteSize() / UPDATE_BYTES, entries / UPDATE_ENTRIES)
             if update.results and share + own_share > 1:
                 self._send(update)
@@ -203,10 +204,17 @@ def _completion(job: Job[Any], value: object) -> pb.JobResult:
         completion.value = serialize(to_json, value) or b""
     except TidemarkError as error:
         raise UnrecoverableError(f"the result is not JSON: {error.__cause__}") from error
-    size, count = completion.ByteSize(), len(completion.jobs) + len(completion.records)
-    if size > MAX_RESULT_BYTES or count > MAX_FOLLOW_UPS:
+    size, (count, headers) = completion.ByteSize(), _count_entries(completion)
+    if size > MAX_RESULT_BYTES or count > MAX_FOLLOW_UPS or headers > MAX_FOLLOW_UP_HEADERS:
         raise UnrecoverableError(
-            f"the result has {size} bytes and {count} follow-ups; "
-            f"the limits are {MAX_RESULT_BYTES} and {MAX_FOLLOW_UPS}"
+            f"the result has {size} bytes, {count} follow-ups and {headers} headers; "
+            f"the limits are {MAX_RESULT_BYTES}, {MAX_FOLLOW_UPS} and {MAX_FOLLOW_UP_HEADERS}"
         )
     return pb.JobResult(completed=completion)
+
+
+def _count_entries(completion: pb.CompleteJob) -> tuple[int, int]:
+    """Returns the numbers of follow-ups and of their headers."""
+    headers = [len(each.job.headers) for each in completion.jobs]
+    headers += [len(each.headers) for each in completion.records]
+    return len(headers), sum(headers)
