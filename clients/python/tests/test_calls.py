@@ -1,3 +1,4 @@
+import asyncio
 import inspect
 import pickle
 import subprocess
@@ -75,6 +76,20 @@ def test_a_reader_resumes_after_an_early_end_and_cancels_when_it_is_dropped(brok
     assert read.result() == [1, 2]
     records.close()
     second.ended.wait()
+
+
+def test_a_burst_of_transactions_shares_a_few_ids(broker, in_loop):
+    async def transact(client):
+        async with client.transaction() as transaction:
+            transaction.send(client.topic("t"), 1)
+
+    in_loop(lambda client: asyncio.gather(*(transact(client) for _ in range(32))))
+    ids = set()
+    for _ in range(2):
+        for call in [broker.accept("CommitTransaction") for _ in range(16)]:
+            ids.add(call.take().sequence.transactional_id)
+            call.reply()
+    assert len(ids) == 16
 
 
 def test_a_silent_stream_moves_to_a_new_connection(broker, client, monkeypatch):

@@ -36,6 +36,7 @@ RECENT_SECONDS = 0.1
 MAX_CALLS = 100
 MAX_WAITS = 500
 MAX_DECLARATIONS = 10_000
+MAX_TRANSACTION_WRITERS = 16
 
 
 class Session:
@@ -62,6 +63,7 @@ class Session:
         self.transaction_prefix = self.qualify(transaction_prefix or default_prefix)
         self.idle_writers: list[tuple[str, int]] = []
         """The transactional IDs that no commit is using, each with its last number."""
+        self.writer_slots = asyncio.Semaphore(MAX_TRANSACTION_WRITERS)
         self.workers: set[WorkerCore] = set()
         """The workers that run, or whose failure the application has not seen."""
         self.producers: set[ProducerCore] = set()

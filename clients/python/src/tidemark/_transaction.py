@@ -66,13 +66,14 @@ async def commit(
 
 
 async def commit_alone(session: Session, outputs: Sequence[Output]) -> None:
-    """Commits without a group. IDs are reused, because the cluster remembers each one for a week."""
+    """Commits without a group. A few IDs are reused, because the cluster remembers each one for a week."""
     if not outputs:
         return
-    idle = session.idle_writers
-    writer, number = idle.pop() if idle else (session.transaction_prefix + uuid.uuid4().hex, 0)
-    sequence = pb.TransactionSequence(transactional_id=writer, number=number + 1)
-    try:
-        await commit(session, pb.CommitTransactionRequest(sequence=sequence), outputs, session.deadline())
-    finally:
-        idle.append((writer, number + 1))
+    idle, deadline = session.idle_writers, session.deadline()
+    async with session.writer_slots:
+        writer, number = idle.pop() if idle else (session.transaction_prefix + uuid.uuid4().hex, 0)
+        sequence = pb.TransactionSequence(transactional_id=writer, number=number + 1)
+        try:
+            await commit(session, pb.CommitTransactionRequest(sequence=sequence), outputs, deadline)
+        finally:
+            idle.append((writer, number + 1))
