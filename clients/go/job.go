@@ -131,7 +131,11 @@ func (q *Queue[T]) Process(ctx context.Context, handler func(context.Context, *J
 		}
 		return completion(ctx, result, content)
 	}
-	return q.client.runWorker(ctx, q.ensure, newWorker(q.client, q.fullName, o, handle).run)
+	err := q.client.runWorker(ctx, q.ensure, newWorker(q.client, q.fullName, o, handle).run)
+	if errors.Is(err, ErrNotFound) {
+		q.exists.Store(false) // The broker would create it again without its options.
+	}
+	return err
 }
 
 func completion(ctx context.Context, result any, content transactionContent) (_ *pb.CompleteJob, err error) {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+
 	pb "tidemark/v1"
 )
 
@@ -118,6 +120,18 @@ func TestFollowUpsThatWouldEndTheStreamFailOnlyTheirJob(t *testing.T) {
 		for id := range headers {
 			call.deliverJob(id)
 			call.confirmResult(id, `failed {unrecoverable: true}`)
+		}
+	})
+}
+
+func TestAQueueIsDeclaredAgainAfterAWorkerHasSeenItsDeletion(t *testing.T) {
+	simulate(t, func(w *world) {
+		queue := NewQueue[int](w.client, "q", &QueueOptions{MaxActive: 1})
+		for range 2 {
+			done := background(func() error { return queue.Process(w.ctx, nil, nil) })
+			w.accept("DeclareQueue").succeed(``)
+			w.accept("ProcessJobs").fail(codes.NotFound, "UNKNOWN_TOPIC_OR_PARTITION")
+			is(w, next(w, done), ErrNotFound)
 		}
 	})
 }

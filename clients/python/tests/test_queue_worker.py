@@ -116,3 +116,12 @@ def test_follow_ups_with_too_many_headers_fail_only_their_job(broker, client):
     queue.process(lambda job: job.transaction.add(queue, 1, headers=headers))
     call, _ = start(broker, b"a")
     assert call.take().update.results[0].failed.unrecoverable
+
+
+def test_a_queue_is_declared_again_after_a_worker_has_seen_its_deletion(broker, client):
+    for _ in range(2):
+        worker = client.queue("q", max_active=1).process(print)
+        broker.accept("DeclareQueue").reply()
+        broker.accept("ProcessJobs").fail("NOT_FOUND", "UNKNOWN_TOPIC_OR_PARTITION: it was deleted")
+        with pytest.raises(tidemark.NotFoundError):
+            worker.wait()

@@ -82,6 +82,9 @@ class QueueCore:
         if self._has_options:
             await self.session.declare_once(self._declaration, self.create)
 
+    def forget(self) -> None:
+        self.session.forget_declaration(self._declaration)
+
     def new_job(
         self,
         data: object,

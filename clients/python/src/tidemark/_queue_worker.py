@@ -8,7 +8,16 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._connections import MAX_MESSAGE_BYTES
-from ._errors import Postpone, RetryAfter, TidemarkError, UnrecoverableError, invalid, log, require_range
+from ._errors import (
+    NotFoundError,
+    Postpone,
+    RetryAfter,
+    TidemarkError,
+    UnrecoverableError,
+    invalid,
+    log,
+    require_range,
+)
 from ._handlers import Handler, Run, describe
 from ._job import Job
 from ._options import milliseconds
@@ -69,6 +78,11 @@ class QueueWorker(WorkerCore):
 
     async def _prepare(self) -> None:
         await self._queue.ensure()
+
+    def _fail(self, error: BaseException) -> None:
+        if isinstance(error, NotFoundError):
+            self._queue.forget()  # The broker would create it again without its options.
+        super()._fail(error)
 
     def _on_break(self) -> None:
         self._unsent = list(self._results.values())
