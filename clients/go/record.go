@@ -20,7 +20,8 @@ const (
 type Record[T any] struct {
 	// Data is the decoded value. It is zero for a record without a value.
 	Data T
-	// Value holds the stored bytes. It is nil for a record without a value (a tombstone).
+	// Value holds the stored bytes. It is nil for a record without a value (a tombstone). A handler must not
+	// change these bytes, also as Data of the type []byte, because its next attempt and the dead letter use them.
 	Value []byte
 	// Key is empty for a record without a key.
 	Key       string
