@@ -50,6 +50,7 @@ func TestWithABroker(t *testing.T) {
 	for name, story := range map[string]func(*testing.T, context.Context, *Client){
 		"many records": manyRecords, "bad records": badRecords, "large records": largeRecords, "rebalance": rebalance,
 		"transform": transform, "jobs": jobs, "deleted topic": deletedTopic, "invalid output topic": invalidOutputTopic,
+		"fewer partitions": fewerPartitions,
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, err := Connect(address, &ClientOptions{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
@@ -81,6 +82,14 @@ func numbers(t *testing.T, ctx context.Context, client *Client, count int) *Topi
 	}
 	is(t, producer.Close(ctx), nil)
 	return topic
+}
+
+func fewerPartitions(t *testing.T, ctx context.Context, client *Client) {
+	name := numbers(t, ctx, client, 1).Name()
+	var logged strings.Builder
+	client.log = slog.New(slog.NewTextHandler(&logged, nil))
+	is(t, NewTopic[int](client, name, &TopicOptions{Partitions: 9}).Create(ctx), nil)
+	equal(t, strings.Contains(logged.String(), "partitions=4 wanted=9"), true)
 }
 
 func manyRecords(t *testing.T, ctx context.Context, client *Client) {

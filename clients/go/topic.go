@@ -91,8 +91,15 @@ func (c *Client) createTopic(ctx context.Context, request *pb.CreateTopicRequest
 		method: pb.AdminService_ListTopics_FullMethodName, firstAttempt: shortAttempt,
 		request: &pb.ListTopicsRequest{Prefix: request.Topic, PageSize: 1}, response: list,
 	})
-	if err != nil || len(list.Topics) > 0 && list.Topics[0].Topic == request.Topic {
+	if err != nil {
 		return err
+	}
+	if len(list.Topics) > 0 && list.Topics[0].Topic == request.Topic {
+		if count := list.Topics[0].PartitionCount; count < request.PartitionCount {
+			c.log.Warn("tidemark: the topic already exists with fewer partitions; use `tidemark topic add-partitions`",
+				"topic", request.Topic, "partitions", count, "wanted", request.PartitionCount)
+		}
+		return nil
 	}
 	err = c.invoke(ctx, call{
 		method: pb.AdminService_CreateTopic_FullMethodName, firstAttempt: longAttempt,

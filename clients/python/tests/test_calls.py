@@ -100,7 +100,8 @@ def test_a_silent_stream_moves_to_a_new_connection(broker, client, monkeypatch):
 
 def test_the_patience_grows_for_a_message_that_takes_long():
     series = _streams.StreamSeries(None, None, "")
-    waits = [next(ticks for ticks in range(100) if series.is_too_silent(ticks, True)) for _ in range(3)]
+    series.has_answered = True
+    waits = [next(ticks for ticks in range(100) if series.is_too_silent(ticks)) for _ in range(3)]
     assert waits == [12, 24, 48]
 
 

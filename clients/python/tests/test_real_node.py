@@ -1,6 +1,7 @@
 """The library against a node of this repository, which `make build` must have built."""
 
 import asyncio
+import dataclasses
 import queue
 import re
 import signal
@@ -73,6 +74,43 @@ def test_a_closed_client_can_be_entered_again(address):
             client.topic("again").send(1)
         with pytest.raises(tidemark.ClosedError):
             client.topic("again").send(1)
+
+
+def test_a_topic_with_fewer_partitions_is_reported(client, caplog):
+    client.topic("narrow", partitions=1, configs={"retention.ms": 100_000}).create()
+    client.topic("narrow", partitions=4).create()
+    assert "with 1 of the 4 partitions" in caplog.text
+
+
+def test_a_slow_job_is_no_outage_and_can_return_models(client):
+    class Model:
+        def model_dump(self, mode):
+            return mode
+
+    jobs = client.queue("slow")
+    job = jobs.add(1)
+    with pytest.raises(tidemark.WaitTimeoutError):
+        jobs.wait(job.id, timeout=0.1)
+    with tidemark.connect("127.0.0.1:1") as lost, pytest.raises(tidemark.NetworkError):
+        lost.queue("slow").wait(job.id, timeout=2)
+    jobs.process(lambda _: dataclasses.make_dataclass("Result", ["model"])(Model()))
+    assert jobs.wait(job.id) == {"model": "json"}
+
+
+@pytest.mark.parametrize("options", [{"id": 5}, {"key": 5}, {"delay": "5s"}, {"headers": {"h": 5}}])
+def test_an_option_of_the_wrong_type_is_explained(client, options):
+    for write in client.topic("typed").send, client.queue("typed").add:
+        with pytest.raises(tidemark.InvalidRequestError, match="; pass a"):
+            write(1, **options)
+
+
+def test_a_refused_worker_leaves_no_task(address):
+    async def main():
+        with pytest.raises(tidemark.InvalidRequestError):
+            tidemark.aio.connect(address).topic("typed").process("group", print, start="never")
+        assert len(asyncio.all_tasks()) == 1
+
+    asyncio.run(main())
 
 
 def test_a_deleted_topic_is_created_again(client):

@@ -11,6 +11,7 @@ from ._errors import (
     ForkError,
     InvalidRequestError,
     JobFailedError,
+    NetworkError,
     NotFoundError,
     PermissionDeniedError,
     Postpone,
@@ -18,6 +19,7 @@ from ._errors import (
     TidemarkError,
     UnavailableError,
     UnrecoverableError,
+    WaitTimeoutError,
 )
 from ._job import Job, JobTransaction
 from ._queue import AddedJob
@@ -38,6 +40,7 @@ __all__ = [
     "Job",
     "JobFailedError",
     "JobTransaction",
+    "NetworkError",
     "NotFoundError",
     "PermissionDeniedError",
     "Postpone",
@@ -51,6 +54,7 @@ __all__ = [
     "Transaction",
     "UnavailableError",
     "UnrecoverableError",
+    "WaitTimeoutError",
     "Worker",
     "aio",
     "connect",

@@ -240,7 +240,7 @@ class Queue(QueueHandle[T]):
         return _wait(self._core.add(data, **options))
 
     def wait(self, id: str, *, timeout: float | None = None) -> Any:
-        """Returns a job's result. Raises JobFailedError, NotFoundError, or UnavailableError at `timeout`."""
+        """Returns a job's result. Raises JobFailedError, NotFoundError, or WaitTimeoutError at `timeout`."""
         return _wait(self._core.session.submit(self._core.wait(id, timeout)))
 
     def process(

@@ -75,6 +75,10 @@ class JobFailedError(TidemarkError):
     """An awaited job is dead (JOB_DEAD) or was cancelled (JOB_CANCELLED)."""
 
 
+class WaitTimeoutError(TidemarkError):
+    """An awaited job has not ended in time, and may still run."""
+
+
 @dataclass(frozen=True)
 class FailedRecord:
     """A record that a producer has given up on."""

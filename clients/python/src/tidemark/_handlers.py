@@ -33,9 +33,13 @@ class Handler:
         self.is_async = inspect.iscoroutinefunction(function)
         if self.is_async:
             self.require_loop()
-        # `asyncio.run` cancels all tasks when it ends. This one tells that apart from a failing handler.
         self._lifetime: asyncio.Future[None] | None = loop.create_future() if loop else None
-        self._sentinel = loop.create_task(_await(self._lifetime)) if loop and self._lifetime else None
+        self._sentinel: asyncio.Task[None] | None = None
+
+    def watch_loop(self) -> None:
+        """`asyncio.run` cancels all tasks when it ends. This one tells that apart from a failing handler."""
+        if self._loop and self._lifetime:
+            self._sentinel = self._loop.create_task(_await(self._lifetime))
 
     def require_loop(self) -> asyncio.AbstractEventLoop:
         if self._loop is None:

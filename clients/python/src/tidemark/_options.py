@@ -7,6 +7,8 @@ from datetime import datetime
 from os import PathLike
 from typing import Any, Literal, TypedDict
 
+from ._errors import invalid
+
 Headers = Mapping[str, str | bytes | None]
 Start = Literal["earliest", "latest"] | datetime | Mapping[int, int]
 Backoff = float | Sequence[float]
@@ -36,7 +38,7 @@ class TopicOptions(TypedDict, total=False):
     acks: Literal["all", 0, 1]
     partitions: int
     replication_factor: int
-    configs: Mapping[str, str]
+    configs: Mapping[str, str | int]
     serializer: Serializer
 
 
@@ -106,10 +108,18 @@ class JobOptions(TypedDict, total=False):
     revision: int | None
 
 
+def require_text(option: str, value: object) -> str | None:
+    if value is None or isinstance(value, str):
+        return value
+    raise invalid(f"{option} is {value!r}; pass a str")
+
+
 def milliseconds(time: float | datetime | None) -> int | None:
     """Converts a duration or a point in time for the protocol."""
     if time is None:
         return None
+    if not isinstance(time, (int, float, datetime)):
+        raise invalid(f"a duration or time is {time!r}; pass a number of seconds, or a datetime for `at`")
     return round(1000 * (time.timestamp() if isinstance(time, datetime) else time))
 
 

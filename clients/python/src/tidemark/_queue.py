@@ -12,8 +12,8 @@ from datetime import datetime
 from typing import Any
 
 from ._calls import Repeat
-from ._errors import JobFailedError, TidemarkError, invalid, network_error, timed_out
-from ._options import Backoff, Headers, Serializer, backoff_fields, milliseconds
+from ._errors import JobFailedError, TidemarkError, WaitTimeoutError, invalid, network_error
+from ._options import Backoff, Headers, Serializer, backoff_fields, milliseconds, require_text
 from ._records import bytes_or_json, serialize, to_headers
 from ._session import Session
 from ._streams import BROKER_LIVENESS, StreamSeries
@@ -110,9 +110,9 @@ class QueueCore:
         backoff_ms, backoff_delays_ms = backoff_fields(backoff)
         return pb.NewJob(
             data=serialize(self._serializer, data) if data is not None else b"null",
-            id=id,
-            key=key,
-            name=name,
+            id=require_text("id", id),
+            key=require_text("key", key),
+            name=require_text("name", name),
             headers=to_headers(headers),
             priority=priority,
             delay_ms=milliseconds(delay),
@@ -141,10 +141,14 @@ class QueueCore:
         return AddedJob(result.id, result.duplicate)
 
     async def wait(self, id: str, timeout: float | None) -> Any:
+        series = StreamSeries(self.session.connections, pb.WaitForJobResponse, f"the wait for the job {id}")
         try:
-            event = await asyncio.wait_for(self._final_event(id), timeout)
+            event = await asyncio.wait_for(self._final_event(id, series), timeout)
         except asyncio.TimeoutError:
-            raise timed_out(f"the job {id} has not ended within {timeout} s, and may still run") from None
+            if series.retries.cause and not series.has_answered:
+                raise series.retries.cause from None
+            text = f"the job {id} has not ended within {timeout} s, and may still run"
+            raise WaitTimeoutError("REQUEST_TIMED_OUT", text) from None
         if event.type == pb.QUEUE_JOB_EVENT_TYPE_COMPLETED:
             return json.loads(event.result or b"null")
         state = "dead" if event.type == pb.QUEUE_JOB_EVENT_TYPE_DEAD else "cancelled"
@@ -152,9 +156,8 @@ class QueueCore:
             f"JOB_{state.upper()}", f"the job {id} is {state}: {event.error or event.reason}"
         )
 
-    async def _final_event(self, id: str) -> pb.QueueJobEvent:
+    async def _final_event(self, id: str, series: StreamSeries[pb.WaitForJobResponse]) -> pb.QueueJobEvent:
         request = pb.WaitForJobRequest(queue=self.name, id=id, liveness=BROKER_LIVENESS)
-        series = StreamSeries(self.session.connections, pb.WaitForJobResponse, f"the wait for the job {id}")
         while True:
             try:
                 async with self.session.wait_slots, series.open(lambda: request) as stream:

@@ -172,7 +172,9 @@ class QueueWorker(WorkerCore):
             job.transaction._has_ended = True
 
     def _failure(self, job: Job[Any], error: BaseException) -> pb.JobResult:
-        log.warning("%s: %r has failed", self._subject, job, exc_info=error)
+        is_final = job.is_last_attempt or isinstance(error, UnrecoverableError)
+        outlook = "gets no other attempt" if is_final else "will be retried"
+        log.warning("%s: %r has failed, and %s", self._subject, job, outlook, exc_info=error)
         stack = "".join(traceback.format_exception(error))[-MAX_STACK_CHARACTERS:]
         failed = pb.FailJob(
             error=describe(error),

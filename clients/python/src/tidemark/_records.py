@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass, is_dataclass
 from datetime import datetime, timezone
 from typing import Any, Generic, TypeVar
 
@@ -15,7 +15,17 @@ from .v1.types_pb2 import Header
 
 T = TypeVar("T")
 
-to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False, ensure_ascii=False).encode
+
+def _plain(data: Any) -> Any:
+    """Converts dataclasses and Pydantic's models, which handlers often return."""
+    if hasattr(data, "model_dump"):
+        return data.model_dump(mode="json")
+    if is_dataclass(data) and not isinstance(data, type):
+        return asdict(data)
+    raise TypeError(f"a {type(data).__name__} has no JSON form; convert it to a dict, list, str or number")
+
+
+to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False, ensure_ascii=False, default=_plain).encode
 _UNREAD: Any = object()
 
 
@@ -38,8 +48,12 @@ def deserialize(deserializer: Callable[[bytes], Any], value: bytes | None) -> An
         raise UnrecoverableError(f"the value cannot be deserialized: {error}") from error
 
 
-def to_bytes(value: str | bytes | None) -> bytes | None:
-    return value.encode() if isinstance(value, str) else value
+def to_bytes(option: str, value: object) -> bytes | None:
+    if isinstance(value, str):
+        return value.encode()
+    if value is None or isinstance(value, bytes):
+        return value
+    raise invalid(f"{option} is {value!r}; pass a str or bytes")
 
 
 def clip(text: str, characters: int) -> str:
@@ -48,7 +62,9 @@ def clip(text: str, characters: int) -> str:
 
 
 def to_headers(headers: Headers | None) -> list[Header]:
-    return [Header(key=key, value=to_bytes(value)) for key, value in (headers or {}).items()]
+    return [
+        Header(key=key, value=to_bytes(f"the header {key}", value)) for key, value in (headers or {}).items()
+    ]
 
 
 def from_headers(headers: Iterable[Header]) -> dict[str, bytes | None]:
@@ -74,7 +90,7 @@ def new_record(
     if routing_key is not None:
         headers = {**(headers or {}), "routing-key": routing_key}
     return pb.NewRecord(
-        key=to_bytes(key),
+        key=to_bytes("key", key),
         value=value,
         headers=to_headers(headers),
         delay_ms=milliseconds(delay),

@@ -46,7 +46,6 @@ class Stream(Generic[R]):
         self._responses: deque[R | TidemarkError | None] = deque()
         self._arrived = asyncio.Event()
         self._silent_ticks = 0
-        self._has_answered = False
         self._is_cancelled = False
         self._is_sending = "heartbeat" in first.DESCRIPTOR.fields_by_name
         # The protocol's windows limit the responses of two-way streams.
@@ -131,11 +130,12 @@ class Stream(Generic[R]):
         self._arrived.set()
 
     def _on_heartbeat(self) -> None:
-        self._silent_ticks, self._has_answered = 0, True
+        self._silent_ticks = 0
+        self._series.has_answered |= not self._is_cancelled
 
     def _tick(self) -> None:
         self._silent_ticks = 0 if self._responses else self._silent_ticks + 1
-        if self._series.is_too_silent(self._silent_ticks, self._has_answered):
+        if self._series.is_too_silent(self._silent_ticks):
             seconds = self._silent_ticks * TICK_SECONDS
             self.fail(network_error(f"{self._address} has sent nothing for {seconds:g} s"))
         else:
@@ -148,6 +148,8 @@ class StreamSeries(Generic[R]):
     def __init__(self, connections: Connections, response: type[R], subject: str) -> None:
         self.response = response
         self.current: Stream[R] | None = None
+        self.has_answered = False
+        """Whether a broker has responded on the latest stream, and that stream has not failed."""
         self.connections = connections
         self.retries = Retries(connections, subject)
         self._patience_ticks = SILENT_TICKS
@@ -158,6 +160,7 @@ class StreamSeries(Generic[R]):
         """Opens a stream, and cancels it after the block. No task runs between `first` and the block."""
         login = await self.connections.security.metadata()
         with self.connections.use() as connection:
+            self.has_answered = False
             stream = self.current = Stream(self, connection, first(), login)
             try:
                 yield stream
@@ -167,10 +170,10 @@ class StreamSeries(Generic[R]):
 
     async def back_off(self, error: TidemarkError) -> None:
         """Waits until the next stream may be opened, or raises the error if it is final."""
-        self._lively_ticks = 0
+        self._lively_ticks, self.has_answered = 0, False
         await asyncio.sleep(self.retries.delay_after(error))
 
-    def is_too_silent(self, ticks: int, has_answered: bool) -> bool:
+    def is_too_silent(self, ticks: int) -> bool:
         """Judges a stream at each tick.
 
         A large message on a slow link looks like silence too. So the patience doubles after each such
@@ -180,7 +183,7 @@ class StreamSeries(Generic[R]):
         if self._lively_ticks == 2 * SILENT_TICKS:
             self._patience_ticks = SILENT_TICKS
             self.retries.reset()
-        if not has_answered:
+        if not self.has_answered:
             return ticks >= SILENT_TICKS
         if ticks < self._patience_ticks:
             return False

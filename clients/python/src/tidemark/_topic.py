@@ -19,7 +19,7 @@ from ._errors import (
     log,
     network_error,
 )
-from ._options import Serializer, Start
+from ._options import Serializer, Start, require_text
 from ._records import Receipt, bytes_or_json, new_record, serialize, start_position, to_receipt
 from ._session import Session
 from ._streams import BROKER_LIVENESS, StreamSeries
@@ -44,7 +44,7 @@ class TopicCore:
         acks: Literal["all", 0, 1] = "all",
         partitions: int = 0,
         replication_factor: int = 0,
-        configs: Mapping[str, str] | None = None,
+        configs: Mapping[str, str | int] | None = None,
         serializer: Serializer = bytes_or_json,
     ) -> None:
         if acks not in _ACKS:
@@ -58,7 +58,7 @@ class TopicCore:
             topic=self.name,
             partition_count=partitions,
             replication_factor=replication_factor,
-            configs=configs,
+            configs={name: str(value) for name, value in (configs or {}).items()},
         )
 
     async def create(self) -> None:
@@ -66,7 +66,11 @@ class TopicCore:
         # A list needs neither the controller nor the leaders, so it is fast during a failover.
         query = admin.ListTopicsRequest(prefix=self.name, page_size=1)
         found = await self.session.call(query, admin.ListTopicsResponse, deadline)
-        if any(each.topic == self.name for each in found.topics):
+        if found.topics and found.topics[0].topic == self.name:
+            actual, wanted = found.topics[0].partition_count, self._creation.partition_count
+            if actual < wanted:
+                text = "%s already exists with %d of the %d partitions; use `tidemark topic add-partitions`"
+                log.warning(text, self.name, actual, wanted)
             return
         try:
             await self.session.call(self._creation, admin.CreateTopicResponse, deadline, "in turn")
@@ -100,7 +104,7 @@ class TopicCore:
     async def store(
         self, record: pb.NewRecord, id: str | None, deadline: float, partition: int | None = None
     ) -> Receipt:
-        record.id = id or uuid.uuid4().hex
+        record.id = require_text("id", id) or uuid.uuid4().hex
         request = pb.ProduceRecordsRequest(
             topic=self.name, partition=partition, records=[record], acks=self.acks
         )

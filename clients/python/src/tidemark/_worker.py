@@ -65,11 +65,13 @@ class WorkerCore(abc.ABC):
     def set_paused(self, is_paused: bool, partitions: tuple[int, ...]) -> None: ...
 
     def start(self) -> None:
+        self._handler.watch_loop()
         self._session.workers.add(self)
         try:
             self._running = self._session.submit(self._run())
         except TidemarkError:
             self._session.workers.discard(self)
+            self._handler.release()
             raise
 
     def stop(self, timeout: float) -> None:

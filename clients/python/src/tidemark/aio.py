@@ -240,7 +240,7 @@ class Queue(QueueHandle[T]):
         return await asyncio.wrap_future(self._core.add(data, **options))
 
     async def wait(self, id: str, *, timeout: float | None = None) -> Any:
-        """Returns a job's result. Raises JobFailedError, NotFoundError, or UnavailableError at `timeout`."""
+        """Returns a job's result. Raises JobFailedError, NotFoundError, or WaitTimeoutError at `timeout`."""
         return await asyncio.wrap_future(self._core.session.submit(self._core.wait(id, timeout)))
 
     def process(
