@@ -166,6 +166,7 @@ describe('a stuck partition does not stop the others @extended', () => {
     'with the whole first window': {},
     'with a limit on records': { join: { maxUnacknowledged: 50 }, isStuck: afterFastStart },
     'with a limit on bytes': { join: { maxUnacknowledgedBytes: 5_000 }, isStuck: afterFastStart },
+    'with a record above the limit on bytes': { join: { maxUnacknowledgedBytes: 2_000 }, valueBytes: 2_500 },
     'with one record': { join: { maxUnacknowledged: 50 }, isStuck: (offset) => offset === 0 },
     'with one of its keys': { join: { maxUnacknowledged: 50 }, isStuck: (offset) => offset % 2 === 0 },
     'with batches that fill the fetch window': { valueBytes: 2_500 },
@@ -196,6 +197,28 @@ describe('a stuck partition does not stop the others @extended', () => {
       }),
     );
   }
+
+  it(
+    'with a large record that is kept during a pause',
+    withTopic(2, async (s) => {
+      await s.send(['x'.repeat(3_000)]);
+      const consumer = await s.holding(1, { maxUnacknowledgedBytes: 2_000 });
+      await s.send(['other'], 1);
+      consumer.pause(FIRST);
+      await s.fixture.pause(300);
+      expect(consumer.values.slice(1)).to.deep.equal(['other']);
+    }),
+  );
+
+  it(
+    'but only one partition is exempt from the limit on bytes',
+    withTopic(4, async (s) => {
+      for (const partition of [0, 1, 2, 3]) await s.send(new Array(3).fill('x'.repeat(3_000)), partition);
+      const consumer = await s.holding(1, { maxUnacknowledgedBytes: 2_000, minUnacknowledged: 10 });
+      await s.fixture.pause(10_000);
+      expect(consumer.held.map(({ offset }) => offset)).to.deep.equal([0, 0]);
+    }),
+  );
 
   it(
     'but one partition can supply all records that a consumer waits for',

@@ -220,8 +220,7 @@ export class GroupConsumer implements RecordSink {
   }
 
   isStuck(partition: PartitionFeed): boolean {
-    const deliveries = this.#deliveries;
-    return this.#sendingMs >= deliveries.ledger(partition)!.openSinceMs + deliveries.window.workMs;
+    return this.#shares.isStuck(this.#deliveries.ledger(partition)!, this.#sendingMs);
   }
 
   get trailerBytes(): number {

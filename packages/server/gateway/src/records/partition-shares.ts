@@ -6,6 +6,8 @@
 // 2. A window that is full of stuck records would never show that. So it is probed with one record of a
 //    partition of which the client holds none.
 // 3. The client's own limits cover overtaken records too, so each partition leaves a part of them free.
+// 4. One large record can still use up the limit in bytes. If its partition is stuck, the others get their
+//    part on top. That applies to one partition at a time, so the client's memory stays bounded.
 
 import type { DeliveryLedger } from './delivery-ledger.ts';
 import type { WindowLimits } from './delivery-window.ts';
@@ -28,9 +30,12 @@ export class PartitionShares {
   readonly #limits: WindowLimits;
   #searchedMs = -Infinity;
   #overtakenBeforeMs = -Infinity;
-  /** These two describe the message for which `room` was last called. */
+  /** These describe the message for which `room` was last called. */
   #isProbe = false;
   #uncommittedRoom = 0;
+  #freeBytes = 0;
+  /** The stuck partition whose bytes beyond its share do not count. */
+  #overdrawn: DeliveryLedger | undefined;
 
   constructor(deliveries: OpenDeliveries, limits: WindowLimits) {
     this.#deliveries = deliveries;
@@ -58,14 +63,30 @@ export class PartitionShares {
     const { records, bytes } = window.room;
     this.#uncommittedRoom = MAX_UNCOMMITTED * this.#limits.maxRecords - totals.count;
     this.#isProbe = records <= 0 && partitionCount > 1 && window.isProbeDue(nowMs);
-    return { records: Math.min(this.#isProbe ? 1 : records, this.#uncommittedRoom), bytes };
+    this.#overdrawn = bytes > 0 ? undefined : this.#findOverdrawn(nowMs);
+    this.#freeBytes = bytes + (this.#overdrawn === undefined ? 0 : this.#excessBytes(this.#overdrawn));
+    return { records: Math.min(this.#isProbe ? 1 : records, this.#uncommittedRoom), bytes: this.#freeBytes };
+  }
+
+  /** Returns true if the client is not expected to finish the records of this partition soon. */
+  isStuck({ runs, openSinceMs }: DeliveryLedger, nowMs: number): boolean {
+    return runs[0]?.standing === 'paused' || nowMs >= openSinceMs + this.#deliveries.window.workMs;
   }
 
   /** Returns the part of that room which a partition may use, after the message has `taken` some. */
   roomOf(ledger: DeliveryLedger, taken: Room): Room {
+    if (ledger === this.#overdrawn) return NO_ROOM;
     if (this.#isProbe) return ledger.openCount === 0 ? ANY_ROOM : NO_ROOM;
     const { records, bytes } = this.#shareOfLimits(ledger, taken);
     return { records: Math.min(records, this.#shareOfWindow(ledger)), bytes };
+  }
+
+  #findOverdrawn(nowMs: number): DeliveryLedger | undefined {
+    return this.#deliveries.ledgers.find((each) => this.#excessBytes(each) > 0 && this.isStuck(each, nowMs));
+  }
+
+  #excessBytes({ openBytes }: DeliveryLedger): number {
+    return openBytes - growth(0, this.#limits.maxBytes);
   }
 
   #shareOfWindow(ledger: DeliveryLedger): number {
@@ -83,9 +104,8 @@ export class PartitionShares {
     if (partitionCount === 1) return ANY_ROOM;
     // Acknowledged records stay in the ledger behind an open one.
     if (!ledger.isDue && count - openCount >= this.#uncommittedRoom) return NO_ROOM;
-    const { free } = window;
-    const bytes = growth(openBytes, free.bytes - taken.bytes);
-    const records = bytes === 0 ? 0 : growth(openCount, free.records - taken.records);
+    const bytes = growth(openBytes, this.#freeBytes - taken.bytes);
+    const records = bytes === 0 ? 0 : growth(openCount, window.free.records - taken.records);
     // A client may wait for `min_unacknowledged` records, and only this partition may have them.
     const missing = window.missingCount - taken.records;
     if (missing > records && ledger.openSinceMs >= window.reachedMs)
