@@ -31,21 +31,26 @@ export interface JobHeaders {
   readonly revision: number;
   /** The principal that added the job. */
   readonly owner: string;
+  /** Whether the job replaces the earlier one with its ID. */
+  readonly isDebounced: boolean;
 }
 
 /** Undefined for a record without an ID. */
 export function jobHeaders(headers: readonly RecordHeader[]): JobHeaders | undefined {
   let id: Uint8Array | null | undefined;
   let owner: Uint8Array | null = null;
+  let isDebounced = false;
   for (const { key, value } of headers) {
     if (key === JOB_ID_HEADER) id = value;
     else if (key === JOB_OWNER_HEADER) owner = value;
+    else if (key === JOB_REPLACE_HEADER) isDebounced = true;
   }
   if (id === undefined) return undefined;
   return {
     id: id === null ? '' : decodeUtf8(id),
     revision: jobRevision(headers),
     owner: owner === null ? ANONYMOUS : decodeUtf8(owner),
+    isDebounced,
   };
 }
 

@@ -256,6 +256,23 @@ describe('a debounced job @extended', () => {
     }
   }
 
+  it('does not wait for the retry of an ordinary job, if a new leader finds it while it is delayed', () =>
+    ClientFixture.run(async (fixture) => {
+      const [queue, handlers] = [queueOf(fixture.main, { backoff: '1h', partitions: 1 }), new Handlers()];
+      await queue.add('old', { id: 'x', key: 'x' });
+      await fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '20000' });
+      queue.process(handlers.handle);
+      await fixture.until(() => handlers.running.has('old'));
+      await queue.add('new', { id: 'x', debounce: '12s' });
+      await fixture.pause(500);
+      await killLeader(fixture);
+      await fixture.pause(7_000);
+      await queue.find('x');
+      handlers.running.get('old')!.end(new Error('no'));
+      await fixture.pause(6_000);
+      expect(handlers.started).to.deep.equal(['old', 'new']);
+    }));
+
   it('passes its callers on to the job that replaces it', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueOf(fixture.process('worker'));

@@ -173,7 +173,7 @@ const codecs = {
   listJobs: {
     request: struct({ destination, fromOffset: offset }),
     response: struct({
-      jobs: listOf(struct({ offset, id: text, revision: count, owner: text })),
+      jobs: listOf(struct({ offset, id: text, revision: count, owner: text, isDebounced: flag })),
       nextOffset: offset,
       accepted: offset,
     }),

@@ -9,8 +9,7 @@ export interface IndexedJob {
   readonly offset: number;
   /** The offset at which the job was added. It is lower than `offset` if a debounced job has become due. */
   readonly addedOffset: number;
-  /** Undefined for a job that was loaded from `__schedules`. */
-  readonly isDebounced: boolean | undefined;
+  readonly isDebounced: boolean;
   readonly revision: number;
   /** When the job's deduplication window began, in ms since the Unix epoch. */
   readonly addedMs: number;
@@ -39,7 +38,7 @@ export interface SupersededJob {
 
 /** A user can replace only its own jobs. */
 const supersedes = (newer: IndexedJob, older: IndexedJob): boolean =>
-  (newer.isDebounced ?? older.isDebounced) === true &&
+  newer.isDebounced &&
   newer.addedOffset > older.addedOffset &&
   newer.owner.name === older.owner.name &&
   (newer.transactionOf ?? older.transactionOf) === undefined &&

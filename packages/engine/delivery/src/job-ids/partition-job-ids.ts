@@ -418,8 +418,8 @@ export class PartitionJobIds {
     for (let fromOffset = 0 as Offset; schedules.isUsed && fromOffset >= 0 && !this.isClosed;) {
       const page = await schedules.send('listJobs', { destination: this.#destination, fromOffset });
       if (isFailure(page)) return page;
-      for (const { id, revision, owner, offset } of page.jobs) {
-        this.#addLoaded({ id, revision, owner, offset, timestampMs: 0, source, transactionOf: undefined }, 0);
+      for (const job of page.jobs) {
+        this.#addLoaded({ ...job, timestampMs: 0, source, transactionOf: undefined }, 0);
       }
       accepted ??= page.accepted;
       fromOffset = page.nextOffset;

@@ -13,7 +13,6 @@ import {
   isScheduledBatch,
   JOB_ID_HEADER,
   JOB_OWNER_HEADER,
-  JOB_REPLACE_HEADER,
   jobHeaders,
   jobOptionsOf,
   readBatchHeader,
@@ -52,8 +51,6 @@ export interface StoredJob extends JobHeaders {
   readonly transactionOf: number | undefined;
   /** Only for a debounced job that has become due: the offset in the receipt of its producer. */
   readonly formerOffset?: number | undefined;
-  /** Whether the job replaces the earlier one with its ID. Undefined if its headers were not read. */
-  readonly isDebounced?: boolean;
   /** The job is unroutable, and goes to another topic. */
   readonly isForwarded?: boolean;
 }
@@ -64,9 +61,6 @@ export interface PartitionBatches {
   readonly batches: readonly ValidatedBatch[];
 }
 
-const isDebounced = (headers: readonly RecordHeader[]): boolean =>
-  headers.some(({ key }) => key === JOB_REPLACE_HEADER);
-
 /** The jobs with IDs in a batch of the log, also delayed ones. Errors: those of `RecordCursor`. */
 export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly StoredJob[] | Failure {
   const header = readBatchHeader(batch);
@@ -75,8 +69,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
     const staged = readStagedRecords(batch, codecs);
     if (isFailure(staged)) return staged;
     for (const { payload, offset, source, transactionOf, target } of staged) {
-      const { headers } = decodePayload(payload);
-      const job = jobHeaders(headers);
+      const job = jobHeaders(decodePayload(payload).headers);
       if (job === undefined) continue;
       jobs.push({
         id: job.id,
@@ -86,7 +79,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
         timestampMs: header.maxTimestamp,
         source,
         transactionOf,
-        isDebounced: isDebounced(headers),
+        isDebounced: job.isDebounced,
         isForwarded: target !== undefined,
       });
     }
@@ -109,7 +102,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
       source: undefined,
       transactionOf,
       formerOffset: formerJobOffset(headers),
-      isDebounced: isDebounced(headers),
+      isDebounced: job.isDebounced,
     });
   }
   return cursor.failure ?? jobs;
@@ -141,7 +134,7 @@ export function requestedJobIds(
     hasDerivedId ||= headers.some((header) => claimsDerivedJobId(header, topicId));
     const job = jobHeaders(headers);
     if (job === undefined) return true;
-    if (isDebounced(headers)) replacing.add(index);
+    if (job.isDebounced) replacing.add(index);
     ids.set(index, job.id);
     if (job.revision > 0)
       revisions.set(index, { revision: job.revision, predecessor: jobOptionsOf(headers)?.predecessor });
