@@ -7,9 +7,20 @@ import { at, batch, codecs, ReplicaNode } from '../../replica/test/replica-node.
 import { RecordIds } from '../src/record-ids/record-ids.ts';
 
 class IdNode extends ReplicaNode {
+  /** The size limit of each decompression. */
+  readonly inflateLimits: number[] = [];
   readonly ids = new RecordIds({
     clock: this.clock,
-    codecs,
+    codecs: {
+      ...codecs,
+      gzip: {
+        ...codecs.gzip,
+        decompress: (bytes, maxBytes) => {
+          this.inflateLimits.push(maxBytes);
+          return codecs.gzip.decompress(bytes, maxBytes);
+        },
+      },
+    },
     maxBytes: 1_000_000,
     newSeed: () => 1,
     onFatal: (cause) => this.errors.push(String(cause)),
@@ -64,6 +75,16 @@ describe('the first write with a record ID', () => {
     await send('first');
     expect(readOffsets).to.deep.equal([]);
     expect(isKnown('first')).to.equal(true);
+  });
+
+  it('decompresses no more of a batch than a leader would have compressed', async () => {
+    const builder = new BatchBuilder({ capacityBytes: 128 });
+    builder.append(node.clock.wallMs(), null, new Uint8Array(1_000));
+    await node.produce('t', builder.build({ compression: 'gzip', codecs }).slice());
+    for (const leader of [-1, 1] as BrokerId[])
+      node.change({ type: 'partitionChange', topicId, partition: partition.index, leader });
+    await send('later');
+    expect(node.inflateLimits).to.deep.equal([2 * 1024 * 1024]);
   });
 
   it('waits for the IDs of earlier leaderships', async () => {

@@ -1,16 +1,19 @@
 // What the log does so that a new leader can rebuild the record IDs of their window.
 import { expect } from 'chai';
-import { BatchBuilder, recordIdStamp } from '@tidemark/record';
+import { BatchBuilder, recordIdStamp, type CompressionType } from '@tidemark/record';
+import { SimBatchWorker, SimClock, simCodecs as codecs } from '@tidemark/simulation';
 import { cleanAll, openCompacted, put, recordsOf, rollOver } from './compaction-scenario.ts';
 import { append, at } from './scenario.ts';
 
 describe('a log with record IDs', () => {
-  it('compacts up to the first one, and the rest after the window, whatever its timestamp', async () => {
-    const world = await openCompacted(undefined, { recordIdWindowMs: 5_000 });
+  async function checkCompaction(compression: CompressionType, inlineBytes = 4_096): Promise<void> {
+    const clock = new SimClock();
+    const batchWorker = new SimBatchWorker(clock, inlineBytes);
+    const world = await openCompacted(undefined, { recordIdWindowMs: 5_000 }, { clock, codecs, batchWorker });
     const { log } = world;
-    const nowMs = world.clock.wallMs();
+    const nowMs = clock.wallMs();
     const values = async () =>
-      (await recordsOf(log))
+      (await recordsOf(log, codecs))
         .filter(({ key }) => key === 'a')
         .map(({ value }) => value)
         .join();
@@ -19,15 +22,23 @@ describe('a log with record IDs', () => {
     builder.append(0, Buffer.from('a'), Buffer.from('3'), [
       recordIdStamp('topic-id', nowMs)(Buffer.from('x')),
     ]);
-    expect(append(log, builder.build({}))).to.include({ ok: true });
+    expect(append(log, builder.build({ compression, codecs }))).to.include({ ok: true });
     await put(log, [['a', '4']]);
     await rollOver(log);
-    expect(await cleanAll(world, nowMs + 4_999)).to.have.length.at.most(2);
+    expect(await clock.settle(cleanAll(world, nowMs + 4_999))).to.have.length.at.most(2);
     expect(await values()).to.equal('2,3,4');
-    await cleanAll(world, nowMs + 5_000);
+    await clock.settle(cleanAll(world, nowMs + 5_000));
     expect(await values()).to.equal('4');
     await world.logManager.close();
-  });
+  }
+
+  it('compacts up to the first one, and the rest after the window, whatever its timestamp', () =>
+    checkCompaction('none'));
+
+  it('finds one in a compressed batch', () => checkCompaction('lz4'));
+
+  it('finds one in a compressed batch that is too large for the event loop', () =>
+    checkCompaction('lz4', 16));
 
   it('finds what was written recently, also at offsets that a truncation has freed', async () => {
     const { log, clock, logManager } = await openCompacted();

@@ -56,6 +56,7 @@ export {
   readJobsInBatch,
 } from './produce/job-batches.ts';
 export { waitForCommit } from './produce/acknowledgement.ts';
+export { maxCompressibleBytes } from './produce/topic-compression.ts';
 export type { ScheduleLimit } from './produce/preparations/count-schedules.ts';
 export type { ProducePath } from './produce/produce.ts';
 export type { ProduceFeatures } from './produce/stages.ts';

@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { Producer } from '@tidemark/client';
 import { encodeUtf8 } from '@tidemark/core';
 import { queueService, recordService } from '@tidemark/grpc';
+import { recordIdStamp } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
 import type { ClientFixture } from './client-fixture.ts';
 import { callerScenario, contextsOf, memoryInUse, write } from './plain-caller.ts';
@@ -93,6 +94,21 @@ describe('the compression.type of a topic', () => {
       expect((await fixture.records('in')).map(({ offset }) => offset)).to.deep.equal([0, 2, 3, 4]);
     },
     { hasCleanup: true },
+  );
+
+  callerScenario(
+    'lets no producer forge a stored ID in a compressed batch @extended',
+    async (ann, fixture) => {
+      const producer = new Producer({ ...fixture.main.options, config: { 'compression.type': 'gzip' } });
+      await ann.produce('in', 'first');
+      const { metadata, clock } = contextsOf(fixture)[0]!;
+      const stamp = recordIdStamp(metadata.image.topicByName('in')!.id, clock.wallMs());
+      await producer.send({ topic: 'in', value, headers: [stamp(encodeUtf8('a'))] });
+      await fixture.restartBrokers();
+      const request = { topic: 'in', records: [{ id: 'a', value }] };
+      await fixture.until(async () => (await ann.call(recordService.ProduceRecords, request)) === 'OK');
+      expect(await fixture.values('in')).to.have.length(3);
+    },
   );
 
   callerScenario('applies to jobs, flows and follow-up jobs', async (ann, fixture) => {

@@ -15,7 +15,12 @@ import {
   type RecordHeader,
   type ValidatedBatch,
 } from '@tidemark/record';
-import type { Partition, RequestedRecordId, SuccessfulAppend } from '@tidemark/replica';
+import {
+  maxCompressibleBytes,
+  type Partition,
+  type RequestedRecordId,
+  type SuccessfulAppend,
+} from '@tidemark/replica';
 import { decodePayload, readStagedRecords } from '@tidemark/schedule';
 import { isStagedCompletely, replayBatches } from '../scan/replay-batches.ts';
 import { FingerprintWindow } from './fingerprint-window.ts';
@@ -149,7 +154,9 @@ export class PartitionRecordIds {
         if (origin === 'appended' || isStagedCompletely(partition, source, offset)) add(key, headers);
       }
     } else if (!header.isTransactional) {
-      const cursor = new RecordCursor({ codecs, checkCrcs: false });
+      // A larger batch was compressed by its producer, so it has no IDs, and would block the event loop.
+      const maxInflatedBytes = maxCompressibleBytes(header.compression);
+      const cursor = new RecordCursor({ codecs, checkCrcs: false, maxInflatedBytes });
       cursor.load(batch);
       while (cursor.next()) if (cursor.headerCount > 0) add(cursor.key(), cursor.headers());
     }

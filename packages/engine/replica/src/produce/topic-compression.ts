@@ -16,6 +16,12 @@ const MAX_COST = 32 * 1024 * 1024;
 /** A smaller batch gains too little for the fixed cost of a codec. */
 const MIN_BYTES = 256;
 
+/**
+ * The size of the largest batch that a leader compresses. New leaders look for record IDs only up to this
+ * size, so lowering it would lose the IDs of stored batches.
+ */
+export const maxCompressibleBytes = (type: CompressionType): number => MAX_COST / COMPRESSION_COST[type];
+
 export const compressionFor = ({ request, partition }: PendingAppend): CompressionType =>
   request.isPackedByBroker === true ? partition.settings.compression : 'none';
 
@@ -24,7 +30,7 @@ export function compressStored(append: PendingAppend, { codecs, limits }: RulesO
   const { stored } = append;
   const type = compressionFor(append);
   if (type === 'none' || codecs[type].loadFailure?.() !== undefined) return stored;
-  const maxBytes = Math.min(limits.maxInflatedBatchBytes, MAX_COST / COMPRESSION_COST[type]);
+  const maxBytes = Math.min(limits.maxInflatedBatchBytes, maxCompressibleBytes(type));
   const parts = stored.batches.map(({ at, sizeBytes, compression, isControl }) => {
     const plain = stored.bytes.subarray(at, at + sizeBytes);
     if (compression !== 'none' || isControl || sizeBytes < MIN_BYTES || sizeBytes > maxBytes) return plain;
