@@ -10,11 +10,13 @@ import java.util.Map;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 
 final class Checksum {
+  private record Latest(long hash, long offset) {}
+
   private final MessageDigest digest = MessageDigest.getInstance("SHA-256");
   private final boolean isCompacted;
   private final boolean withTimestamps;
-  /** The hash of the latest record by the hash of its key. */
-  private final Map<Long, Long> latest = new HashMap<>();
+  /** The latest record by the hash of its key. */
+  private final Map<Long, Latest> latest = new HashMap<>();
   private long toSkip;
   private long count;
   private long chain;
@@ -35,16 +37,21 @@ final class Checksum {
       update(chain);
       chain = hash(key, record);
     } else if (record.value() == null) latest.remove(key);
-    else latest.put(key, hash(key, record));
+    else latest.put(key, new Latest(hash(key, record), record.offset()));
   }
 
   long count() {
     return isCompacted ? latest.size() : count;
   }
 
+  /** Counts the keys whose latest value a reader gets from this offset on. Returns 0 unless the partition is compacted. */
+  long keysFrom(long offset) {
+    return latest.values().stream().filter(each -> each.offset >= offset).count();
+  }
+
   /** Two partitions have the same records if their summaries are equal. */
   String summary() {
-    long value = isCompacted ? latest.values().stream().mapToLong(Long::longValue).sum() : chain;
+    long value = isCompacted ? latest.values().stream().mapToLong(Latest::hash).sum() : chain;
     return "%d %s with checksum %016x".formatted(count(), isCompacted ? "keys" : "records", value);
   }
 

@@ -55,6 +55,12 @@ final class Records {
         if (target.offset(partition, OffsetSpec.latest()) > 0) report.problem("group %s: no offset for %s in %s", group, partition, target);
       } else if (!continues(lag, newLag, isCompacted))
         report.problem("group %s: %d unread records of %s in %s, %d in %s", group, lag, partition, source, newLag, target);
+      else {
+        long keys = original.keysFrom(groupOffsets.get(source).get(partition).get(group));
+        long newKeys = copy.keysFrom(groupOffsets.get(target).get(partition).get(group));
+        if (newKeys < keys)
+          report.problem("group %s: %d unread keys of %s in %s, %d in %s", group, keys, partition, source, newKeys, target);
+      }
     }
   }
 

@@ -63,6 +63,13 @@ export async function plantDifferences(kafka: Cluster, tidemark: Cluster): Promi
     if (group !== 'lagging') expected.push(`group ${group}:`);
   }
 
+  await plant('read-compacted', [a, b, b, c], [a, b, c], 'compact');
+  for (const [group, copy] of Object.entries({ 'gets-all-keys': 1, 'skips-a-key': 2 })) {
+    await kafka.commit(group, 'read-compacted', 1);
+    await tidemark.commit(group, 'read-compacted', copy);
+  }
+  expected.push('group skips-a-key: 2 unread keys');
+
   await kafka.createTopic('__left-out');
   await kafka.createTopic('wide', retention, 2);
   await tidemark.createTopic('wide', retention);
