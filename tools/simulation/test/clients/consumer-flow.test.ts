@@ -143,6 +143,23 @@ describe('a rebalance @extended', () => {
   );
 
   it(
+    'does not take the probes of a slow consumer for a backlog',
+    withTopic(
+      30,
+      async (s) => {
+        await Promise.all(numbers(30).map((value, partition) => s.send([value], partition)));
+        const first = await s.holding(30);
+        s.consume();
+        await s.until(() => first.told('recalled').length);
+        first.acknowledge(first.held.slice(0, 1));
+        await s.fixture.pause(60_000);
+        expect(first.told('revoked')).to.deep.equal([]);
+      },
+      { maxEvents: 1_000_000 },
+    ),
+  );
+
+  it(
     'takes a stuck record after the processing timeout, while other partitions go on',
     withTopic(2, async (s) => {
       for (const partition of [0, 1]) await s.send(['stuck'], partition);
@@ -197,6 +214,17 @@ describe('a stuck partition does not stop the others @extended', () => {
       }),
     );
   }
+
+  it(
+    'with many others that are stuck, too',
+    withTopic(9, async (s) => {
+      await s.send(numbers(20));
+      const consumer = accepting(await s.holding(10), ({ partition }) => partition === 8);
+      for (let partition = 1; partition <= 8; partition++) await s.send(numbers(20), partition);
+      await s.fixture.pause(4_000);
+      expect(offsetsOf(consumer.records, 8)).to.have.length(20);
+    }),
+  );
 
   it(
     'with a large record that is kept during a pause',

@@ -3,8 +3,8 @@
 //
 // 1. Records that the client has left behind for later ones are overtaken. They leave the window, and a
 //    partition with many of them gets no more.
-// 2. A window that is full of stuck records would never show that. So it is probed with one record of a
-//    partition of which the client holds none.
+// 2. A window that is full of stuck records would never show that. So it is probed with one record each of
+//    some partitions of which the client holds none.
 // 3. The client's own limits cover overtaken records too, so each partition leaves a part of them free.
 // 4. One large record can still use up the limit in bytes. If its partition is stuck, the others get their
 //    part on top. That applies to one partition at a time, so the client's memory stays bounded.
@@ -18,6 +18,9 @@ import { ANY_ROOM, NO_ROOM, type Room } from './record-feed.ts';
 const MAX_UNCOMMITTED = 2;
 /** The search for overtaken records visits all runs, so it is not repeated for each acknowledgement. */
 const SEARCH_INTERVAL_MS = 200;
+/** A probe tries this many partitions. Several are often stuck together, but a slow client gets them all. */
+const PROBED_PARTITIONS = 10;
+const PROBE_ROOM: Room = { records: 1, bytes: Infinity };
 
 /**
  * A partition that holds less than what is free may grow to twice what then remains. The distance between
@@ -30,6 +33,8 @@ export class PartitionShares {
   readonly #limits: WindowLimits;
   #searchedMs = -Infinity;
   #overtakenBeforeMs = -Infinity;
+  /** The window's counts when the current probe began. */
+  #probe: { readonly freeRecords: number; readonly acknowledgedCount: number } | undefined;
   /** These describe the message for which `room` was last called. */
   #isProbe = false;
   #uncommittedRoom = 0;
@@ -62,10 +67,12 @@ export class PartitionShares {
     const { window, totals, partitionCount } = this.#deliveries;
     const { records, bytes } = window.room;
     this.#uncommittedRoom = MAX_UNCOMMITTED * this.#limits.maxRecords - totals.count;
-    this.#isProbe = records <= 0 && partitionCount > 1 && window.isProbeDue(nowMs);
+    this.#isProbe = records <= 0 && partitionCount > 1;
+    if (!this.#isProbe) this.#probe = undefined;
+    const wanted = this.#isProbe ? this.#probeRecords(nowMs) : records;
     this.#overdrawn = bytes > 0 ? undefined : this.#findOverdrawn(nowMs);
     this.#freeBytes = bytes + (this.#overdrawn === undefined ? 0 : this.#excessBytes(this.#overdrawn));
-    return { records: Math.min(this.#isProbe ? 1 : records, this.#uncommittedRoom), bytes: this.#freeBytes };
+    return { records: Math.min(wanted, this.#uncommittedRoom), bytes: this.#freeBytes };
   }
 
   /** Returns true if the client is not expected to finish the records of this partition soon. */
@@ -76,9 +83,18 @@ export class PartitionShares {
   /** Returns the part of that room which a partition may use, after the message has `taken` some. */
   roomOf(ledger: DeliveryLedger, taken: Room): Room {
     if (ledger === this.#overdrawn) return NO_ROOM;
-    if (this.#isProbe) return ledger.openCount === 0 ? ANY_ROOM : NO_ROOM;
+    if (this.#isProbe) return ledger.openCount === 0 ? PROBE_ROOM : NO_ROOM;
     const { records, bytes } = this.#shareOfLimits(ledger, taken);
     return { records: Math.min(records, this.#shareOfWindow(ledger)), bytes };
+  }
+
+  /** A probe can take several messages, because not all partitions are fetched at once. */
+  #probeRecords(nowMs: number): number {
+    const { window } = this.#deliveries;
+    const { free, acknowledgedCount } = window;
+    if (window.isProbeDue(nowMs)) this.#probe = { freeRecords: free.records, acknowledgedCount };
+    if (this.#probe?.acknowledgedCount !== acknowledgedCount) return 0;
+    return Math.min(free.records, PROBED_PARTITIONS - (this.#probe.freeRecords - free.records));
   }
 
   #findOverdrawn(nowMs: number): DeliveryLedger | undefined {

@@ -37,7 +37,8 @@ export class RevocationDeadline {
     if (nowMs >= this.#recalledMs + this.#timeoutMs && ledgers.some((each) => each.overtakenCount > 0))
       return true;
     const backlogMs = Math.max(MIN_BACKLOG_MS, BACKLOG_SHARE * this.#timeoutMs, 2 * workMs);
-    const openCount = ledgers.reduce((sum, each) => sum + each.openCount, 0);
-    return nowMs >= this.#answeredMs + backlogMs && openCount > initialSize;
+    // One record of each partition may be a probe, which the client has got beyond its window.
+    const backlog = ledgers.reduce((sum, each) => sum + Math.max(0, each.openCount - 1), 0);
+    return nowMs >= this.#answeredMs + backlogMs && backlog > initialSize;
   }
 }
