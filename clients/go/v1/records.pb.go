@@ -1196,9 +1196,7 @@ type ReadRecordsRequest struct {
 	// gRPC. A larger record arrives with `omitted_bytes`, after a `warning`.
 	MaxMessageBytes int32 `protobuf:"varint,7,opt,name=max_message_bytes,json=maxMessageBytes,proto3" json:"max_message_bytes,omitempty"`
 	// The heartbeat interval and timeout with which a broken stream is detected.
-	Liveness *Liveness `protobuf:"bytes,8,opt,name=liveness,proto3" json:"liveness,omitempty"`
-	// This field is ignored, because a large record never ends the stream.
-	OmitOversized bool `protobuf:"varint,9,opt,name=omit_oversized,json=omitOversized,proto3" json:"omit_oversized,omitempty"`
+	Liveness      *Liveness `protobuf:"bytes,8,opt,name=liveness,proto3" json:"liveness,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1287,13 +1285,6 @@ func (x *ReadRecordsRequest) GetLiveness() *Liveness {
 		return x.Liveness
 	}
 	return nil
-}
-
-func (x *ReadRecordsRequest) GetOmitOversized() bool {
-	if x != nil {
-		return x.OmitOversized
-	}
-	return false
 }
 
 // A message from the broker on the stream of ReadRecords.
@@ -2135,8 +2126,6 @@ type ConsumeJoin struct {
 	// How long the consumer keeps its partitions after its stream has broken. Raise it if the client notices a
 	// broken stream only between records that take longer. The range is 2,000 to 45,000, and 0 means 5,000.
 	ResumeTimeoutMs int32 `protobuf:"varint,14,opt,name=resume_timeout_ms,json=resumeTimeoutMs,proto3" json:"resume_timeout_ms,omitempty"`
-	// This field is ignored, because a large record never ends the stream.
-	OmitOversized bool `protobuf:"varint,15,opt,name=omit_oversized,json=omitOversized,proto3" json:"omit_oversized,omitempty"`
 	// Count the streams that the consumer opens, including failed ones, so that a resume that was delayed on
 	// its way cannot replace a later one. The number must be higher than that of the token's stream, and 0
 	// means the next one.
@@ -2273,13 +2262,6 @@ func (x *ConsumeJoin) GetResumeTimeoutMs() int32 {
 		return x.ResumeTimeoutMs
 	}
 	return 0
-}
-
-func (x *ConsumeJoin) GetOmitOversized() bool {
-	if x != nil {
-		return x.OmitOversized
-	}
-	return false
 }
 
 func (x *ConsumeJoin) GetStreamNumber() int32 {
@@ -3155,7 +3137,7 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\x0eRecordPosition\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x16\n" +
-	"\x06offset\x18\x03 \x01(\x03R\x06offset\"\xd3\x02\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\"\xc2\x02\n" +
 	"\x12ReadRecordsRequest\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1e\n" +
 	"\n" +
@@ -3166,8 +3148,8 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\x06follow\x18\x05 \x01(\bR\x06follow\x12!\n" +
 	"\fresume_token\x18\x06 \x01(\fR\vresumeToken\x12*\n" +
 	"\x11max_message_bytes\x18\a \x01(\x05R\x0fmaxMessageBytes\x121\n" +
-	"\bliveness\x18\b \x01(\v2\x15.tidemark.v1.LivenessR\bliveness\x12%\n" +
-	"\x0eomit_oversized\x18\t \x01(\bR\romitOversized\"\xfe\x02\n" +
+	"\bliveness\x18\b \x01(\v2\x15.tidemark.v1.LivenessR\blivenessJ\x04\b\t\x10\n" +
+	"R\x0eomit_oversized\"\xfe\x02\n" +
 	"\x13ReadRecordsResponse\x124\n" +
 	"\astarted\x18\x01 \x01(\v2\x18.tidemark.v1.ReadStartedH\x00R\astarted\x128\n" +
 	"\arecords\x18\x02 \x01(\v2\x1c.tidemark.v1.ReceivedRecordsH\x00R\arecords\x124\n" +
@@ -3220,7 +3202,7 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\"0\n" +
 	"\vDeliveryIds\x12!\n" +
-	"\fdelivery_ids\x18\x01 \x03(\fR\vdeliveryIds\"\xe5\x05\n" +
+	"\fdelivery_ids\x18\x01 \x03(\fR\vdeliveryIds\"\xd4\x05\n" +
 	"\vConsumeJoin\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x16\n" +
 	"\x06topics\x18\x02 \x03(\tR\x06topics\x120\n" +
@@ -3236,10 +3218,9 @@ const file_tidemark_v1_records_proto_rawDesc = "" +
 	"\bliveness\x18\v \x01(\v2\x15.tidemark.v1.LivenessR\bliveness\x12*\n" +
 	"\x11held_delivery_ids\x18\f \x03(\fR\x0fheldDeliveryIds\x12-\n" +
 	"\x12min_unacknowledged\x18\r \x01(\x05R\x11minUnacknowledged\x12*\n" +
-	"\x11resume_timeout_ms\x18\x0e \x01(\x05R\x0fresumeTimeoutMs\x12%\n" +
-	"\x0eomit_oversized\x18\x0f \x01(\bR\romitOversized\x12#\n" +
+	"\x11resume_timeout_ms\x18\x0e \x01(\x05R\x0fresumeTimeoutMs\x12#\n" +
 	"\rstream_number\x18\x10 \x01(\x05R\fstreamNumber\x126\n" +
-	"\x06paused\x18\x11 \x03(\v2\x1e.tidemark.v1.ConsumerPartitionR\x06paused\"\xce\x05\n" +
+	"\x06paused\x18\x11 \x03(\v2\x1e.tidemark.v1.ConsumerPartitionR\x06pausedJ\x04\b\x0f\x10\x10R\x0eomit_oversized\"\xce\x05\n" +
 	"\x16ConsumeRecordsResponse\x125\n" +
 	"\x06joined\x18\x01 \x01(\v2\x1b.tidemark.v1.ConsumerJoinedH\x00R\x06joined\x128\n" +
 	"\arecords\x18\x02 \x01(\v2\x1c.tidemark.v1.ReceivedRecordsH\x00R\arecords\x12=\n" +

@@ -39,7 +39,7 @@ class CommitTransactionResponse(_message.Message):
     def __init__(self, duplicate: bool = ..., receipts: _Optional[_Iterable[_Union[RecordReceipt, _Mapping]]] = ...) -> None: ...
 
 class ConsumeJoin(_message.Message):
-    __slots__ = ["group", "held_delivery_ids", "liveness", "max_message_bytes", "max_unacknowledged", "max_unacknowledged_bytes", "member", "min_unacknowledged", "omit_oversized", "paused", "processed_delivery_ids", "processing_timeout_ms", "resume_timeout_ms", "resume_token", "start", "stream_number", "topics"]
+    __slots__ = ["group", "held_delivery_ids", "liveness", "max_message_bytes", "max_unacknowledged", "max_unacknowledged_bytes", "member", "min_unacknowledged", "paused", "processed_delivery_ids", "processing_timeout_ms", "resume_timeout_ms", "resume_token", "start", "stream_number", "topics"]
     GROUP_FIELD_NUMBER: _ClassVar[int]
     HELD_DELIVERY_IDS_FIELD_NUMBER: _ClassVar[int]
     LIVENESS_FIELD_NUMBER: _ClassVar[int]
@@ -48,7 +48,6 @@ class ConsumeJoin(_message.Message):
     MAX_UNACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
     MEMBER_FIELD_NUMBER: _ClassVar[int]
     MIN_UNACKNOWLEDGED_FIELD_NUMBER: _ClassVar[int]
-    OMIT_OVERSIZED_FIELD_NUMBER: _ClassVar[int]
     PAUSED_FIELD_NUMBER: _ClassVar[int]
     PROCESSED_DELIVERY_IDS_FIELD_NUMBER: _ClassVar[int]
     PROCESSING_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
@@ -65,7 +64,6 @@ class ConsumeJoin(_message.Message):
     max_unacknowledged_bytes: int
     member: str
     min_unacknowledged: int
-    omit_oversized: bool
     paused: _containers.RepeatedCompositeFieldContainer[ConsumerPartition]
     processed_delivery_ids: _containers.RepeatedScalarFieldContainer[bytes]
     processing_timeout_ms: int
@@ -74,7 +72,7 @@ class ConsumeJoin(_message.Message):
     start: StartPosition
     stream_number: int
     topics: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, group: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., start: _Optional[_Union[StartPosition, _Mapping]] = ..., resume_token: _Optional[bytes] = ..., processed_delivery_ids: _Optional[_Iterable[bytes]] = ..., max_unacknowledged: _Optional[int] = ..., max_unacknowledged_bytes: _Optional[int] = ..., processing_timeout_ms: _Optional[int] = ..., member: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ..., held_delivery_ids: _Optional[_Iterable[bytes]] = ..., min_unacknowledged: _Optional[int] = ..., resume_timeout_ms: _Optional[int] = ..., omit_oversized: bool = ..., stream_number: _Optional[int] = ..., paused: _Optional[_Iterable[_Union[ConsumerPartition, _Mapping]]] = ...) -> None: ...
+    def __init__(self, group: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., start: _Optional[_Union[StartPosition, _Mapping]] = ..., resume_token: _Optional[bytes] = ..., processed_delivery_ids: _Optional[_Iterable[bytes]] = ..., max_unacknowledged: _Optional[int] = ..., max_unacknowledged_bytes: _Optional[int] = ..., processing_timeout_ms: _Optional[int] = ..., member: _Optional[str] = ..., max_message_bytes: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ..., held_delivery_ids: _Optional[_Iterable[bytes]] = ..., min_unacknowledged: _Optional[int] = ..., resume_timeout_ms: _Optional[int] = ..., stream_number: _Optional[int] = ..., paused: _Optional[_Iterable[_Union[ConsumerPartition, _Mapping]]] = ...) -> None: ...
 
 class ConsumeRecordsRequest(_message.Message):
     __slots__ = ["acknowledge", "heartbeat", "join", "pause", "release"]
@@ -245,12 +243,11 @@ class ProducerStarted(_message.Message):
     def __init__(self, resume_token: _Optional[bytes] = ...) -> None: ...
 
 class ReadRecordsRequest(_message.Message):
-    __slots__ = ["follow", "limit", "liveness", "max_message_bytes", "omit_oversized", "partitions", "resume_token", "start", "topic"]
+    __slots__ = ["follow", "limit", "liveness", "max_message_bytes", "partitions", "resume_token", "start", "topic"]
     FOLLOW_FIELD_NUMBER: _ClassVar[int]
     LIMIT_FIELD_NUMBER: _ClassVar[int]
     LIVENESS_FIELD_NUMBER: _ClassVar[int]
     MAX_MESSAGE_BYTES_FIELD_NUMBER: _ClassVar[int]
-    OMIT_OVERSIZED_FIELD_NUMBER: _ClassVar[int]
     PARTITIONS_FIELD_NUMBER: _ClassVar[int]
     RESUME_TOKEN_FIELD_NUMBER: _ClassVar[int]
     START_FIELD_NUMBER: _ClassVar[int]
@@ -259,12 +256,11 @@ class ReadRecordsRequest(_message.Message):
     limit: int
     liveness: _types_pb2.Liveness
     max_message_bytes: int
-    omit_oversized: bool
     partitions: _containers.RepeatedScalarFieldContainer[int]
     resume_token: bytes
     start: StartPosition
     topic: str
-    def __init__(self, topic: _Optional[str] = ..., partitions: _Optional[_Iterable[int]] = ..., start: _Optional[_Union[StartPosition, _Mapping]] = ..., limit: _Optional[int] = ..., follow: bool = ..., resume_token: _Optional[bytes] = ..., max_message_bytes: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ..., omit_oversized: bool = ...) -> None: ...
+    def __init__(self, topic: _Optional[str] = ..., partitions: _Optional[_Iterable[int]] = ..., start: _Optional[_Union[StartPosition, _Mapping]] = ..., limit: _Optional[int] = ..., follow: bool = ..., resume_token: _Optional[bytes] = ..., max_message_bytes: _Optional[int] = ..., liveness: _Optional[_Union[_types_pb2.Liveness, _Mapping]] = ...) -> None: ...
 
 class ReadRecordsResponse(_message.Message):
     __slots__ = ["caught_up", "gap", "heartbeat", "records", "resume_token", "started", "warning"]

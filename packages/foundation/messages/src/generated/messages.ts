@@ -6722,7 +6722,6 @@ export interface ConsumeJoin {
   'heldDeliveryIds'?: (Uint8Array)[];
   'minUnacknowledged'?: (number);
   'resumeTimeoutMs'?: (number);
-  'omitOversized'?: (boolean);
   'streamNumber'?: (number);
   'paused'?: (ConsumerPartition)[];
 }
@@ -6742,7 +6741,6 @@ export interface ConsumeJoinOutput {
   'heldDeliveryIds': (Uint8Array)[];
   'minUnacknowledged': (number);
   'resumeTimeoutMs': (number);
-  'omitOversized': (boolean);
   'streamNumber': (number);
   'paused': (ConsumerPartitionOutput)[];
 }
@@ -8017,7 +8015,6 @@ export interface ReadRecordsRequest {
   'resumeToken'?: (Uint8Array);
   'maxMessageBytes'?: (number);
   'liveness'?: (Liveness | null);
-  'omitOversized'?: (boolean);
 }
 
 export interface ReadRecordsRequestOutput {
@@ -8029,7 +8026,6 @@ export interface ReadRecordsRequestOutput {
   'resumeToken': (Uint8Array);
   'maxMessageBytes': (number);
   'liveness': (LivenessOutput | null);
-  'omitOversized': (boolean);
 }
 
 export interface ReadRecordsResponse {
