@@ -285,7 +285,7 @@ func (CancelOutcome) EnumDescriptor() ([]byte, []int) {
 	return file_tidemark_v1_queues_proto_rawDescGZIP(), []int{3}
 }
 
-// The request of AddJobs, which can be up to 4 MiB in size.
+// The request of AddJobs, which can be up to 4 MiB in size, or 8 MiB with a single job.
 type AddJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the queue.

@@ -77,6 +77,7 @@ export class ClientFixture {
       seed: SEED + ((predecessor?.clock.wallMs() ?? 0) % 1_000_000),
       voters: 3,
       observers: options.observers ?? 0,
+      maxBatchBytes: options.segmentBytes,
       factory,
       predecessor,
     });

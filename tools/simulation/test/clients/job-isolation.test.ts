@@ -47,6 +47,14 @@ async function work(fixture: ClientFixture, count: number, start: WorkerStart = 
 }
 
 describe('a job above max_message_bytes', () => {
+  scenario('can be added alone, and reaches a worker with a higher limit @extended', async (_, fixture) => {
+    await fixture.admin.queues.create('orders');
+    await fixture.configureTopic('orders', { 'max.message.bytes': `${8 * MIB}` });
+    await unary(fixture, queueService.AddJobs, { queue: 'orders', jobs: [{ data: json(6 * MIB) }] });
+    const { seen } = await work(fixture, 1, { maxMessageBytes: 8 * MIB });
+    expect(seen.jobs[0]!.data.length).to.equal(6 * MIB);
+  });
+
   scenario('uses its attempts, delays no other job, and can be listed and resent', async (s, fixture) => {
     const orders = s.tidemark.queue('orders', { attempts: 2, backoff: 10, partitions: 1 });
     await orders.add('x'.repeat(SMALL_LIMIT), { id: 'data' });

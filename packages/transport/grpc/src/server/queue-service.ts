@@ -11,6 +11,8 @@ import { MAX_PRODUCE_ITEMS } from './produce-codec.ts';
 
 /** Maximum size of an AddJobs request. It equals the default message size limit of gRPC clients. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
+/** A request with one job cannot be divided. This is the largest job that the client library adds. */
+const MAX_SINGLE_JOB_BYTES = 8 * 1024 * 1024;
 const MAX_JOBS = 10_000;
 /** The numbers of the fields `AddJobsRequest.jobs` and `NewJob.headers`. */
 const JOBS_FIELD = 2;
@@ -22,7 +24,10 @@ export function decodeAddJobsRequest(bytes: Buffer): AddJobsRequestOutput {
 }
 
 function checkAddJobsRequest(bytes: Buffer): void {
-  requireAtMost(bytes.length, 'bytes', MAX_REQUEST_BYTES);
+  if (bytes.length > MAX_SINGLE_JOB_BYTES) {
+    const text = `the request has ${bytes.length} bytes, above the limit of ${MAX_REQUEST_BYTES}, or ${MAX_SINGLE_JOB_BYTES} for a single job; send fewer or smaller jobs`;
+    throw new TidemarkError('MESSAGE_TOO_LARGE', text);
+  }
   let jobs = 0;
   let headers = 0;
   const request = new MessageReader(bytes);
@@ -38,6 +43,7 @@ function checkAddJobsRequest(bytes: Buffer): void {
       job.skip();
     }
   }
+  if (jobs !== 1) requireAtMost(bytes.length, 'bytes', MAX_REQUEST_BYTES);
   requireAtMost(jobs, 'jobs', MAX_JOBS);
   requireAtMost(headers, 'headers', MAX_PRODUCE_ITEMS);
 }

@@ -18,6 +18,8 @@ import type { WorldContext } from './world-context.ts';
 
 export interface SimWorldOptions {
   readonly seed: number;
+  /** The queue of a link gets this much more space, because it never carries a message above its limit. */
+  readonly maxBatchBytes?: number | undefined;
   readonly voters: number;
   /** Nodes that are not voters initially. */
   readonly observers: number;
@@ -65,6 +67,7 @@ export class SimWorld {
     hasRacks = false,
     hasAddresses = false,
     predecessor,
+    maxBatchBytes = 0,
   }: SimWorldOptions) {
     this.hasRacks = hasRacks;
     this.prng = new SimPrng(seed);
@@ -75,7 +78,7 @@ export class SimWorld {
     this.network = new SimNetwork({
       clock: this.clock,
       prng: this.prng.fork('network'),
-      limitBytes: 4 * 1024 * 1024,
+      limitBytes: 4 * 1024 * 1024 + maxBatchBytes,
       outliveSender: true,
     });
     this.violations = new Violations(this.clock);
