@@ -145,10 +145,15 @@ export class UndeliveredBatches {
   }
 
   #tooLate({ rejectedBy }: PartitionQueue, batch: ProducerBatch): TidemarkError {
-    const { deliveryTimeoutMs, identity } = this.#options;
+    const { clock, deliveryTimeoutMs, identity } = this.#options;
     const cause = rejectedBy ?? batch.lastError ?? identity?.lastError;
     const why = cause === undefined ? '' : `; the last attempt failed: ${cause.message}`;
-    const text = `${partitionName(batch.topic, batch.partition)}: not delivered within ${deliveryTimeoutMs} ms (delivery.timeout.ms) after ${batch.attempts} attempts${why}`;
+    const nowMs = clock.monotonicMs();
+    const limit =
+      nowMs < batch.defaultDeadlineMs
+        ? `the ${Math.round(nowMs - batch.createdAtMs)} ms that the call had left`
+        : `${deliveryTimeoutMs} ms (delivery.timeout.ms)`;
+    const text = `${partitionName(batch.topic, batch.partition)}: not delivered within ${limit} after ${batch.attempts} attempts${why}`;
     // Report the leader's rejection only if every attempt was rejected. Otherwise report a timeout, which
     // tells the application that the records may be stored.
     const isRejected = rejectedBy !== undefined && !batch.mayBeStored;

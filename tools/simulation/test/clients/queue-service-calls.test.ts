@@ -40,6 +40,16 @@ describe('a call of QueueService', () => {
       ]);
     }));
 
+  it('names its own time limit when it gives up @extended', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        const connection = await fullQueue(fixture);
+        const added = connection.unary(queueService.AddJobs, { queue: 'jobs', jobs: [{}] }, LONG);
+        expect(await added.catch(String)).to.contain('within the 30000 ms');
+      },
+      { hasDefaultTimeouts: true },
+    ));
+
   it('sends heartbeats while it waits for a job, and reports a cancellation as its end', () =>
     ClientFixture.run(async (fixture) => {
       const stream = (await fullQueue(fixture)).stream(queueService.WaitForJob);
