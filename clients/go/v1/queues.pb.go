@@ -381,7 +381,11 @@ type NewJob struct {
 	// A revision above 0 uses `id` again. The job is added if the earlier jobs with this ID have lower
 	// revisions and have ended, or end with the result that contains this job. Otherwise it is a duplicate, so
 	// repeating the call is safe.
-	Revision      int32 `protobuf:"varint,15,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision int32 `protobuf:"varint,15,opt,name=revision,proto3" json:"revision,omitempty"`
+	// Makes it safe to send a job without an `id` again, for 2 minutes (the topic's record.id.window.ms). Use a
+	// random value of up to 256 bytes for each job. The job is stored once, and each attempt gets the same
+	// result. It takes none of the queue's memory for IDs. Only AddJobs accepts this field.
+	RetryId       string `protobuf:"bytes,16,opt,name=retry_id,json=retryId,proto3" json:"retry_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -532,6 +536,13 @@ func (x *NewJob) GetRevision() int32 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *NewJob) GetRetryId() string {
+	if x != nil {
+		return x.RetryId
+	}
+	return ""
 }
 
 type isNewJob_Due interface {
@@ -4393,7 +4404,7 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x18tidemark/v1/queues.proto\x12\vtidemark.v1\x1a\x17tidemark/v1/types.proto\"O\n" +
 	"\x0eAddJobsRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12'\n" +
-	"\x04jobs\x18\x02 \x03(\v2\x13.tidemark.v1.NewJobR\x04jobs\"\x8c\x04\n" +
+	"\x04jobs\x18\x02 \x03(\v2\x13.tidemark.v1.NewJobR\x04jobs\"\xa7\x04\n" +
 	"\x06NewJob\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
@@ -4413,7 +4424,8 @@ const file_tidemark_v1_queues_proto_rawDesc = "" +
 	"\x06jitter\x18\r \x01(\x01H\x04R\x06jitter\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x0e \x01(\x05R\ttimeoutMs\x12\x1a\n" +
-	"\brevision\x18\x0f \x01(\x05R\brevisionB\x05\n" +
+	"\brevision\x18\x0f \x01(\x05R\brevision\x12\x19\n" +
+	"\bretry_id\x18\x10 \x01(\tR\aretryIdB\x05\n" +
 	"\x03dueB\v\n" +
 	"\t_priorityB\v\n" +
 	"\t_attemptsB\r\n" +

@@ -52,7 +52,8 @@ type QueueServiceClient interface {
 	//
 	// The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
 	// call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-	// DEADLINE_EXCEEDED, the jobs may or may not be stored, so give them IDs and repeat the call.
+	// DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
+	// the call.
 	AddJobs(ctx context.Context, in *AddJobsRequest, opts ...grpc.CallOption) (*AddJobsResponse, error)
 	// Adds a tree of jobs as a whole. Each parent runs after its children. All queues must exist. The deadline
 	// applies as in AddJobs, and the call can be repeated safely if the root has an ID.
@@ -274,7 +275,8 @@ type QueueServiceServer interface {
 	//
 	// The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
 	// call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-	// DEADLINE_EXCEEDED, the jobs may or may not be stored, so give them IDs and repeat the call.
+	// DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
+	// the call.
 	AddJobs(context.Context, *AddJobsRequest) (*AddJobsResponse, error)
 	// Adds a tree of jobs as a whole. Each parent runs after its children. All queues must exist. The deadline
 	// applies as in AddJobs, and the call can be repeated safely if the root has an ID.

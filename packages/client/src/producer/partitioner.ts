@@ -2,9 +2,10 @@
 // without a key fill one partition's batch before moving to another (KIP-480, KIP-794), which results in full
 // batches and an even load.
 import { TidemarkError } from '@tidemark/core';
+import { partitionForKey, RECORD_ID_HEADER, type RecordHeader } from '@tidemark/record';
 import type { TopicInfo } from '../metadata/cluster-info.ts';
 
-export { partitionForKey } from '@tidemark/record';
+export { partitionForKey };
 
 export interface PartitionerInput {
   readonly topic: string;
@@ -27,6 +28,21 @@ export function roundRobinPartitioner(): Partitioner {
     return available.length > 0 ? available[nextIndex % available.length]! : nextIndex % partitionCount;
   };
 }
+
+/**
+ * Returns the partition for the key, or else for the record ID, because only the same partition recognizes a
+ * retry. Returns -1 for a record that has neither.
+ */
+export function hashedPartition(
+  key: Uint8Array | null,
+  headers: readonly RecordHeader[],
+  partitionCount: number,
+): number {
+  const hashed = key ?? headers.findLast(isRecordId)?.value;
+  return hashed == null ? -1 : partitionForKey(hashed, partitionCount);
+}
+
+const isRecordId = ({ key }: RecordHeader): boolean => key === RECORD_ID_HEADER;
 
 export function availablePartitions(info: TopicInfo): number[] {
   return info.partitions.filter(({ leaderId }) => leaderId >= 0).map(({ partition }) => partition);

@@ -141,7 +141,7 @@ export class ProduceResponseHandler {
     }
     const failed = failureFromDetail(result.error);
     if (failed === undefined) {
-      this.#succeedAll(entry, result, result.duplicateJobs, result.replacingJobs);
+      this.#succeedAll(entry, result, result.duplicateJobs, result.replacingJobs, result.originals);
       return;
     }
     if (this.#failRecords(entry, result.invalidRecords, failed)) return;
@@ -206,9 +206,11 @@ export class ProduceResponseHandler {
     receipt: BatchReceipt,
     duplicateJobs: readonly number[] = [],
     replacingJobs: readonly number[] = [],
+    originals: PartitionResponse['originals'] = [],
   ): void {
     const dropped = duplicateJobs.length === 0 ? undefined : new Set(duplicateJobs);
     const replacing = replacingJobs.length === 0 ? undefined : new Set(replacingJobs);
+    const repeated = dropped && new Map(originals.map((original) => [original.index, original]));
     let { baseOffset } = receipt;
     for (const batch of batches) {
       // Read the count first: settling resets it.
@@ -216,7 +218,8 @@ export class ProduceResponseHandler {
       const first = baseOffset - receipt.baseOffset;
       const isDuplicateJob = dropped && ((index: number): boolean => dropped.has(first + index));
       const hasReplacedJob = replacing && ((index: number): boolean => replacing.has(first + index));
-      this.#succeed({ queue, batch }, { isDuplicateJob, hasReplacedJob, ...receipt, baseOffset });
+      const originalOf = repeated && ((index: number) => repeated.get(first + index));
+      this.#succeed({ queue, batch }, { isDuplicateJob, hasReplacedJob, originalOf, ...receipt, baseOffset });
       if (baseOffset >= 0) baseOffset += recordCount;
     }
   }

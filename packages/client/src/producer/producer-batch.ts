@@ -242,13 +242,14 @@ export class ProducerBatch implements BatchPosition {
     const { topic, partition } = this;
     const { topicId, leaderEpoch, inSyncReplicas, onDisk, duplicate, baseOffset, logAppendTimeMs } = receipt;
     for (const { index, timestampMs, callback } of this.#thunks) {
+      const original = receipt.originalOf?.(index);
       const stored = {
         topic,
         topicId,
         partition,
-        offset: baseOffset < 0 ? -1 : baseOffset + index,
+        offset: original?.offset ?? (baseOffset < 0 ? -1 : baseOffset + index),
         timestampMs: logAppendTimeMs >= 0 ? logAppendTimeMs : timestampMs,
-        leaderEpoch,
+        leaderEpoch: original?.leaderEpoch ?? leaderEpoch,
         inSyncReplicas,
         onDisk,
         duplicate,

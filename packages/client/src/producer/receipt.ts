@@ -23,7 +23,7 @@ export interface Receipt {
   readonly duplicate: boolean;
   /**
    * Set if the record was dropped because its job ID (header `tidemark.job.id`) is taken. No record has its
-   * offset then.
+   * offset then. It is also set for a repeated record ID, whose receipt has the position of the original.
    */
   readonly isDuplicateJob?: true;
   /**
@@ -52,4 +52,6 @@ export interface BatchReceipt {
    */
   readonly isDuplicateJob?: ((index: number) => boolean) | undefined;
   readonly hasReplacedJob?: ((index: number) => boolean) | undefined;
+  /** Where the record at this index was first stored, if it was dropped because of its record ID. */
+  readonly originalOf?: ((index: number) => Pick<Receipt, 'leaderEpoch' | 'offset'> | undefined) | undefined;
 }

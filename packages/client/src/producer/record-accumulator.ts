@@ -27,7 +27,7 @@ import {
   StickyPartition,
   availablePartitions,
   checkChosenPartition,
-  partitionForKey,
+  hashedPartition,
   type Partitioner,
   type PartitionerInput,
 } from './partitioner.ts';
@@ -198,7 +198,7 @@ export class RecordAccumulator {
     let queue: PartitionQueue | undefined;
     if (topic.info !== undefined && this.#line.length === 0 && !isMissing(topic.info, partition)) {
       try {
-        queue = this.#queueFor(topic, topic.info, partition, key, value, bytes);
+        queue = this.#queueFor(topic, topic.info, partition, key, value, headers, bytes);
         if (deadlineMs !== Infinity) this.#requireQuota(topic.info, queue, deadlineMs);
         if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs)) {
           queue.open!.append(timestampMs, key, value, headers, callback, deadlineMs);
@@ -395,9 +395,13 @@ export class RecordAccumulator {
     wanted: number | undefined,
     key: Uint8Array | null,
     value: Uint8Array | null,
+    headers: readonly RecordHeader[],
     bytes: number,
   ): PartitionQueue {
-    let partition = wanted ?? this.#choose(topic, info, key, value);
+    let partition =
+      wanted ??
+      this.#choose(topic, info, key, value) ??
+      hashedPartition(key, headers, info.partitions.length);
     if (partition < 0) {
       partition = topic.sticky.current(info);
       if (!this.#staysSticky(topic.queues[partition]!, bytes)) {
@@ -436,19 +440,19 @@ export class RecordAccumulator {
     else if (!queue.isDue && (this.#eager > 0 || sizeBytes >= this.#batchSize)) this.#hasLingered(queue);
   }
 
-  /**
-   * Chooses a partition with the custom partitioner or the key's hash. Returns -1 if neither applies, in
-   * which case the caller uses the sticky partition.
-   */
-  #choose(topic: TopicState, info: TopicInfo, key: Uint8Array | null, value: Uint8Array | null): number {
+  /** Returns the choice of the custom partitioner, if there is one. */
+  #choose(
+    topic: TopicState,
+    info: TopicInfo,
+    key: Uint8Array | null,
+    value: Uint8Array | null,
+  ): number | undefined {
     const { partitioner } = this.#options;
+    if (partitioner === undefined) return undefined;
     const partitionCount = info.partitions.length;
-    if (partitioner !== undefined) {
-      const { available, name } = topic;
-      const chosen = chosenBy(partitioner, { topic: name, key, value, partitionCount, available });
-      if (chosen !== undefined) return checkChosenPartition(info, chosen);
-    }
-    return key === null ? -1 : partitionForKey(key, partitionCount);
+    const { available, name } = topic;
+    const chosen = chosenBy(partitioner, { topic: name, key, value, partitionCount, available });
+    return chosen === undefined ? undefined : checkChosenPartition(info, chosen);
   }
 
   /**
@@ -617,7 +621,8 @@ export class RecordAccumulator {
         continue;
       }
       try {
-        const queue = this.#queueFor(topic, topic.info, head.partition, head.key, head.value, head.bytes);
+        const { partition, key, value, headers, bytes } = head;
+        const queue = this.#queueFor(topic, topic.info, partition, key, value, headers, bytes);
         if (this.#heldBack.has(queue) || !this.#place(queue, head)) {
           if (!this.#options.isolatesTopics) {
             this.#freeUpSpace();

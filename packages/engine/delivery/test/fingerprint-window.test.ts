@@ -17,7 +17,7 @@ describe('FingerprintWindow', () => {
         const nowMs = Math.floor((1_000 * id) / perSecond);
         const added = fingerprint(id);
         if (window.has(added)) expect.fail(`${id} was never added`);
-        window.add(added, nowMs, WINDOW_MS);
+        window.add(added, id, nowMs, WINDOW_MS);
         if (id % 97 !== 0) continue;
         window.dropBefore(nowMs - WINDOW_MS);
         if (!window.has(fingerprint(Math.max(0, id - count)))) expect.fail(`forgotten early at ${id}`);
@@ -28,6 +28,15 @@ describe('FingerprintWindow', () => {
       expect(sizeBytes).to.equal(0);
     });
   }
+
+  it('keeps the first offset of an ID, also beyond 32 bits', () => {
+    for (const offset of [0, 2 ** 31, 2 ** 32 - 1, 2 ** 50 + 3]) {
+      const window = new FingerprintWindow(() => undefined);
+      for (let copy = 0; copy < 20; copy++) window.add(fingerprint(1), offset + copy, 0, WINDOW_MS);
+      expect(window.offsetOf(fingerprint(1), offset + 1e9)).to.equal(offset);
+      expect(window.offsetOf(fingerprint(2), offset + 1e9)).to.equal(undefined);
+    }
+  });
 
   it('tells a missing key from an empty one, and a key from the start of the ID', () => {
     const pairs = [

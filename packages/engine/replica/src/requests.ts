@@ -104,6 +104,15 @@ export interface AppendReceipt {
    * none.
    */
   readonly replacingJobs?: readonly number[];
+  /** Has an entry for each record that was dropped because of its record ID. Absent if there are none. */
+  readonly originals?: readonly OriginalRecord[];
+}
+
+/** Where an earlier attempt has stored the record with this index in the request. -1 stands for unknown. */
+export interface OriginalRecord {
+  readonly index: number;
+  readonly offset: number;
+  readonly leaderEpoch: number;
 }
 
 export interface ProduceOutcome extends PartitionAddress {

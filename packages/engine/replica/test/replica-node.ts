@@ -119,7 +119,7 @@ export class ReplicaNode {
   /** They accept everything. A test can replace their methods at any time. */
   readonly features: ProduceFeatures = {
     storage: { checkStorage: () => undefined },
-    recordIds: { load: () => undefined, findRepeated: () => [] },
+    recordIds: { load: () => undefined, findRepeated: () => [], offsetOf: () => undefined },
     jobIds: {
       checkIds: () => undefined,
       claimant: () => ({

@@ -2,6 +2,7 @@
 // they are stored, so that adapters can send the bytes without copying them.
 
 import type { ResponseError } from './errors.ts';
+import type { OriginalRecordOutput } from './generated/messages.ts';
 
 /** The receipt for one partition. */
 export interface ProducePartitionResponse {
@@ -20,6 +21,8 @@ export interface ProducePartitionResponse {
   readonly duplicateJobs?: readonly number[];
   /** The records for which an earlier job with their ID was cancelled, by their index in the request. */
   readonly replacingJobs?: readonly number[];
+  /** Where the records that were dropped because of their record IDs were first stored. */
+  readonly originals?: readonly OriginalRecordOutput[];
   /** The records for which the batch was rejected, by their index in it. */
   readonly invalidRecords?: readonly number[];
   /** How many of the first rejected records a bounded queue has space for. */

@@ -1,5 +1,4 @@
-// Reduces the key and the ID of a record to 95 bits. Among a million fingerprints, a new one has an
-// accidental twin with a probability of about 10^-23. The hash is not cryptographic: a writer that knows the
+// Reduces the key and the ID of a record to 95 bits. The hash is not cryptographic: a writer that knows the
 // IDs of others in advance could as well use them.
 
 /** Three signed 32-bit words. The first one is never 0. */

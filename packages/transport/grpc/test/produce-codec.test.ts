@@ -126,6 +126,7 @@ describe('produce codec', () => {
                   replacingJobs: isr,
                   invalidRecords: isr,
                   fittingRecords: 3,
+                  originals: isr.map((index) => ({ index, offset, leaderEpoch: code })),
                   currentLeader: { leaderId: -1, leaderEpoch: 7 },
                 },
               ],

@@ -429,7 +429,7 @@ class LostJob(_message.Message):
     def __init__(self, delivery_id: _Optional[bytes] = ..., reason: _Optional[str] = ...) -> None: ...
 
 class NewJob(_message.Message):
-    __slots__ = ["attempts", "backoff_delays_ms", "backoff_ms", "data", "debounce_ms", "delay_ms", "deliver_at_ms", "headers", "id", "jitter", "key", "name", "priority", "revision", "timeout_ms"]
+    __slots__ = ["attempts", "backoff_delays_ms", "backoff_ms", "data", "debounce_ms", "delay_ms", "deliver_at_ms", "headers", "id", "jitter", "key", "name", "priority", "retry_id", "revision", "timeout_ms"]
     ATTEMPTS_FIELD_NUMBER: _ClassVar[int]
     BACKOFF_DELAYS_MS_FIELD_NUMBER: _ClassVar[int]
     BACKOFF_MS_FIELD_NUMBER: _ClassVar[int]
@@ -443,6 +443,7 @@ class NewJob(_message.Message):
     KEY_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     PRIORITY_FIELD_NUMBER: _ClassVar[int]
+    RETRY_ID_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     attempts: int
@@ -458,9 +459,10 @@ class NewJob(_message.Message):
     key: str
     name: str
     priority: int
+    retry_id: str
     revision: int
     timeout_ms: int
-    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., key: _Optional[str] = ..., name: _Optional[str] = ..., headers: _Optional[_Iterable[_Union[_types_pb2.Header, _Mapping]]] = ..., priority: _Optional[int] = ..., delay_ms: _Optional[int] = ..., deliver_at_ms: _Optional[int] = ..., debounce_ms: _Optional[int] = ..., attempts: _Optional[int] = ..., backoff_ms: _Optional[int] = ..., backoff_delays_ms: _Optional[_Iterable[int]] = ..., jitter: _Optional[float] = ..., timeout_ms: _Optional[int] = ..., revision: _Optional[int] = ...) -> None: ...
+    def __init__(self, data: _Optional[bytes] = ..., id: _Optional[str] = ..., key: _Optional[str] = ..., name: _Optional[str] = ..., headers: _Optional[_Iterable[_Union[_types_pb2.Header, _Mapping]]] = ..., priority: _Optional[int] = ..., delay_ms: _Optional[int] = ..., deliver_at_ms: _Optional[int] = ..., debounce_ms: _Optional[int] = ..., attempts: _Optional[int] = ..., backoff_ms: _Optional[int] = ..., backoff_delays_ms: _Optional[_Iterable[int]] = ..., jitter: _Optional[float] = ..., timeout_ms: _Optional[int] = ..., revision: _Optional[int] = ..., retry_id: _Optional[str] = ...) -> None: ...
 
 class ProcessJobsRequest(_message.Message):
     __slots__ = ["heartbeat", "start", "update"]

@@ -106,7 +106,8 @@ class QueueServiceServicer(object):
 
         The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
         call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-        DEADLINE_EXCEEDED, the jobs may or may not be stored, so give them IDs and repeat the call.
+        DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
+        the call.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -28,7 +28,8 @@ class QueueServiceStub:
 
     The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
     call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-    DEADLINE_EXCEEDED, the jobs may or may not be stored, so give them IDs and repeat the call.
+    DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
+    the call.
     """
     AddFlow: grpc.UnaryUnaryMultiCallable[
         tidemark.v1.queues_pb2.AddFlowRequest,
@@ -133,7 +134,8 @@ class QueueServiceServicer(metaclass=abc.ABCMeta):
 
         The broker keeps trying, for example while the queue is full, until shortly before the deadline of the
         call. It tries for at most 120 s, and for 30 s without a deadline. After UNAVAILABLE or
-        DEADLINE_EXCEEDED, the jobs may or may not be stored, so give them IDs and repeat the call.
+        DEADLINE_EXCEEDED, the jobs may or may not be stored, so give each an `id` or a `retry_id`, and repeat
+        the call.
         """
     @abc.abstractmethod
     def AddFlow(

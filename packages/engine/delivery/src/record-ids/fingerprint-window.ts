@@ -1,6 +1,10 @@
 // A sliding time window of record fingerprints (hashes of key and ID). Each hash table covers a short period
 // and expires as a whole, so entries need no timestamps, and tables need no deletion or rehashing.
 //
+// The last word of a fingerprint chooses its slot, which holds the other 63 bits and the low 32 bits of the
+// record's offset. A search among millions of IDs compares a few hundred slots, so it takes a new ID for a
+// known one with a probability below 10^-16.
+//
 // Contract: a fingerprint is kept for the whole window, and at most an eighth of the window longer.
 
 import type { RecordFingerprint } from '@tidemark/record';
@@ -15,7 +19,7 @@ const TABLE_BYTES = 256;
 
 export const FINGERPRINT_BYTES = (4 * WORDS) / MAX_LOAD;
 
-/** A set with linear probing. A slot is free if its first word is 0. */
+/** A map with linear probing. A slot is free if its first word is 0. */
 class Table {
   readonly capacity: number;
   readonly firstMs: number;
@@ -34,12 +38,14 @@ class Table {
     return TABLE_BYTES + this.#words.byteLength;
   }
 
-  has(fingerprint: RecordFingerprint): boolean {
-    return this.#words[this.#find(fingerprint)] !== 0;
+  get(fingerprint: RecordFingerprint): number | undefined {
+    const at = this.#find(fingerprint);
+    return this.#words[at] === 0 ? undefined : this.#words[at + 2];
   }
 
-  add(fingerprint: RecordFingerprint, timeMs: number): void {
-    this.#words.set(fingerprint, this.#find(fingerprint));
+  add(fingerprint: RecordFingerprint, offset: number, timeMs: number): void {
+    const at = this.#find(fingerprint);
+    if (this.#words[at] === 0) this.#words.set([fingerprint[0], fingerprint[1], offset], at);
     this.count += 1;
     this.lastMs = Math.max(this.lastMs, timeMs);
   }
@@ -48,7 +54,7 @@ class Table {
   #find([a, b, c]: RecordFingerprint): number {
     const words = this.#words;
     let at = WORDS * ((c >>> 1) % (words.length / WORDS));
-    while (words[at] !== 0 && (words[at] !== a || words[at + 1] !== b || words[at + 2] !== c))
+    while (words[at] !== 0 && (words[at] !== a || words[at + 1] !== b))
       at = at + WORDS === words.length ? 0 : at + WORDS;
     return at;
   }
@@ -67,10 +73,19 @@ export class FingerprintWindow {
   }
 
   has(fingerprint: RecordFingerprint): boolean {
-    return this.#tables.some((table) => table.has(fingerprint));
+    return this.#tables.some((table) => table.get(fingerprint) !== undefined);
   }
 
-  add(fingerprint: RecordFingerprint, timeMs: number, windowMs: number): void {
+  /** Returns the first offset of the fingerprint. It must be within 2^32 of `logEndOffset`. */
+  offsetOf(fingerprint: RecordFingerprint, logEndOffset: number): number | undefined {
+    for (const table of this.#tables) {
+      const lowBits = table.get(fingerprint);
+      if (lowBits !== undefined) return logEndOffset - ((logEndOffset - lowBits) >>> 0);
+    }
+    return undefined;
+  }
+
+  add(fingerprint: RecordFingerprint, offset: number, timeMs: number, windowMs: number): void {
     let table = this.#tables.at(-1);
     const isFull = table?.count === table?.capacity;
     if (table === undefined || isFull || timeMs - table.firstMs > windowMs / PERIODS) {
@@ -81,7 +96,7 @@ export class FingerprintWindow {
       this.#tables.push(table);
       this.#onResize(table.sizeBytes);
     }
-    table.add(fingerprint, timeMs);
+    table.add(fingerprint, offset, timeMs);
   }
 
   dropBefore(timeMs: number): void {

@@ -6,8 +6,10 @@
 import { Sleeper } from '@tidemark/async';
 import { isFailure, wallTimeAgo, type Clock, type Failure } from '@tidemark/core';
 import {
+  claimsDerivedJobId,
   findStoredRecordId,
   fingerprintRecord,
+  formerJobOffset,
   isScheduledBatch,
   readBatchHeader,
   RecordCursor,
@@ -88,9 +90,13 @@ export class PartitionRecordIds {
     for (const { index, key, id } of records) {
       const fingerprint = fingerprintRecord(this.#seed, key, id);
       if (this.#window.has(fingerprint) || earlier?.has(fingerprint) === true) repeated.push(index);
-      else earlier?.add(fingerprint, 0, Infinity);
+      else earlier?.add(fingerprint, index, 0, Infinity);
     }
     return repeated;
+  }
+
+  offsetOf({ key, id }: RequestedRecordId): number | undefined {
+    return this.#window.offsetOf(fingerprintRecord(this.#seed, key, id), this.#partition.localLog.nextOffset);
   }
 
   get #windowMs(): number {
@@ -135,13 +141,16 @@ export class PartitionRecordIds {
     const { clock, codecs } = this.#options;
     const [partition, nowMs, windowMs] = [this.#partition, clock.wallMs(), this.#windowMs];
     const windowStartMs = this.#windowStartMs;
-    const add = (key: Uint8Array | null, headers: readonly RecordHeader[]): void => {
+    const add = (key: Uint8Array | null, headers: readonly RecordHeader[], offset: number): void => {
       const stored = findStoredRecordId(headers, partition.topicId);
       // Ignore IDs that are older than the window. A scheduled record is appended a second time when it is
       // due, which can be long after its ID has expired.
       if (stored === undefined || stored.storedMs < windowStartMs) return;
+      // A job that has become due or was resent is still known by the offset at which it was added.
+      const isMoved = headers.some((each) => claimsDerivedJobId(each, partition.topicId));
       this.#window.add(
         fingerprintRecord(this.#seed, key, stored.id),
+        (isMoved ? formerJobOffset(headers) : undefined) ?? offset,
         Math.min(stored.storedMs, nowMs),
         windowMs,
       );
@@ -151,14 +160,14 @@ export class PartitionRecordIds {
       const staged = readStagedRecords(batch, codecs);
       for (const { payload, source, offset } of isFailure(staged) ? [] : staged) {
         const { key, headers } = decodePayload(payload);
-        if (origin === 'appended' || isStagedCompletely(partition, source, offset)) add(key, headers);
+        if (origin === 'appended' || isStagedCompletely(partition, source, offset)) add(key, headers, offset);
       }
     } else if (!header.isTransactional) {
       // A larger batch was compressed by its producer, so it has no IDs, and would block the event loop.
       const maxInflatedBytes = maxCompressibleBytes(header.compression);
       const cursor = new RecordCursor({ codecs, checkCrcs: false, maxInflatedBytes });
       cursor.load(batch);
-      while (cursor.next()) if (cursor.headerCount > 0) add(cursor.key(), cursor.headers());
+      while (cursor.next()) if (cursor.headerCount > 0) add(cursor.key(), cursor.headers(), cursor.offset);
     }
   }
 }

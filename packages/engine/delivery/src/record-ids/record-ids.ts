@@ -85,6 +85,10 @@ export class RecordIds implements RecordIdIndexes, LeadershipListener {
     return this.#checkMemory(partition.topic, records.length - repeated.length) ?? repeated;
   }
 
+  offsetOf(partition: Partition, record: RequestedRecordId): number | undefined {
+    return this.#led.get(partition)?.offsetOf(record);
+  }
+
   #checkMemory(topic: string, addedCount: number): Failure | undefined {
     const { maxBytes } = this.#options;
     const topicBytes = this.#topicBytes.get(topic) ?? 0;

@@ -3,7 +3,7 @@
 
 import { type Clock, failure, type Failure, type Offset, partitionName, TidemarkError } from '@tidemark/core';
 import { offsetAfter, type Partition, type SuccessfulAppend } from '../partition.ts';
-import type { AcksLevel, ProduceOutcome } from '../requests.ts';
+import type { AcksLevel, OriginalRecord, ProduceOutcome } from '../requests.ts';
 
 export interface AppendEvents {
   /** The write has ended. If it has failed, the log has reverted the append. */
@@ -83,7 +83,7 @@ export function outcomeOf(partition: Partition, failed: Failure): ProduceOutcome
 
 /**
  * Returns the producer's outcome for a successful append. `shift` is the number of offsets that the broker
- * has inserted before the producer's records. `AppendReceipt` describes `duplicateJobs` and `replacingJobs`.
+ * has inserted before the producer's records. `AppendReceipt` describes the other arguments.
  */
 export function receiptOf(
   partition: Partition,
@@ -91,6 +91,7 @@ export function receiptOf(
   shift: number,
   duplicateJobs: readonly number[],
   replacingJobs: readonly number[] = [],
+  originals?: readonly OriginalRecord[],
 ): ProduceOutcome {
   const { topic, topicId, index, log } = partition;
   const outcome = {
@@ -111,5 +112,6 @@ export function receiptOf(
   };
   if (duplicateJobs.length > 0) Object.assign(outcome.receipt, { duplicateJobs });
   if (replacingJobs.length > 0) Object.assign(outcome.receipt, { replacingJobs });
+  if (originals !== undefined) Object.assign(outcome.receipt, { originals });
   return outcome;
 }

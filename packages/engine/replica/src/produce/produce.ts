@@ -12,6 +12,7 @@ import type { PartitionAddress, ProduceRequest } from '../requests.ts';
 import { awaitAcks, outcomeOf, receiptOf } from './acknowledgement.ts';
 import { AppendTiming } from './append-timing.ts';
 import { droppedRecords, type AppendStage, type PendingAppend } from './pending-append.ts';
+import { findOriginals } from './preparations/check-record-ids.ts';
 import { Production, type PendingProduce } from './production.ts';
 import { findStoredPrefix } from './resent-batch.ts';
 import { createStages, type StageOptions } from './stages.ts';
@@ -161,12 +162,13 @@ export class ProducePath {
     const { production, at, partition, jobs } = append;
     const { acks } = append.request;
     const { shift = 0 } = append.stored;
+    const originals = findOriginals(this.#options.recordIds, append);
     const settle = (dropped: readonly number[] | Failure, replacing?: readonly number[]): void =>
       production.settled(
         at,
         isFailure(dropped)
           ? outcomeOf(partition, dropped)
-          : receiptOf(partition, appended, shift, droppedRecords(append, dropped), replacing),
+          : receiptOf(partition, appended, shift, droppedRecords(append, dropped), replacing, originals),
       );
     // Start cancelling the replaced jobs independently of the response. The batch can be committed even if
     // its request fails, and a retry of a stored batch has no claim that would cancel them.

@@ -4166,6 +4166,18 @@ export interface OngoingReassignmentOutput {
   'repairCause': (string);
 }
 
+export interface OriginalRecord {
+  'index'?: (number);
+  'offset'?: (number);
+  'leaderEpoch'?: (number);
+}
+
+export interface OriginalRecordOutput {
+  'index': (number);
+  'offset': (number);
+  'leaderEpoch': (number);
+}
+
 export interface PartitionMetadata {
   'partition'?: (number);
   'leaderId'?: (number);
@@ -4325,6 +4337,7 @@ export interface ProducePartitionResult {
   'invalidRecords'?: (number)[];
   'fittingRecords'?: (number);
   'replacingJobs'?: (number)[];
+  'originals'?: (OriginalRecord)[];
 }
 
 export interface ProducePartitionResultOutput {
@@ -4344,6 +4357,7 @@ export interface ProducePartitionResultOutput {
   'invalidRecords': (number)[];
   'fittingRecords': (number);
   'replacingJobs': (number)[];
+  'originals': (OriginalRecordOutput)[];
 }
 
 export interface ProduceRequest {
@@ -7628,6 +7642,7 @@ export interface NewJob {
   'jitter'?: (number | string);
   'timeoutMs'?: (number);
   'revision'?: (number);
+  'retryId'?: (string);
   '_priority'?: "priority";
   'due'?: "delayMs"|"deliverAtMs"|"debounceMs";
   '_attempts'?: "attempts";
@@ -7651,6 +7666,7 @@ export interface NewJobOutput {
   'jitter'?: (number);
   'timeoutMs': (number);
   'revision': (number);
+  'retryId': (string);
   '_priority'?: "priority";
   'due'?: "delayMs"|"deliverAtMs"|"debounceMs";
   '_attempts'?: "attempts";

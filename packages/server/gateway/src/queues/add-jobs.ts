@@ -61,5 +61,7 @@ async function add(queue: Queue<JobData>, job: NewJobOutput, { caller }: ApiCall
   const { data } = job;
   const added = await queue.add(data.length === 0 ? undefined : data, toAddOptions(job));
   caller.connection?.addWritten(queue.name, data.length);
-  return { duplicate: added.isDuplicate === true, id: added.id, replaced: added.hasReplaced === true };
+  // A repeated retry ID gets the result of its first attempt.
+  const duplicate = job.id !== '' && added.isDuplicate === true;
+  return { duplicate, id: added.id, replaced: added.hasReplaced === true };
 }

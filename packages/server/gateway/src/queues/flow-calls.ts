@@ -95,6 +95,8 @@ async function toFlow(jobs: readonly FlowJobOutput[], work: LongWork): Promise<F
     const { debounce, ...options } = toAddOptions(job);
     if (debounce !== undefined)
       throw new TidemarkError('INVALID_REQUEST', 'the jobs of a flow cannot be debounced');
+    if (job.retryId !== '')
+      throw invalidRequest('the jobs of a flow cannot have retry_id; give the root an id');
     const data = job.data.length === 0 ? undefined : job.data;
     const flow = { queue, data, optional, failParentOnFailure, children: [], ...options };
     if (at > 0) flows[parent]!.children.push(flow);

@@ -3,8 +3,15 @@
 import type { MemoryBytes } from '@tidemark/async';
 import type { AddOptions } from '@tidemark/client';
 import { ownHeaders } from '@tidemark/client/internal';
+import { encodeUtf8 } from '@tidemark/core';
 import type { HeaderOutput, NewJobOutput } from '@tidemark/messages';
-import { MAX_DELAY_MS, MAX_JOB_ATTEMPTS, MAX_JOB_DURATION_MS } from '@tidemark/record';
+import {
+  MAX_DELAY_MS,
+  MAX_JOB_ATTEMPTS,
+  MAX_JOB_DURATION_MS,
+  RECORD_ID_HEADER,
+  validateJobId,
+} from '@tidemark/record';
 import { invalidRequest } from '../invalid-request.ts';
 
 /** Estimated memory overhead of each pending job and of each header, on top of their content. */
@@ -19,7 +26,7 @@ const MAX_DATE_MS = 8.64e15;
  * validates everything else.
  */
 export function toAddOptions(job: NewJobOutput): AddOptions {
-  const { id, key, priority, delayMs, deliverAtMs, headers, backoffDelaysMs } = job;
+  const { id, key, priority, delayMs, deliverAtMs, backoffDelaysMs } = job;
   checkTimes(job);
   return {
     id: id || undefined,
@@ -34,8 +41,16 @@ export function toAddOptions(job: NewJobOutput): AddOptions {
     delay: delayMs,
     debounce: job.debounceMs,
     at: deliverAtMs === undefined ? undefined : new Date(deliverAtMs),
-    headers: toHeaders(headers),
+    headers: toHeaders(headersWithRetryId(job)),
   };
+}
+
+/** A retry ID is the record ID of the job. */
+function headersWithRetryId({ id, retryId, headers }: NewJobOutput): readonly HeaderOutput[] {
+  if (retryId === '') return headers;
+  const reason = id === '' ? validateJobId(retryId) : 'is not needed for a job with an id; set only one';
+  if (reason !== undefined) throw invalidRequest(`retry_id ${reason}`);
+  return [...headers, { key: RECORD_ID_HEADER, value: encodeUtf8(retryId) }];
 }
 
 function checkTimes(job: NewJobOutput): void {
@@ -80,9 +95,10 @@ export function toHeaders(given: readonly HeaderOutput[]): AddOptions['headers']
 export function jobsBytes(jobs: readonly NewJobOutput[]): MemoryBytes {
   let heapBytes = 0;
   let bufferBytes = 0;
-  for (const { data, id, key, name, backoffDelaysMs, headers } of jobs) {
+  for (const { data, id, retryId, key, name, backoffDelaysMs, headers } of jobs) {
     heapBytes += JOB_BYTES + headers.length * HEADER_BYTES;
-    bufferBytes += data.length + id.length + key.length + name.length + 10 * backoffDelaysMs.length;
+    bufferBytes +=
+      data.length + id.length + retryId.length + key.length + name.length + 10 * backoffDelaysMs.length;
     for (const header of headers) bufferBytes += header.key.length + (header.value?.length ?? 0);
   }
   return { heapBytes, bufferBytes };

@@ -87,6 +87,8 @@ function addFollowUps(
     if (job === null) throw invalidRequest('a follow-up job has only a queue; set its field `job`');
     if (job.debounceMs !== undefined)
       throw invalidRequest('a follow-up job cannot have debounce_ms; use AddJobs');
+    if (job.retryId !== '')
+      throw invalidRequest('a follow-up job is stored once without retry_id; remove it');
     const data = job.data.length === 0 ? undefined : job.data;
     void tidemark.queue<JobData>(queue, AS_BYTES).add(data, { ...toAddOptions(job), transaction });
   }

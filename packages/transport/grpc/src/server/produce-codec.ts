@@ -177,6 +177,13 @@ function writeProduceResponse(writer: MessageWriter, response: ProduceResponseDa
     if (result.replacingJobs !== undefined) writer.packedInts(20, result.replacingJobs);
     if (result.invalidRecords !== undefined) writer.packedInts(14, result.invalidRecords);
     writer.int(15, result.fittingRecords ?? 0);
+    for (const { index, offset, leaderEpoch } of result.originals ?? []) {
+      writer.begin(21);
+      writer.int(1, index);
+      writer.int(2, offset);
+      writer.int(3, leaderEpoch);
+      writer.end();
+    }
     writer.end();
   }
   writer.int(2, response.throttleMs);

@@ -94,6 +94,7 @@ export function toProducePartitionResponse(
     duplicate: receipt?.duplicate ?? false,
   };
   if (receipt?.replacingJobs) Object.assign(response, { replacingJobs: receipt.replacingJobs });
+  if (receipt?.originals) Object.assign(response, { originals: receipt.originals });
   if (failed === undefined)
     return receipt?.duplicateJobs ? { duplicateJobs: receipt.duplicateJobs, ...response } : response;
   const currentLeader = outcome?.leaderHint;

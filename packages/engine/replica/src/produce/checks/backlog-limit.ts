@@ -3,7 +3,7 @@
 import type { Failure } from '@tidemark/core';
 import type { Partition } from '../../partition.ts';
 import type { PartitionBatches } from '../job-batches.ts';
-import type { AppendCheck } from '../pending-append.ts';
+import { droppedRecords, type AppendCheck } from '../pending-append.ts';
 
 export interface BacklogRejection extends Failure {
   /** There is space for this many of the first records. */
@@ -30,6 +30,9 @@ export interface BacklogAdmission {
 }
 
 export function backlogLimitCheck({ backlog }: { readonly backlog: BacklogAdmission }): AppendCheck {
-  return ({ request, entry, partition, sent, jobs }) =>
-    backlog.check(partition, sent, entry.canSplit === true, jobs?.duplicates, request.sourceQueue);
+  return (append) => {
+    const { request, entry, partition, sent, jobs } = append;
+    const dropped = droppedRecords(append, jobs?.duplicates ?? []);
+    return backlog.check(partition, sent, entry.canSplit === true, dropped, request.sourceQueue);
+  };
 }

@@ -4,7 +4,7 @@
 //
 // Contract: while a request waits until the IDs are loaded, later requests of its producer wait behind it.
 
-import { failure, isFailure, type Failure } from '@tidemark/core';
+import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import {
   findStoredRecordId,
   JOB_ID_HEADER,
@@ -16,6 +16,7 @@ import {
   type ValidatedBatch,
 } from '@tidemark/record';
 import type { Partition } from '../../partition.ts';
+import type { OriginalRecord } from '../../requests.ts';
 import { visitRequestedRecords, withChangedHeaders } from '../job-batches.ts';
 import type { AppendPreparation, PendingAppend, RequestedRecordId } from '../pending-append.ts';
 import type { RulesOptions } from '../validation-rules.ts';
@@ -33,6 +34,26 @@ export interface RecordIdIndexes {
    * fit.
    */
   findRepeated(partition: Partition, records: readonly RequestedRecordId[]): readonly number[] | Failure;
+  /** Returns the offset at which a record with this key and ID was stored within the window. */
+  offsetOf(partition: Partition, record: RequestedRecordId): number | undefined;
+}
+
+/**
+ * Returns where the repeated records were first stored. Call it in the turn of the append, before IDs can
+ * expire, but after the append, because an original can be in the same request.
+ */
+export function findOriginals(
+  indexes: RecordIdIndexes,
+  { partition, recordIds }: PendingAppend,
+): OriginalRecord[] | undefined {
+  if (recordIds === undefined || recordIds.repeated.length === 0) return undefined;
+  const repeated = new Set(recordIds.repeated);
+  return recordIds.requested
+    .filter(({ index }) => repeated.has(index))
+    .map((record) => {
+      const offset = (indexes.offsetOf(partition, record) ?? -1) as Offset;
+      return { index: record.index, offset, leaderEpoch: partition.log.epochAt(offset) ?? -1 };
+    });
 }
 
 export function checkRecordIds(
