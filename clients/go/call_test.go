@@ -95,9 +95,9 @@ func TestSendEndsWithItsTimeoutOrTheClient(t *testing.T) {
 	})
 }
 
-func TestAJobWithoutAnIDIsRepeatedOnlyIfItWasNotStored(t *testing.T) {
+func TestAStubRepeatsAWriteOnlyIfItWasNotStored(t *testing.T) {
 	simulate(t, func(w *world) {
-		added := background(func() error { return errorOf(w.queue.Add(w.ctx, 1, nil)) })
+		added := background(func() error { return errorOf(w.client.QueueService().AddJobs(w.ctx, &pb.AddJobsRequest{})) })
 		w.accept("AddJobs").fail(codes.ResourceExhausted, "THROTTLING_QUOTA_EXCEEDED")
 		slow := w.accept("AddJobs")
 		time.Sleep(20 * time.Second) // The broker answers probes, so the call keeps waiting.
@@ -105,6 +105,21 @@ func TestAJobWithoutAnIDIsRepeatedOnlyIfItWasNotStored(t *testing.T) {
 		slow.interrupt()
 		is(w, next(w, added), ErrUnavailable)
 		equal(w, len(w.calls), 0)
+	})
+}
+
+func TestAddIsRepeatedWithOrWithoutAnID(t *testing.T) {
+	simulate(t, func(w *world) {
+		began, added := time.Now(), background(func() error { return errorOf(w.queue.Add(w.ctx, 1, nil)) })
+		first := w.accept("AddJobs")
+		retryID := first.expect(``).(*pb.AddJobsRequest).Jobs[0].RetryId
+		equal(w, len(retryID), 26)
+		first.host.isFrozen.Store(true)
+		second := w.accept("AddJobs")
+		second.expect(`jobs {retry_id: "` + retryID + `"}`)
+		second.succeed(`results {id: "derived"}`)
+		is(w, next(w, added), nil)
+		within(w, began, 2700*time.Millisecond)
 
 		added = background(func() error { return errorOf(w.queue.Add(w.ctx, 1, &AddOptions{ID: "x"})) })
 		w.accept("AddJobs").interrupt()

@@ -36,7 +36,7 @@ type ClientOptions struct {
 	// default is "tidemark-USER/", so set it if you log in with a token or a certificate.
 	TransactionPrefix string
 	// SendTimeout limits how long a write keeps trying. The default is 2 minutes. If you raise it, also
-	// raise record.id.window.ms of the topics, within which they recognize a retry.
+	// raise record.id.window.ms of the topics and queues, within which they recognize a retry.
 	SendTimeout time.Duration
 	// ShutdownTimeout limits how long a shutdown waits for running handlers, and then for the records of
 	// open producers. The default is 30 seconds.

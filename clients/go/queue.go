@@ -2,6 +2,7 @@ package tidemark
 
 import (
 	"context"
+	"crypto/rand"
 	"time"
 	"unicode/utf8"
 
@@ -77,7 +78,7 @@ func (q *Queue[T]) Create(ctx context.Context) error {
 // AddOptions describes one job.
 type AddOptions struct {
 	// ID has up to 256 bytes. The job is dropped if one with this ID is unfinished, or was added within the
-	// queue's DeduplicationWindow. An ID also lets Add retry after every failure.
+	// queue's DeduplicationWindow.
 	ID string
 	// Revision uses an ID again, if the earlier jobs with it have lower revisions and have ended.
 	Revision int
@@ -105,7 +106,7 @@ type AddOptions struct {
 type AddResult struct {
 	// ID is the given ID, or one that the broker has derived.
 	ID string
-	// Duplicate means that the ID was taken, by another job or by an earlier attempt of this call.
+	// Duplicate means that the given ID was taken, by another job or by an earlier attempt of this call.
 	Duplicate bool
 	// Replaced means that a job with Debounce has replaced an earlier one.
 	Replaced bool
@@ -142,12 +143,14 @@ func (q *Queue[T]) newJob(data T, o AddOptions) (job *pb.NewJob, err error) {
 // Add stores a job. While the queue is full or no broker is reachable, it waits until ctx ends or SendTimeout
 // has passed. After [ErrUnavailable], the job may or may not be stored.
 //
-// Without an ID, Add returns that error as soon as a broker fails during the call, because a retry could add
-// the job twice. It invents no ID, because a queue can remember only a limited number of them.
+// If a broker fails during the call, Add continues on another one. The job is stored once, also without an ID.
 func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (AddResult, error) {
 	job, err := q.newJob(data, orZero(options))
 	if err != nil {
 		return AddResult{}, err
+	}
+	if job.Id == "" {
+		job.RetryId = rand.Text()
 	}
 	ctx, cancel := q.client.withSendTimeout(ctx)
 	defer cancel()
@@ -156,9 +159,6 @@ func (q *Queue[T]) Add(ctx context.Context, data T, options *AddOptions) (AddRes
 		method: pb.QueueService_AddJobs_FullMethodName, firstAttempt: shortAttempt,
 		request: &pb.AddJobsRequest{Queue: q.fullName, Jobs: []*pb.NewJob{job}}, response: response,
 		check: func() error { return onlyItemError(response.Results) },
-	}
-	if job.Id == "" {
-		add.atMostOnce, add.firstAttempt = true, longAttempt
 	}
 	if err := withDeclared(ctx, func() error { return q.client.invoke(ctx, add) }, q.declaration); err != nil {
 		return AddResult{}, err

@@ -120,8 +120,9 @@ export class LibraryClient {
     this.#start('capitalize', topic, { group, target });
   }
 
-  add(queue: string, job: string, data: unknown): Promise<unknown> {
-    return this.#run('add', queue, { job, data });
+  /** Resolves with the ID of the job, which the broker derives if `job` is empty. */
+  async add(queue: string, job: string, data: unknown): Promise<string> {
+    return (await this.#run('add', queue, { job, data })) as string;
   }
 
   wait(queue: string, job: string): Promise<unknown> {

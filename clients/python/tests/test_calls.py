@@ -13,6 +13,7 @@ from tidemark import _calls, _streams
 from tidemark._connections import Retries
 from tidemark._errors import network_error
 from tidemark._runtime import runtime
+from tidemark.v1 import queues_pb2
 
 
 def start_send(client):
@@ -59,8 +60,21 @@ def test_a_dead_address_does_not_hide_the_answer_of_a_broker(client, caplog):
     assert retries.cause is answer and "NOT_ENOUGH_REPLICAS" in caplog.text
 
 
-def test_a_job_without_an_id_is_repeated_only_after_a_refusal(broker, client):
+def test_a_job_without_an_id_is_repeated_with_the_same_retry_id(broker, client):
     added = runtime.in_thread(lambda: client.queue("q").add(1))
+    first = broker.accept("AddJobs")
+    [job] = first.take().jobs
+    assert job.retry_id and not job.id
+    first.fail("UNAVAILABLE")
+    second = broker.accept("AddJobs")
+    assert second.take().jobs[0] == job
+    second.reply(results=[{"id": "derived"}])
+    assert added.result().id == "derived"
+
+
+def test_a_raw_write_is_repeated_only_after_a_refusal(broker, client):
+    request = queues_pb2.AddJobsRequest(queue="q")
+    added = runtime.in_thread(lambda: client.call(request, queues_pb2.AddJobsResponse))
     broker.accept("AddJobs").fail("RESOURCE_EXHAUSTED")
     broker.accept("AddJobs").fail("UNAVAILABLE")
     assert isinstance(added.exception(), tidemark.UnavailableError)

@@ -184,7 +184,9 @@ func (c command) run() (result any, err error) {
 	case "capitalize":
 		err = topic(c.Name).Transform(ctx, c.Group, c.capitalize, nil)
 	case "add":
-		_, err = queue.Add(ctx, c.Data, &tidemark.AddOptions{ID: c.Job})
+		var added tidemark.AddResult
+		added, err = queue.Add(ctx, c.Data, &tidemark.AddOptions{ID: c.Job})
+		result = added.ID
 	case "wait":
 		err = queue.Wait(ctx, c.Job, &result)
 	case "work":

@@ -129,7 +129,7 @@ async def run(command):
         case "capitalize":
             await invoke(topic(name).transform(group, functools.partial(capitalize, command["target"])).wait)
         case "add":
-            await invoke(queue(name).add, data, id=command["job"])
+            return (await invoke(queue(name).add, data, id=command["job"])).id
         case "wait":
             return await invoke(queue(name).wait, command["job"])
         case "work":

@@ -53,13 +53,15 @@ describe('the libraries for Python and Go on three brokers @extended', function 
         const outcomes = await Promise.all([
           client.produce(input, records),
           client.add(queue, `job${sent}`, sent).then(() => client.wait(queue, `job${sent}`)),
+          client.add(queue, '', -sent).then((id) => client.wait(queue, id)),
         ]);
-        expect(outcomes).to.deep.equal([[], sent]);
+        expect(outcomes).to.deep.equal([[], sent, -sent]);
         await client.until(() => processed.size === sent);
       }
       const byKey = (values: unknown[]) => (values as number[]).sort((a, b) => (a % KEYS) - (b % KEYS));
       for (const values of [await client.read(input), await client.read(output), [...processed]])
         expect(byKey(values)).to.deep.equal(byKey(numbers(0, sent)));
+      expect(await client.read(queue)).to.have.length(2 * rounds[library]);
       await client.close();
     });
     const outcomes = await Promise.allSettled([loads, killInTurn().finally(() => (isOver = true))]);

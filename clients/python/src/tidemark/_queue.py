@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import time
+import uuid
 from collections.abc import Callable
 from concurrent.futures import Future
 from dataclasses import dataclass
@@ -131,10 +132,10 @@ class QueueCore:
 
     async def _store(self, job: pb.NewJob) -> AddedJob:
         deadline = self.session.deadline()
-        # Jobs get no random IDs, because a queue keeps IDs in memory for an hour and would soon be full.
-        repeat: Repeat = "hedged" if job.id else "if refused"
-        if job.HasField("debounce_ms"):
-            repeat = "in turn"  # A late copy could replace newer data.
+        if not job.id:
+            job.retry_id = uuid.uuid4().hex
+        # A late copy of a debounced job could replace newer data.
+        repeat: Repeat = "in turn" if job.HasField("debounce_ms") else "hedged"
         await self.ensure()
         request = pb.AddJobsRequest(queue=self.name, jobs=[job])
         [result] = (await self.session.call(request, pb.AddJobsResponse, deadline, repeat)).results
