@@ -2103,7 +2103,7 @@ type ConsumeJoin struct {
 	// block the others. The range is 1 to 10,000, and 0 means 10,000.
 	MaxUnacknowledged int32 `protobuf:"varint,6,opt,name=max_unacknowledged,json=maxUnacknowledged,proto3" json:"max_unacknowledged,omitempty"`
 	// The broker sends no more while the unacknowledged records have this size. The maximum is 1 GiB, and 0
-	// means 8 MiB.
+	// means 8 MiB. One stuck partition counts for at most two thirds.
 	MaxUnacknowledgedBytes int32 `protobuf:"varint,7,opt,name=max_unacknowledged_bytes,json=maxUnacknowledgedBytes,proto3" json:"max_unacknowledged_bytes,omitempty"`
 	// How long the client may have records without acknowledging any. It then loses its partitions, and the
 	// stream ends with UNAVAILABLE (REQUEST_TIMED_OUT). The maximum is a day, and 0 means 300,000.
