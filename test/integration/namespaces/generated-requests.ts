@@ -52,6 +52,7 @@ function numberAt(path: string, { subject, producerId }: Target): number {
     [/^resources?\.type$/, subject === 'group' ? 3 : 1],
     [/^resources\.resourceType$|\.resourceTypes$/, subject === 'group' ? 32 : 2],
     [/\.keyType$/, subject === 'transactionalId' ? 1 : 0],
+    [/\.maxMessageBytes$/, 65_536],
     [/timeout|bytes$/i, 30_000],
     [/\.(generationId\w*|replicaId|currentLeaderEpoch|lastFetchedEpoch|timestamp|durationFilter)$/, -1],
     [/\.acks$/, -1],
