@@ -45,7 +45,8 @@ async function start(hasRealReserve = false) {
   const commit = async (): Promise<boolean> => {
     const groups = machines
       .map(({ node }) => node.broker!.groups)
-      .find((each) => each.fetchOffsets(GROUP, []).ok)!;
+      .find((each) => each.fetchOffsets(GROUP, []).ok);
+    if (groups === undefined) return false;
     const { response } = groups.send<'commitOffsets'>({
       type: 'commitOffsets',
       groupId: GROUP,
