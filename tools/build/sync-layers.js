@@ -23,8 +23,7 @@ function put(file, content) {
   const text = JSON.stringify(content, null, 2) + '\n';
   if (existsSync(file) && JSON.stringify(JSON.parse(readFileSync(file, 'utf8'))) === JSON.stringify(content))
     return;
-  if (check) stale.push(file);
-  else writeFileSync(file, text);
+  putText(file, text);
 }
 
 /** @param {string} file @param {string} text */
