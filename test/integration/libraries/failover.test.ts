@@ -20,7 +20,7 @@ describe('the libraries for Python and Go on three brokers @extended', function 
     const { nodes } = cluster;
     const brokers = cluster.addresses().join();
     const rounds = { python: 0, asyncio: 0, go: 0 };
-    let isOver = false;
+    let hasKilledAll = false;
 
     async function untilAllProgress(): Promise<void> {
       const before = { ...rounds };
@@ -48,7 +48,7 @@ describe('the libraries for Python and Go on three brokers @extended', function 
       client.process(output, output, ({ data }) => void processed.add(data));
       client.work(queue, ({ data }) => data);
       let sent = 0;
-      for (; !isOver; rounds[library]++) {
+      for (; !hasKilledAll; rounds[library]++) {
         const records = numbers(sent, (sent += 2 * KEYS)).map((data) => ({ key: `${data % KEYS}`, data }));
         const outcomes = await Promise.all([
           client.produce(input, records),
@@ -64,7 +64,7 @@ describe('the libraries for Python and Go on three brokers @extended', function 
       expect(await client.read(queue)).to.have.length(2 * rounds[library]);
       await client.close();
     });
-    const outcomes = await Promise.allSettled([loads, killInTurn().finally(() => (isOver = true))]);
+    const outcomes = await Promise.allSettled([loads, killInTurn().finally(() => (hasKilledAll = true))]);
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   });
 });

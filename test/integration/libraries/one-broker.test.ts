@@ -333,7 +333,7 @@ describe('the libraries for Python and Go @extended', () => {
     const large = 'x'.repeat(6 * MIB);
     const lengthOf = (data: unknown): number => (data as string).length;
 
-    each('deliver records above 4 MiB, and fail only those that are too large', async ({ client, topic }) => {
+    each('deliver records above 4 MiB, and fail only oversized records', async ({ client, topic }) => {
       const tooLarge = { kind: 'InvalidRequest', name: 'MESSAGE_TOO_LARGE' };
       expect(await failureOf(client.send(topic, large + large))).to.include(tooLarge);
       const failures = await client.produce(

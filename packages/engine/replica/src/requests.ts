@@ -104,7 +104,7 @@ export interface AppendReceipt {
    * none.
    */
   readonly replacingJobs?: readonly number[];
-  /** Has an entry for each record that was dropped because of its record ID. Absent if there are none. */
+  /** Where the records that were dropped because of their record IDs were first stored, if there are any. */
   readonly originals?: readonly OriginalRecord[];
 }
 

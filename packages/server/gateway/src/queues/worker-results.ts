@@ -130,15 +130,15 @@ export function toConfirmation({ thrown, unstored, duplicateJobs }: AttemptEnd):
   // if the job is back to waiting for its first delivery.
   if (unstored?.error === 'INVALID_RECORD_STATE' || unstored?.error === 'INVALID_REQUEST')
     return { alreadyEnded: true };
-  if (unstored !== undefined) return refusal(unstored);
+  if (unstored !== undefined) return errorConfirmation(unstored);
   const isReported =
     thrown instanceof JobFailed || thrown instanceof RetryAfter || thrown instanceof JobUnrecoverable;
   if (thrown === undefined || isReported) return {};
-  if (thrown instanceof CommitRejected) return refusal(thrown.cause);
-  return refusal(thrown instanceof UnrecoverableError ? invalidRequest(thrown.message) : thrown);
+  if (thrown instanceof CommitRejected) return errorConfirmation(thrown.cause);
+  return errorConfirmation(thrown instanceof UnrecoverableError ? invalidRequest(thrown.message) : thrown);
 }
 
-const refusal = (cause: unknown): ConfirmedResult => ({
+const errorConfirmation = (cause: unknown): ConfirmedResult => ({
   error: errorDetailFromThrown(callerError(TidemarkError.wrap(cause))),
 });
 

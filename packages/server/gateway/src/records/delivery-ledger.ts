@@ -123,7 +123,7 @@ export class DeliveryLedger {
     return true;
   }
 
-  /** Acknowledges records in one of the ledger's runs. Returns those that were open. */
+  /** Acknowledges records in one of the ledger's runs. Returns the newly acknowledged records. */
   acknowledge(
     run: DeliveryRun,
     offset: number,

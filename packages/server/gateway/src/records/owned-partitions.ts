@@ -129,8 +129,8 @@ export class OwnedPartitions implements AssignmentHandler {
   }
 
   /**
-   * Sends one message for all partitions that have started since the last call, and one for those that were
-   * recalled. Call this method before sending records, so that the client learns of a partition first.
+   * Sends one message for all partitions that have started since the last call, and one for the recalled
+   * partitions. Call this method before sending records, so that the client learns of a partition first.
    */
   announce(): void {
     const { outbox } = this.#options;

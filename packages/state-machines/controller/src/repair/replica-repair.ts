@@ -1,4 +1,4 @@
-// Decides when the active controller moves replicas by itself: it replaces those that stay unusable, raises
+// Decides when the active controller moves replicas by itself: it replaces unusable replicas, raises
 // the internal topics, and fills new brokers, in this order. It changes the move of an operator only if that
 // waits for an absent broker.
 //
