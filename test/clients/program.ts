@@ -37,13 +37,18 @@ export class Program {
     if (this.#hasEnded) throw new Error(`${this.process.spawnargs.join(' ')} has ended:\n${this.stderr}`);
   }
 
-  /** Rejects if the program ends before `condition` is true. */
-  until(condition: () => boolean | Promise<boolean>): Promise<void> {
-    return until(async () => {
-      if (await condition()) return true;
-      this.requireRunning();
-      return false;
-    });
+  /** Rejects if the program ends before `condition` is true. Each error shows the program's last output. */
+  async until(condition: () => boolean | Promise<boolean>): Promise<void> {
+    try {
+      await until(async () => {
+        if (await condition()) return true;
+        this.requireRunning();
+        return false;
+      });
+    } catch (cause) {
+      const output = [...this.lines.slice(-5), this.stderr.slice(-1_000)].join('\n');
+      throw new Error(`waited for ${String(condition)}: ${String(cause)}\n${output}`, { cause });
+    }
   }
 
   /** Ends the input, sends the signal if there is one, and returns the exit code. */
