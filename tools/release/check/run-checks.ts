@@ -7,7 +7,7 @@ import type { Check, CheckContext } from './check.ts';
 import { runCommand } from './command.ts';
 import { withLocks } from './locks.ts';
 import { Results } from './results.ts';
-import { PAGE, writeTable } from './table.ts';
+import { PAGE, readTable, writeTable } from './table.ts';
 
 export interface Invocation {
   readonly repository: string;
@@ -30,6 +30,7 @@ export interface Invocation {
 /** The verdict is about the selected checks. A failed check does not prevent the later ones. */
 export async function runChecks(invocation: Invocation): Promise<Verdict> {
   const { repository, checks, signal, say } = invocation;
+  adoptTable(invocation);
   const results = resultsOf(repository, invocation.commit);
   const selected = select(invocation, results);
   const isOpen = ({ name }: Check): boolean => results.get(name)?.status !== 'passed';
@@ -50,6 +51,14 @@ export async function runChecks(invocation: Invocation): Promise<Verdict> {
   const open = selected.filter(isOpen);
   const names = (open.length > 0 ? open : selected).map(({ name }) => name);
   return { passed: open.length === 0, detail: names.join(', ') };
+}
+
+/** Takes the results from the table that this machine does not have. */
+function adoptTable({ repository, checks }: Invocation): void {
+  const table = readTable(join(repository, PAGE), checks);
+  if (table === undefined) return;
+  const own = new Results(repository, table.commit);
+  for (const [name, result] of table.results) if ((own.get(name)?.runs ?? 0) === 0) own.update(name, result);
 }
 
 function resultsOf(repository: string, revision: string): Results {

@@ -1,4 +1,4 @@
-// Writes the table of results into the page of the release checks.
+// Writes the table of results into the page of the release checks, and reads it on another machine.
 import { readFileSync } from 'node:fs';
 import type { Check } from './check.ts';
 import { writeAtomically, type Result, type Results } from './results.ts';
@@ -14,6 +14,27 @@ export function writeTable(page: string, checks: readonly Check[], results: Resu
   const table = formatTable(checks, results);
   writeAtomically(page, `${text.slice(0, begin)}${BEGIN}\n\n${table}\n\n${text.slice(end)}`);
   return table;
+}
+
+/**
+ * Returns the commit of the page's table and its results by the name of the check, or undefined if the page has
+ * no table yet. The table does not have the completed parts of a check.
+ */
+export function readTable(
+  page: string,
+  checks: readonly Check[],
+): { readonly commit: string; readonly results: ReadonlyMap<string, Result> } | undefined {
+  const text = readFileSync(page, 'utf8');
+  const table = text.slice(text.indexOf(BEGIN), text.indexOf(END));
+  const commit = /checks passed on commit (\w+)/.exec(table)?.[1];
+  if (commit === undefined) return undefined;
+  const results = new Map<string, Result>();
+  for (const line of table.split('\n')) {
+    const [, title, ...cells] = line.split(/(?<!\\)\|/).map((cell) => cell.trim());
+    const [check, result] = [checks.find((each) => each.title === title), resultOf(cells)];
+    if (check !== undefined && result !== undefined) results.set(check.name, result);
+  }
+  return { commit, results };
 }
 
 function formatTable(checks: readonly Check[], results: Results): string {
@@ -37,13 +58,32 @@ function cellsOf(result: Result | undefined, candidate: string): string[] {
   if (result === undefined || result.runs === 0) return ['', '**not run**', ''];
   const { commit, status, detail, durationMs, failures } = result;
   const verdict = status === 'passed' ? status : `**${status}**`;
-  const history = status !== 'failed' && failures > 0 ? ` (failed runs before: ${failures})` : '';
+  const failedBefore = failures - Number(status === 'failed');
+  const history = failedBefore > 0 ? ` (failed runs before: ${failedBefore})` : '';
   const figures = detail === '' ? '' : `: ${detail.replace(/\s+/g, ' ').replace(/[|*`<]/g, '\\$&')}`;
   return [
     commit === candidate ? commit : `${commit} (earlier)`,
     verdict + history + figures,
     status === 'unfinished' ? '' : `${(durationMs / 60_000).toFixed(1)} min`,
   ];
+}
+
+/** The inverse of `cellsOf`. */
+function resultOf([commit = '', outcome = '', duration = '']: readonly string[]): Result | undefined {
+  const match = /^\**(passed|failed|unfinished)\**(?: \(failed runs before: (\d+)\))?(?:: (.*))?$/.exec(
+    outcome,
+  );
+  if (match === null) return undefined;
+  const [, status, failedBefore = 0, detail = ''] = match;
+  return {
+    commit: commit.split(' ')[0]!,
+    status: status as Result['status'],
+    detail: detail.replace(/\\([|*`<])/g, '$1'),
+    durationMs: (Number.parseFloat(duration) || 0) * 60_000,
+    runs: Number(failedBefore) + 1,
+    failures: Number(failedBefore) + Number(status === 'failed'),
+    parts: {},
+  };
 }
 
 /** Pads the cells as the formatter does, so that the page passes `make verify`. */

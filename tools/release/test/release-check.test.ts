@@ -123,6 +123,22 @@ describe('make release-check @extended', () => {
     expect(page()).to.include('2 of 2 checks').and.not.include(old);
   });
 
+  it('continues from the table alone, as on another machine', async () => {
+    const failing = fake('b', ({ run }) => run('false'));
+    const old = commit('a | *b*');
+    await invoke([fake('a'), failing]);
+    commit('fixed');
+    for (let run = 0; run < 2; run++) await invoke([fake('a'), failing], { only: ['b'], carryOver: old });
+    const table = page();
+    rmSync(join(repository, '.release-check'), { recursive: true });
+    await invoke([fake('a'), failing], { status: true });
+    expect(page()).to.equal(table);
+    ran = [];
+    await invoke([fake('a'), fake('b')]);
+    expect(ran).to.deep.equal(['b']);
+    expect(page()).to.include('passed (failed runs before: 2)');
+  });
+
   it('takes the parts with the same name from a commit that is carried over, and from no other', async () => {
     const check = fake('long', async ({ commit, part }) => {
       const names = ['same', `only in ${commit}`];
