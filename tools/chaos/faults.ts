@@ -65,21 +65,20 @@ const anyNode: Pick = ({ cluster, draw }) => cluster.nodes[draw(cluster.nodes.le
 const controller: Pick = ({ cluster }) => cluster.leader();
 
 /** `node`, or another one if `node` is spared. */
-function killable({ cluster, spared, draw }: FaultContext, node: ClusterNode): ClusterNode {
+export function killable({ cluster, spared, draw }: FaultContext, node: ClusterNode): ClusterNode {
   if (node !== spared) return node;
   const others = cluster.nodes.filter((other) => other !== spared);
   return others[draw(others.length)]!;
 }
 
 /** The node's port refuses connections until it is back, also through the links. */
-async function killed(
+export async function killed(
   { links }: FaultContext,
   node: ClusterNode,
-  meanwhile: () => Promise<void>,
+  meanwhile: () => Promise<unknown>,
 ): Promise<void> {
   await Promise.all([node.server.kill(), links.refuse(node.id)]);
-  await meanwhile();
-  await links.accept(node.id);
+  await meanwhile().finally(() => links.accept(node.id));
   await node.start();
 }
 

@@ -29,9 +29,9 @@ const FIRST_HOUR: Readonly<Record<string, readonly [healthy: Curve, leak: number
   clients: [steps(5, [67, 70.4, 71.7, 72.4, 73.4, 73.4, 74.3, 74.8, 75, 75.6, 76.3, 75.9]), 10],
 };
 
-/** Judges one figure over an hour. Node 1 is never restarted. */
-function growthOf(figure: string, node1: Curve, node2?: Curve): string[] {
-  const samples = Array.from({ length: 225 }, (_, at) => {
+/** Judges one figure. Node 1 is never restarted. */
+function growthOf(figure: string, node1: Curve, node2?: Curve, hours = 1): string[] {
+  const samples = Array.from({ length: 225 * hours }, (_, at) => {
     const minute = ((at + 1) * 16) / 60;
     return {
       minute,
@@ -108,6 +108,13 @@ describe('the growth check of the soak test', () => {
         (minute) => minute,
       ),
     ).to.deep.equal([]);
+  });
+
+  it('allows the RSS to rise by less than 2 % in the second hour, whatever it does within a round', () => {
+    const growthBy = (perHour: number): string[] =>
+      growthOf('rss', (minute) => (minute % 30 < 15 ? 350 : 400) + (perHour * minute) / 60, undefined, 2);
+    expect(growthBy(7)).to.deep.equal([]);
+    expect(growthBy(9).join()).to.include('in the last hour (+2.2 %)');
   });
 
   it('does not pass a figure that was not measured', () => {

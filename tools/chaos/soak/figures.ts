@@ -30,6 +30,8 @@ export interface Figure {
    * caches fill. This is the rise for each doubling of the node's age, as measured in a run of two hours.
    */
   readonly settling?: number;
+  /** In a run of two hours or more, the figure must rise by less than this fraction in the last hour. */
+  readonly maxHourlyRise?: number;
   /** The limit for the median of the last sixth of the run. */
   readonly max?: number;
   /** The figure starts again with the process, so it is judged only on the node that is never restarted. */
@@ -38,9 +40,14 @@ export interface Figure {
 }
 
 export const FIGURES: Readonly<Record<string, Figure>> = {
-  heap: { title: 'heap without garbage and code, MiB', noise: [1, 0.02], settling: 1.8, isOfProcess: true },
+  rss: { title: 'RSS, MiB', noise: [5, 0.05], settling: 7, maxHourlyRise: 0.02, isOfProcess: true },
+  heap: { title: 'data in the heap, MiB', noise: [1, 0.02], settling: 1.8, isOfProcess: true },
+  code: { title: 'compiled code, MiB' },
   external: { title: 'buffers, MiB', noise: [2, 0.05], isOfProcess: true },
-  rss: { title: 'RSS, MiB', noise: [5, 0.05], settling: 7, isOfProcess: true },
+  native: { title: 'native memory in use, MiB', noise: [3, 0.05], isOfProcess: true },
+  program: { title: 'pages of Node and its libraries, MiB' },
+  freeHeap: { title: 'free memory of V8, MiB' },
+  freeNative: { title: 'free memory of malloc, and stacks, MiB' },
   descriptors: { title: 'file descriptors', noise: [10, 0.05], isOfProcess: true },
   timers: { title: 'timers', noise: [10, 0.05], isOfProcess: true },
   series: { title: 'series in /metrics', noise: [50, 0.1], isOfProcess: true },
@@ -62,6 +69,9 @@ export const FIGURES: Readonly<Record<string, Figure>> = {
   cpu: { title: 'CPU, % of a core' },
   suspended: { title: 'time for which the test was suspended, s' },
 };
+
+/** These figures add up to the RSS. */
+export const MEMORY_PARTS = ['program', 'heap', 'code', 'external', 'native', 'freeHeap', 'freeNative'];
 
 export const seriesNames = (samples: readonly Sample[], figure: string): string[] =>
   [...new Set(samples.flatMap(({ values }) => Object.keys(values[figure] ?? {})))].sort();

@@ -17,6 +17,9 @@ export const MIN_MINUTES = 40;
  */
 const LONG_PERIOD_NOISE = 0.75;
 
+/** The figures at the ends of two hours are the medians of this many minutes, which have the same faults. */
+const END_OF_HOUR_MINUTES = 15;
+
 type Point = readonly [minute: number, value: number];
 
 /** Describes each series that grows, or that has too few samples for a decision. */
@@ -27,20 +30,35 @@ export function findGrowth(samples: readonly Sample[], sparedSeries: string, fig
     const allSeries = figure.isOfProcess ? [sparedSeries] : seriesNames(samples, name);
     if (allSeries.length === 0) return [`${figure.title}: was not measured`];
     return allSeries.flatMap((series) => {
-      const points = samples.flatMap(({ minute, values }): Point[] => {
-        const value = values[name]?.[series];
-        return value === undefined ? [] : [[minute, value]];
-      });
-      const finding = judge(points, endMinute, figure);
+      const finding = judge(pointsOf(samples, name, series), endMinute, figure);
       return finding === undefined ? [] : [`${figure.title}, ${series}: ${finding}`];
     });
   });
 }
 
+export const pointsOf = (samples: readonly Sample[], figure: string, series: string): Point[] =>
+  samples.flatMap(({ minute, values }): Point[] => {
+    const value = values[figure]?.[series];
+    return value === undefined ? [] : [[minute, value]];
+  });
+
+/** Compares the end of a run with the hour before. Returns undefined for a run of less than two hours. */
+export function lastHourOf(
+  points: readonly Point[],
+  endMinute: number,
+): { readonly rise: number; readonly text: string } | undefined {
+  if (Math.round(endMinute) < 120) return undefined;
+  const at = (minute: number): number => medianOf(points, minute - END_OF_HOUR_MINUTES, minute);
+  const [before, after] = [at(endMinute - 60), at(endMinute)];
+  const rise = after / before - 1;
+  const percent = `${rise < 0 ? '' : '+'}${(100 * rise).toFixed(1)} %`;
+  return { rise, text: `${before.toFixed(1)} to ${after.toFixed(1)} in the last hour (${percent})` };
+}
+
 function judge(
   points: readonly Point[],
   endMinute: number,
-  { noise, settling = 0, max = Infinity }: Figure,
+  { noise, settling = 0, max = Infinity, maxHourlyRise = Infinity }: Figure,
 ): string | undefined {
   const settled = points.map(([minute, value]): Point => [
     minute,
@@ -52,6 +70,8 @@ function judge(
   if ([...whole, ...late].some(Number.isNaN) || points.every(([, value]) => value === 0))
     return 'was not measured';
   if (late[2] > max) return `${late[2]} is above ${max}`;
+  const lastHour = lastHourOf(points, endMinute);
+  if (lastHour !== undefined && !(lastHour.rise < maxHourlyRise)) return `rises from ${lastHour.text}`;
   if (noise === undefined) return undefined;
   const allowed = Math.max(noise[0], noise[1] * whole[0]);
   if (risesTwice(whole, LONG_PERIOD_NOISE * allowed)) return `rises after the warm-up: ${whole.join(', ')}`;
@@ -67,13 +87,16 @@ type Thirds = readonly [number, number, number];
 const risesTwice = ([first, second, third]: Thirds, allowed: number): boolean =>
   second - first > allowed && third - second > allowed;
 
-/** The median of a third without samples is NaN. */
 function mediansOfThirds(points: readonly Point[], fromMinute: number, toMinute: number): Thirds {
-  const medianOf = (third: number): number => {
-    const values = points
-      .filter(([minute]) => Math.ceil((3 * (minute - fromMinute)) / (toMinute - fromMinute)) === third)
-      .map(([, value]) => value);
-    return values.sort((a, b) => a - b)[values.length >> 1] ?? NaN;
-  };
-  return [medianOf(1), medianOf(2), medianOf(3)];
+  const endOf = (third: number): number => fromMinute + (third * (toMinute - fromMinute)) / 3;
+  const at = (third: number): number => medianOf(points, endOf(third - 1), endOf(third));
+  return [at(1), at(2), at(3)];
+}
+
+/** The median of a period without samples is NaN. */
+function medianOf(points: readonly Point[], afterMinute: number, toMinute: number): number {
+  const values = points
+    .filter(([minute]) => minute > afterMinute && minute <= toMinute)
+    .map(([, value]) => value);
+  return values.sort((a, b) => a - b)[values.length >> 1] ?? NaN;
 }

@@ -1,11 +1,11 @@
-// Plots the samples of a soak test, with one panel for each figure. The time after the warm-up is shaded.
-import { FIGURES, seriesNames, type Sample } from './figures.ts';
+// Plots the samples of a soak test. Each function returns a gnuplot script that writes one SVG file.
+import { FIGURES, MEMORY_PARTS, seriesNames, type Sample } from './figures.ts';
 import { WARM_UP_MINUTES } from './growth.ts';
 
 const COLUMNS = 3;
 const COLORS = ['#0072b2', '#e69f00', '#3cb491', '#cc79a7', '#d55e00', '#56b4e9', '#666666'];
 
-/** A gnuplot script that writes one SVG file. */
+/** Each figure gets a panel. The time after the warm-up is shaded. */
 export function soakPlotScript(samples: readonly Sample[], path: string): string {
   const figures = Object.entries(FIGURES).filter(([figure]) => seriesNames(samples, figure).length > 0);
   const rows = Math.ceil(figures.length / COLUMNS);
@@ -33,6 +33,32 @@ export function soakPlotScript(samples: readonly Sample[], path: string): string
       ];
     }),
     'unset multiplot',
+    '',
+  ].join('\n');
+}
+
+/** Stacks the parts of one node's RSS. */
+export function memoryPlotScript(samples: readonly Sample[], series: string, path: string): string {
+  const rows = samples.flatMap(({ minute, values }) => {
+    let sum = 0;
+    const sums = MEMORY_PARTS.map((part) => (sum += values[part]?.[series] ?? NaN).toFixed(1));
+    return Number.isNaN(sum) ? [] : [[minute, ...sums].join(' ')];
+  });
+  const areas = MEMORY_PARTS.map((part, at) => {
+    const title = FIGURES[part]!.title.replace(', MiB', '');
+    return `$rows using 1:${at + 2} with filledcurves x1 linecolor "${COLORS[at]}" title "${title}"`;
+  });
+  return [
+    'set terminal svg size 960,400 font "sans-serif,13" noenhanced background "white"',
+    `set output ${JSON.stringify(path)}`,
+    `set title "RSS of ${series}, MiB" font "sans-serif Bold,13"`,
+    'set border 3; set tics nomirror out; set grid ytics front; set xtics 30; set format x "%g min"',
+    'set key outside right Left reverse samplen 1',
+    `set xrange [0:${samples.at(-1)!.minute}]; set yrange [0:*]`,
+    '$rows << END',
+    ...rows,
+    'END',
+    `plot ${areas.reverse().join(', ')}`,
     '',
   ].join('\n');
 }

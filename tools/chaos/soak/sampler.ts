@@ -1,6 +1,6 @@
 // Measures the figures of a soak test. A node that is down or frozen has no values of its process in that
 // sample.
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -36,7 +36,8 @@ export class Sampler {
     const values: Record<string, Record<string, number>> = {};
     const add = (series: string, figures: Values): void => {
       for (const [figure, value] of Object.entries(figures))
-        if (value !== undefined) (values[figure] ??= {})[series] = Number(value.toFixed(2));
+        if (value !== undefined && !Number.isNaN(value))
+          (values[figure] ??= {})[series] = Number(value.toFixed(2));
     };
     for (const node of soak.cluster.nodes)
       add(seriesOfNode(node), { ...diskFigures(node), ...(await this.#processFigures(node)) });
@@ -69,18 +70,28 @@ export class Sampler {
       .then((response) => (response.ok ? response.text() : undefined))
       .catch(() => undefined);
     // The page of a starting node has no figures yet.
-    if (page?.includes('tidemark_timers') !== true) return {};
+    if (page?.includes('tidemark_timers') !== true || !node.server.isRunning) return {};
     const lines = page.split('\n').filter((line) => /^\w/.test(line));
     const sum = (name: RegExp): number =>
       lines.reduce(
         (total, line) => total + (name.test(line) ? Number(line.slice(line.lastIndexOf(' '))) : 0),
         0,
       );
+    const spaces = (size: 'used' | 'total', names: string): number =>
+      sum(new RegExp(`^nodejs_heap_space_size_${size}_bytes\\{space="${names}`)) / MIB;
+    const external = sum(/^nodejs_external_memory_bytes /) / MIB;
+    const { anonymous, program, allocated } = memoryOf(node);
     return {
-      // The young generation has the garbage of this scrape, and the compiler adds code for a long time.
-      heap: sum(/^nodejs_heap_space_size_used_bytes\{space="(?!new|code)/) / MIB,
-      external: sum(/^nodejs_external_memory_bytes /) / MIB,
-      rss: sum(/^process_resident_memory_bytes /) / MIB,
+      rss: anonymous + program,
+      // The young generation has the garbage of this scrape. The trusted spaces hold bytecode, and the data
+      // with which V8 returns from optimized code.
+      heap: spaces('used', '(?!new|code|trusted)'),
+      code: spaces('used', '(code|trusted)'),
+      external,
+      native: allocated - external,
+      program,
+      freeHeap: spaces('total', '') - spaces('used', '(?!new)'),
+      freeNative: anonymous - spaces('total', '') - allocated,
       descriptors: sum(/^process_open_fds /),
       timers: sum(/^tidemark_timers /),
       series: lines.length,
@@ -96,6 +107,16 @@ export class Sampler {
       ? (1e5 * (seconds - before.seconds)) / (atMs - before.atMs)
       : undefined;
   }
+}
+
+/** Returns the resident memory without and with a file, and what `malloc` has handed out, in MiB. */
+function memoryOf({ server }: ClusterNode): Record<'anonymous' | 'program' | 'allocated', number> {
+  const status = readFileSync(`/proc/${server.pid}/status`, 'utf8');
+  return {
+    anonymous: Number(/RssAnon:\s*(\d+)/.exec(status)?.[1]) / KIB,
+    program: Number(/RssFile:\s*(\d+)/.exec(status)?.[1]) / KIB,
+    allocated: Number(readlinkSync(join(server.directory, 'malloc-bytes'))) / MIB,
+  };
 }
 
 function diskFigures({ server }: ClusterNode): Values {

@@ -1,5 +1,5 @@
-// Runs all features at once for a long time, with a fault every minute. The run fails if an acknowledged
-// write is lost, an effect is repeated, or a figure keeps growing.
+// Runs all features at once for a long time, with a fault about every minute. The run fails if an
+// acknowledged write is lost, an effect is repeated, or a figure keeps growing.
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -28,7 +28,7 @@ import { startSoakCluster, type SoakCluster } from './soak-cluster.ts';
 import { EFFECTS, PARTITIONS, Workload } from './workload.ts';
 
 /**
- * Segments roll and faults strike once a minute. With an interval that divides a minute, the samples would
+ * Segments roll once a minute. With an interval that divides a minute, the samples would
  * hit the same few points of that cycle for a long time, and their median would drift with the phase.
  */
 const SAMPLE_EVERY_MS = 16_000;
@@ -36,14 +36,15 @@ const MAX_PRINTED_VIOLATIONS = 20;
 
 const OPTIONS = {
   minutes: option.decimal('duration').default(120),
-  faultSeconds: option.positive('the time from the start of one fault to the next').default(60),
+  roundMinutes: option.decimal('the time after which the faults repeat').default(30),
+  faults: option.text('name', 'inject only these faults, in this order').list(),
   seed: option.nonNegative('seed of the random choices').default(1),
   output: option.text('folder', 'for the samples, the plots and the logs').default('dist/soak'),
   plant: option.choice(['loss', 'repeat'], 'a bug of the clients, to test the checks'),
 };
 
 export const scenario = defineScenario({
-  summary: 'All features with a fault every minute; nothing may be lost, repeated or keep growing',
+  summary: 'All features under all faults for two hours; nothing may be lost, repeated or keep growing',
   options: OPTIONS,
   run,
 });
@@ -90,10 +91,7 @@ async function run(values: OptionValues<typeof OPTIONS>, context: RunContext): P
       load.check();
     } while (performance.now() < endMs);
   };
-  const [faultCount] = await Promise.all([
-    injectFaults(load.options, values.seed, values.faultSeconds * 1_000, endMs),
-    watch(),
-  ]);
+  const [faultCount] = await Promise.all([injectFaults(load.options, values, endMs), watch()]);
   await load.drain();
 
   for (const { name, counts } of load.ledgers.values())

@@ -1,5 +1,5 @@
 // The cluster of a soak test: three nodes with TLS on all listeners but HTTP, ACLs, a bucket, and retention
-// times that are short enough for a steady state.
+// times that are short enough for a steady state. The nodes have the memory settings of the compose file.
 import { readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,7 +9,9 @@ import { S3Server, type RunContext } from '@tidemark/harness';
 import { freePorts, PeerProxies } from '@tidemark/launcher';
 import { Authority } from '../../../test/integration/certificates.ts';
 import { Cluster, type ClusterNode } from '../../../test/integration/cluster.ts';
-import { hangingDiskEnvironment } from '../hanging-disk.ts';
+import { startServer, type ServerProcess } from '../../../test/integration/start-server.ts';
+import { COMPOSE_NODE } from '../compose-node.ts';
+import { preloadEnvironment } from '../preload.ts';
 import { SPARED_NODE } from './figures.ts';
 
 /**
@@ -60,8 +62,8 @@ export interface SoakCluster {
   readonly store: S3Server;
   /** Contains the data of the store. */
   readonly storeFolder: string;
-  /** Why no disk can hang. Undefined if they can. */
-  readonly cannotHang: string | undefined;
+  /** Starts a further broker with a new ID. The caller disposes of it. */
+  readonly startBroker: () => Promise<{ readonly id: number; readonly server: ServerProcess }>;
   /** A super user. */
   readonly admin: Admin;
   /** Options for clients of `USER`, who may use names with the prefix `soak-`. */
@@ -83,14 +85,15 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
   const authority = new Authority(folder, 'authority');
   const identity = authority.issue({ commonName: 'node', names: ['127.0.0.1'] });
   const operator = authority.issue({ commonName: 'operator' });
-  const hanging = hangingDiskEnvironment(folder);
+  const preload = preloadEnvironment(folder, ['hanging-disk.c', 'soak/probe.c']);
+  if (typeof preload === 'string') throw new Error(`the soak test cannot build its probes: ${preload}`);
   const links = new PeerProxies();
   const nodes = await Promise.all([1, 2, 3].map((id) => nodeSpec(id, signal)));
-  const cluster = await Cluster.start({
-    nodes,
-    hasKafka: true,
-    hasHttp: true,
+  const options = {
     settings: {
+      'cluster.id': 'soak',
+      'auto.replica.repair.min.free.bytes': '0',
+      ...COMPOSE_NODE.settings,
       ...Object.fromEntries(Object.entries(STEADY_STATE).map(([name, value]) => [name, `${value}`])),
       ...store.settings,
       'remote.backup.secret': 'the secret of the soak test',
@@ -105,11 +108,18 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
       'super.users': 'User:CN=operator,O=Test',
     },
     nodeOptions: [
+      ...COMPOSE_NODE.nodeOptions,
       '--disable-warning=ExperimentalWarning',
       `--import=${new URL('collect-garbage.js', import.meta.url).href}`,
       '--heapsnapshot-signal=SIGUSR2',
     ],
-    environment: typeof hanging === 'string' ? undefined : hanging,
+    environment: { ...COMPOSE_NODE.environment, ...preload },
+  };
+  const cluster = await Cluster.start({
+    ...options,
+    nodes,
+    hasKafka: true,
+    hasHttp: true,
     credentials: credentials.createSsl(
       readFileSync(authority.file),
       readFileSync(operator.key),
@@ -120,13 +130,26 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
   const admin = cluster.admin();
   await admin.security.upsertCredential({ user: USER.username, password: USER.password });
   await admin.security.createAcls(applicationAcls(USER.username));
+  let highestId = nodes.length;
   return {
     cluster,
     spared: cluster.node(SPARED_NODE),
     links,
     store,
     storeFolder,
-    cannotHang: typeof hanging === 'string' ? hanging : undefined,
+    async startBroker() {
+      const { id, settings } = await nodeSpec(++highestId, signal);
+      const role = {
+        'node.id': `${id}`,
+        'process.roles': 'broker',
+        'controller.quorum.voters': cluster.voters,
+      };
+      const server = await startServer({
+        ...options,
+        settings: { ...options.settings, ...settings, ...role },
+      });
+      return { id, server };
+    },
     admin,
     client: {
       brokers: nodes.map(({ appAddress }) => appAddress),

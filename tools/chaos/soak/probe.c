@@ -1,0 +1,39 @@
+// Loaded into the nodes of a soak test with LD_PRELOAD. Once a second, it uses two links in the working directory. Links hold the
+// numbers because they are read and replaced in one step.
+//
+//   clock-offset   The test sets it to the seconds by which the time of day is wrong for JavaScript.
+//   malloc-bytes   This library sets it to the bytes that are allocated and not freed yet. It needs glibc 2.33.
+#define _GNU_SOURCE
+#include <malloc.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/time.h>
+#include <time.h>
+#include <unistd.h>
+
+static _Atomic long offset_seconds;
+
+int gettimeofday(struct timeval *restrict result, void *restrict zone) {
+  struct timespec now;
+  if (clock_gettime(CLOCK_REALTIME, &now) != 0) return -1;
+  result->tv_sec = now.tv_sec + offset_seconds;
+  result->tv_usec = now.tv_nsec / 1000;
+  return 0;
+}
+
+static void *watch(void *unused) {
+  for (;; sleep(1)) {
+    char text[32] = "";
+    offset_seconds = readlink("clock-offset", text, sizeof text - 1) > 0 ? atol(text) : 0;
+    struct mallinfo2 usage = mallinfo2();
+    snprintf(text, sizeof text, "%zu", usage.uordblks + usage.hblkhd);
+    unlink("malloc-bytes.new");
+    if (symlink(text, "malloc-bytes.new") == 0) rename("malloc-bytes.new", "malloc-bytes");
+  }
+}
+
+__attribute__((constructor)) static void start(void) {
+  pthread_t thread;
+  pthread_create(&thread, NULL, watch, NULL);
+}
