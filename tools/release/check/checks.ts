@@ -1,8 +1,9 @@
 // The list of release checks, in the order in which they run.
 import { delimiter, join } from 'node:path';
 import { PYTHON } from '../../../test/clients/toolchains.ts';
+import { LOADS } from '../../chaos/overload/loads.ts';
 import type { Check, CheckContext } from './check.ts';
-import { requireLine, scenarioFigures, testFigures } from './outputs.ts';
+import { passedInTwoRuns, requireLine, scenarioFigures, testFigures } from './outputs.ts';
 import { mutants, seeds } from './simulation-checks.ts';
 
 export interface KubernetesOptions {
@@ -17,6 +18,8 @@ export interface KubernetesOptions {
 const programs = (...names: readonly string[]): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, `command -v ${name}`]));
 
+/** The major version in deploy/Dockerfile. */
+const NODE_OF_IMAGE = 24;
 const DOCKER = { 'a Docker engine with compose': 'docker info && docker compose version' };
 const CLIENT_TOOLS = {
   'gRPC for Python (make client-tools)': `"${PYTHON}" -c "import grpc"`,
@@ -102,14 +105,44 @@ const publish: Check = {
   },
 };
 
+const overload: Check = {
+  name: 'overload',
+  title: '`make chaos NAME=overload ARGS=--containers`',
+  needs: { ...DOCKER, ...programs('go', 'openssl') },
+  isExclusive: true,
+  async run({ run, part }) {
+    const [missed, slow]: [string[], string[]] = [[], []];
+    for (const load of LOADS) {
+      await part(load, async () =>
+        scenarioFigures(await run('make', 'chaos', 'NAME=overload', `ARGS=--containers --loads ${load}`)),
+      ).then(
+        (note) => note !== '' && slow.push(load),
+        () => missed.push(load),
+      );
+    }
+    const figures = `${LOADS.length - missed.length} of ${LOADS.length} loads met their targets`;
+    if (missed.length > 0) throw new Error(`${figures}; missed: ${missed.join(', ')}`);
+    return figures + (slow.length > 0 ? `; offered less than planned: ${slow.join(', ')}` : '');
+  },
+};
+
+const clientChecks: Check = {
+  name: 'check-clients',
+  title: '`make check-clients`',
+  needs: CLIENT_TOOLS,
+  run: async ({ run }) => `${passedInTwoRuns(await run('make', 'check-clients'))} checks`,
+};
+
 const soak: Check = {
   name: 'soak',
-  title: '`make chaos NAME=soak MINUTES=60`',
-  // Without a C compiler, the soak test would leave out the fault in which a disk hangs.
+  title: '`make chaos NAME=soak`',
   needs: programs('minio', 'gnuplot', 'cc'),
   isExclusive: true,
-  run: async ({ run, folder }) =>
-    scenarioFigures(await run('make', 'chaos', 'NAME=soak', 'MINUTES=60', `ARGS=--output "${folder}"`)),
+  async run(context) {
+    await useNode(NODE_OF_IMAGE, context);
+    const output = await context.run('make', 'chaos', 'NAME=soak', `ARGS=--output "${context.folder}"`);
+    return scenarioFigures(output, /^RSS, MiB: .*/);
+  },
 };
 
 /** These suites need many more programs of other projects, so they run only on request. */
@@ -129,6 +162,7 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   suite('upgrade', {}, /\d+ plain records/, /slowest acknowledgement \d+ ms/),
   kubernetes(options),
   suite('grpc-pipeline', { ...DOCKER, ...CLIENT_TOOLS, ...programs('haproxy') }),
+  clientChecks,
   { ...suite('libraries', CLIENT_TOOLS), isExclusive: true },
   suite('rolling-restart', {}, /\d+ of \d+ sent/, /slowest acknowledgement [\d.]+ s/),
   suite('fuzz'),
@@ -136,5 +170,6 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   ...OPTIONAL.map((check) => ({ ...check, isOptional: true })),
   seeds,
   mutants,
+  overload,
   soak,
 ];

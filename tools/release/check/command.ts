@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 
-/** A command that runs for longer is considered hung. The longest one, the soak test, takes about an hour. */
-const LIMIT_MS = 2 * 3_600_000;
+/** A command that runs for longer is considered hung. The longest one, the soak test, takes two hours. */
+const LIMIT_MS = 3 * 3_600_000;
 /** The time between SIGTERM and SIGKILL, in which a suite removes its containers. */
 const GRACE_MS = 150_000;
 /**

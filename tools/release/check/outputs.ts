@@ -3,13 +3,16 @@
 // pass.
 
 /** Reads the output of `make test-all`, which ends each of its two tiers with a line of counts. */
-export function testFigures(output: string): string {
+export const testFigures = (output: string): string => `${passedInTwoRuns(output)} tests, none skipped`;
+
+/** Adds up the two lines of counts in the output. */
+export function passedInTwoRuns(output: string): number {
   const tiers = [...output.matchAll(/^(\d+) passed, (\d+) failed(, \d+ skipped)?$/gm)];
   if (tiers.length !== 2)
     throw new Error(`expected the counts of 2 tiers of tests, but found ${tiers.length}`);
   for (const [line, passed, failed, skipped] of tiers)
     if (passed === '0' || failed !== '0' || skipped !== undefined) throw new Error(line);
-  return `${tiers.reduce((sum, [, passed]) => sum + Number(passed), 0)} tests, none skipped`;
+  return tiers.reduce((sum, [, passed]) => sum + Number(passed), 0);
 }
 
 /**
