@@ -109,6 +109,18 @@ function importRule(name) {
   return patterns;
 }
 
+/** Keeps a folder of the client from importing the modules that build on it. */
+function clientFolderRule(folder, above) {
+  const upward = {
+    regex: `^\\.\\./(${above.join('|')})[/.]`,
+    message: `${folder}/ may not import what builds on it (packages/client/README.md).`,
+  };
+  return {
+    files: [`**/${folderOf('client')}/src/${folder}/*.ts`],
+    rules: { 'tidemark/no-restricted-imports': ['error', ...importRule('client'), upward] },
+  };
+}
+
 const noWorld = [
   { object: 'Date', property: 'now', message: 'Time arrives as an argument or through the Clock port.' },
   { object: 'Math', property: 'random', message: 'Random numbers come from the Prng port.' },
@@ -202,6 +214,8 @@ export default {
       }
       return { files: [`**/${folderOf(name)}/src/**/*.{ts,tsx}`], rules };
     }),
+    clientFolderRule('admin', ['jobs', 'admin-client', 'connect']),
+    clientFolderRule('jobs', ['admin-client', 'connect']),
     {
       files: ['**/test/**/*.ts', '**/tools/{build,chaos,release}/**/*.ts'],
       rules: {

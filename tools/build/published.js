@@ -40,7 +40,7 @@ export const published = {
     source: 'client',
     description: 'Producer, consumer and admin client for Tidemark.',
     keywords: ['tidemark', 'log', 'streaming', 'kafka', 'producer', 'consumer', 'client'],
-    exports: { index: 'src/index.ts', admin: 'src/admin/index.ts' },
+    exports: { index: 'src/index.ts', admin: 'src/admin.ts' },
     kind: 'library',
   },
   '@tidemark/testing': {

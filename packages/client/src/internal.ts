@@ -1,5 +1,5 @@
 // The entry point `@tidemark/client/internal`, for other packages of this repository. It is not published.
-export { jobStates, storedJobStates } from './admin/job-types.ts';
+export { jobStates, storedJobStates } from './jobs/job-types.ts';
 export type { CallStream, Connection, Transport } from './connection/transport.ts';
 export {
   addFlowWith,
@@ -13,7 +13,7 @@ export {
   toResumable,
   waitForEnd,
 } from './connect/internal-queue-calls.ts';
-export { requireName, requireQueueName } from './connect/argument-checks.ts';
+export { requireName, requireQueueName } from './settings/argument-checks.ts';
 export { deadLetterTopicSpec } from './connect/provisioner.ts';
 export {
   groupTransactionPrefix,
@@ -43,5 +43,5 @@ export { requiredInSyncReplicas } from './admin/partition-status.ts';
 export { ownHeaders } from './connect/record-options.ts';
 export { EncodedJson } from './connect/job-content.ts';
 export { CommitRejected } from './connect/job-committer.ts';
-export { findDeadPredecessors } from './admin/dead-predecessors.ts';
+export { findDeadPredecessors } from './jobs/dead-predecessors.ts';
 export { isTransactionLost } from './transaction/transaction-errors.ts';

@@ -9,7 +9,7 @@ import { expect } from 'chai';
 import { publicDeclarations, type PublicDeclaration } from './public-api.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-const ENTRY_POINTS = ['client/dist/index', 'client/dist/admin/index', 'testing/dist/index'];
+const ENTRY_POINTS = ['client/dist/index', 'client/dist/admin', 'testing/dist/index'];
 const [CLIENT, ADMIN, TESTING] = ENTRY_POINTS.map((entry) =>
   JSON.stringify(join(ROOT, 'packages', `${entry}.js`)),
 );

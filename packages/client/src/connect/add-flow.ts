@@ -16,7 +16,7 @@ import {
   JOB_PARENT_HEADER,
   type RecordHeader,
 } from '@tidemark/record';
-import type { ParentToAdd } from '../admin/flows.ts';
+import type { ParentToAdd } from '../jobs/flows.ts';
 import { newMemberId } from '../group/member-identity.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';

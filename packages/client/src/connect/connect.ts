@@ -12,9 +12,9 @@ import { resolveClientConfig } from '../settings/config-values.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { addFlow, type Flow, type FlowOptions } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
-import { requireInteger } from './argument-checks.ts';
+import { requireInteger } from '../settings/argument-checks.ts';
 import type { FormatOptions } from './data-format.ts';
-import { durationMs, type Duration } from './duration.ts';
+import { durationMs, type Duration } from '../settings/duration.ts';
 import { Queue, type QueueOptions } from './queue.ts';
 import {
   SharedClients,

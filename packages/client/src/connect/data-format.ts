@@ -3,7 +3,7 @@
 import { errorMessageOf } from '../handler-outcome.ts';
 import { serializationError } from '../producer/record-serialization.ts';
 import { jsonDeserializer, jsonSerializer, type Deserializer, type Serializer } from '../serializers.ts';
-import { UnrecoverableError } from './retries.ts';
+import { UnrecoverableError } from '../jobs/retries.ts';
 
 export interface FormatOptions<T> {
   /**

@@ -9,7 +9,7 @@ import {
 } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
-import { UnrecoverableError } from './retries.ts';
+import { UnrecoverableError } from '../jobs/retries.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';
 
 const MAX_MESSAGE_CHARACTERS = 1_000;

@@ -1,7 +1,7 @@
 // A debounced job is a delayed one that replaces the previous job with its ID.
 import { TidemarkError } from '@tidemark/core';
 import { JOB_REPLACE_HEADER, type RecordHeader } from '@tidemark/record';
-import { durationMs, type Duration } from './duration.ts';
+import { durationMs, type Duration } from '../settings/duration.ts';
 import type { SendOptions } from './record-options.ts';
 
 interface DebounceOptions extends SendOptions {

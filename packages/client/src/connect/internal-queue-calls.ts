@@ -1,8 +1,8 @@
 // The methods of `Queue` that the gateway needs, and that its published types leave out.
-import type { ChildJob } from '../admin/flow-types.ts';
-import type { ResultDecoder } from '../admin/flows.ts';
-import type { JobEvent } from '../admin/job-events.ts';
-import type { JobReference } from '../admin/jobs.ts';
+import type { ChildJob } from '../jobs/flow-types.ts';
+import type { ResultDecoder } from '../jobs/flows.ts';
+import type { JobEvent } from '../jobs/job-events.ts';
+import type { JobReference } from '../jobs/jobs.ts';
 import type { Flow } from './add-flow.ts';
 import type { AddResult } from './add-result.ts';
 import type { Tidemark } from './connect.ts';

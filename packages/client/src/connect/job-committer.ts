@@ -12,7 +12,7 @@ import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { newCommit, setUpAll, writtenTopics, type Commit } from './buffered-commit.ts';
 import { isTemporary } from './commit-errors.ts';
 import { followUpContent } from './follow-up-jobs.ts';
-import { UnrecoverableError } from './retries.ts';
+import { UnrecoverableError } from '../jobs/retries.ts';
 import { writeBytes, type BufferedWrite } from './transaction-buffer.ts';
 import { MAX_PRODUCERS, type TransactionProducers } from './transaction-producers.ts';
 import { TransactionTimeouts } from './transaction-timeouts.ts';

@@ -3,7 +3,7 @@ import { decodeUtf8, decodeUtf8Strict, encodeUtf8, TidemarkError } from '@tidema
 import { JOB_LIMITS } from '@tidemark/record';
 import { checkedJson } from '../checked-json.ts';
 import { causesOf, errorMessageOf } from '../handler-outcome.ts';
-import { UnrecoverableError } from './retries.ts';
+import { UnrecoverableError } from '../jobs/retries.ts';
 
 /** JSON that a remote worker has already serialized. The bytes are validated and then stored unchanged. */
 export class EncodedJson {

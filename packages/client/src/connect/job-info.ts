@@ -1,6 +1,6 @@
 // What a queue reports about a job.
-import type { JobDetails } from '../admin/job-history.ts';
-import type { StoredJob } from '../admin/job-types.ts';
+import type { JobDetails } from '../jobs/job-history.ts';
+import type { StoredJob } from '../jobs/job-types.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
 import type { DataFormat } from './data-format.ts';
 

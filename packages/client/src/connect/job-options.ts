@@ -2,9 +2,15 @@
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
 import { jobOptionHeaders, MAX_JOB_NAME_BYTES, type RecordHeader } from '@tidemark/record';
-import { requireInteger } from './argument-checks.ts';
-import type { Duration } from './duration.ts';
-import { jobDurationMs, MAX_ATTEMPTS, requireJitter, retryPolicy, type JobRetryOptions } from './retries.ts';
+import { requireInteger } from '../settings/argument-checks.ts';
+import type { Duration } from '../settings/duration.ts';
+import {
+  jobDurationMs,
+  MAX_ATTEMPTS,
+  requireJitter,
+  retryPolicy,
+  type JobRetryOptions,
+} from '../jobs/retries.ts';
 
 /** Options of a single job. `attempts`, `backoff` and `jitter` default to the values of the queue. */
 export interface JobOptions extends JobRetryOptions {

@@ -1,8 +1,8 @@
 // Declares a queue, which creates it or updates its options. A client declares each distinct set of options
 // once, however many `Queue` objects use that set. The broker decides which options apply.
 import { TidemarkError, type Clock } from '@tidemark/core';
-import type { QueueCalls } from '../admin/queues.ts';
-import { toWireDeclaration, type NewQueueOptions } from '../admin/queue-options.ts';
+import type { QueueCalls } from '../jobs/queues.ts';
+import { toWireDeclaration, type NewQueueOptions } from '../jobs/queue-options.ts';
 import { once } from './once.ts';
 
 /**

@@ -2,13 +2,13 @@
 import { withTimeout } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { derivedJobId } from '@tidemark/record';
-import type { JobEvent, JsonDecoder } from '../admin/job-events.ts';
-import type { JobHistory } from '../admin/job-history.ts';
-import { requireJobId } from '../admin/job-ids.ts';
-import type { JobEvents, JobEventsOptions, JobWaits } from '../admin/job-waits.ts';
+import type { JobEvent, JsonDecoder } from '../jobs/job-events.ts';
+import type { JobHistory } from '../jobs/job-history.ts';
+import { requireJobId } from '../jobs/job-ids.ts';
+import type { JobEvents, JobEventsOptions, JobWaits } from '../jobs/job-waits.ts';
 import { jobRequestHeaders } from '../queue/request-headers.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import { durationMs, type Duration } from './duration.ts';
+import { durationMs, type Duration } from '../settings/duration.ts';
 import type { SharedClients } from './shared-clients.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';
 

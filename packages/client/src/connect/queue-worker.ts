@@ -1,9 +1,9 @@
 // Implements `Queue.process` with a ShareConsumer.
 import { TidemarkError } from '@tidemark/core';
 import { JOB_TIMEOUT_GRACE_MS, jobIdOf, jobOptionsOf, type JobOptions } from '@tidemark/record';
-import type { ChildJob } from '../admin/flow-types.ts';
-import type { FlowCalls } from '../admin/flows.ts';
-import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
+import type { ChildJob } from '../jobs/flow-types.ts';
+import type { FlowCalls } from '../jobs/flows.ts';
+import { jobTopic, type JobQueue } from '../jobs/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { RemoteMember } from '../queue/remote-member.ts';
@@ -25,7 +25,7 @@ import {
   type RemoteProcessing,
   type ResumableJob,
 } from './remote-worker.ts';
-import { Postpone, RetryAfter, UnrecoverableError } from './retries.ts';
+import { Postpone, RetryAfter, UnrecoverableError } from '../jobs/retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded, type JobTimeout } from './time-limit.ts';
 import type { BufferedWrite, TransactionBuffer } from './transaction-buffer.ts';

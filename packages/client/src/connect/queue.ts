@@ -2,17 +2,17 @@
 // can share it.
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, jobOptionHeaders, MAX_JOB_REVISION, validateNewJobId } from '@tidemark/record';
-import type { Admin } from '../admin/admin.ts';
-import { findDeadPredecessors } from '../admin/dead-predecessors.ts';
-import type { ChildJob } from '../admin/flow-types.ts';
-import type { ResultDecoder } from '../admin/flows.ts';
-import type { DrainOptions } from '../admin/queue-drain.ts';
-import { decodeJson } from '../admin/job-events.ts';
-import type { CompletedJob, JobDetails, ListCompletedOptions } from '../admin/job-history.ts';
-import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
-import type { JobCounts, StoredJobState } from '../admin/job-types.ts';
-import type { JobEvents, JobEventsOptions } from '../admin/job-waits.ts';
-import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
+import type { Admin } from '../admin-client.ts';
+import { findDeadPredecessors } from '../jobs/dead-predecessors.ts';
+import type { ChildJob } from '../jobs/flow-types.ts';
+import type { ResultDecoder } from '../jobs/flows.ts';
+import type { DrainOptions } from '../jobs/queue-drain.ts';
+import { decodeJson } from '../jobs/job-events.ts';
+import type { CompletedJob, JobDetails, ListCompletedOptions } from '../jobs/job-history.ts';
+import { requireJobId, type CancelJobOutcome } from '../jobs/job-ids.ts';
+import type { JobCounts, StoredJobState } from '../jobs/job-types.ts';
+import type { JobEvents, JobEventsOptions } from '../jobs/job-waits.ts';
+import { requireJobState, type JobReference, type ListJobsOptions } from '../jobs/jobs.ts';
 import {
   newQueueOptionNames,
   toWireDeclaration,
@@ -20,7 +20,7 @@ import {
   type NewQueueOptions,
   type QueueChanges,
   type RateLimit,
-} from '../admin/queue-options.ts';
+} from '../jobs/queue-options.ts';
 import type { Binding } from '../binding.ts';
 import { partitionForKey } from '../producer/partitioner.ts';
 import {
@@ -35,10 +35,10 @@ import {
   requireQueueName,
   requireString,
   requireInteger,
-} from './argument-checks.ts';
+} from '../settings/argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { debounced } from './debounce.ts';
-import { durationMs, type Duration } from './duration.ts';
+import { durationMs, type Duration } from '../settings/duration.ts';
 import { jobInfo, type FoundJob, type JobInfo } from './job-info.ts';
 import { addOptionNames, jobOptionNames, toJobHeaders, type JobOptions } from './job-options.ts';
 import type { Declare, QueueDeclaration } from './queue-declaration.ts';
@@ -619,14 +619,13 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   #closeDeadJob(action: 'discard' | 'resend', job: JobReference | string): Promise<boolean> {
-    return this.#ifExists(async (admin) => {
-      const { queues } = admin;
+    return this.#ifExists(async ({ queues }) => {
       if (typeof job !== 'string') return queues.closeDeadJob(this.name, action, job);
       requireJobId(job);
       const found = await this.#results.history.find(this.name, job);
       if (found?.state === 'dead') return queues.closeDeadJob(this.name, action, found);
       if (found === undefined || action === 'resend') return false;
-      const earlier = await findDeadPredecessors(admin, this.name, found);
+      const earlier = await findDeadPredecessors(queues, this.name, found);
       return earlier.length > 0 && (await queues.closeListedJobs(this.name, action, earlier)) > 0;
     }, false);
   }

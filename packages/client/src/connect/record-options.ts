@@ -19,7 +19,7 @@ import {
   type HeadersInput,
 } from '../producer/producer-record.ts';
 import { withoutRequestHeaders } from '../queue/request-headers.ts';
-import { durationMs, type Duration } from './duration.ts';
+import { durationMs, type Duration } from '../settings/duration.ts';
 import type { TransactionBuffer, BufferedWrite } from './transaction-buffer.ts';
 
 export interface SendOptions {

@@ -8,7 +8,7 @@ import type { JobCompletion } from '../queue/job-completion.ts';
 import { ShareWiringPool } from '../queue/share-wiring.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import { durationMs, type Duration } from './duration.ts';
+import { durationMs, type Duration } from '../settings/duration.ts';
 import { CLEANUP_TIMEOUT_MS, GracefulClose } from './graceful-close.ts';
 import { Provisioner } from './provisioner.ts';
 import { RecordWriter } from './record-writer.ts';

@@ -1,7 +1,7 @@
 // Abandons handlers that take too long. JavaScript cannot stop a handler, so the worker only stops waiting
 // for it. Otherwise, a handler that never returns would occupy a slot of the worker forever.
 import { DeadlineTimer, TidemarkError, type Clock, type Timer } from '@tidemark/core';
-import { durationMs, type Duration } from './duration.ts';
+import { durationMs, type Duration } from '../settings/duration.ts';
 
 export interface TimeLimitOptions {
   /**

@@ -15,7 +15,7 @@ import type { DataFormat } from './data-format.ts';
 import { droppedJobsError } from './follow-up-jobs.ts';
 import { buildDeadLetter } from './dead-letter.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
-import { UnrecoverableError } from './retries.ts';
+import { UnrecoverableError } from '../jobs/retries.ts';
 import { withRetryMetadata, parseRetryMetadata, type RetryMetadata } from './retry-metadata.ts';
 import { BASE_ROUND_RECORDS, RoundSize } from './round-size.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';

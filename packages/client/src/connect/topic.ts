@@ -2,10 +2,15 @@
 import { inspect } from 'node:util';
 import { deadLetterTopicName, TidemarkError } from '@tidemark/core';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import { requireDeadLetterTopic, requireHandler, requireName, requireInteger } from './argument-checks.ts';
+import {
+  requireDeadLetterTopic,
+  requireHandler,
+  requireName,
+  requireInteger,
+} from '../settings/argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
-import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
+import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from '../jobs/retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { TopicEvent } from './topic-event.ts';

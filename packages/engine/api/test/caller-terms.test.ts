@@ -8,20 +8,20 @@ import { inCallerTerms } from '../src/public/caller-terms.ts';
 
 const PACKAGES = new URL('../../../', import.meta.url);
 const FOLDERS = [
-  ...['connect', 'metadata', 'producer', 'queue', 'transaction'].map((name) => `client/src/${name}`),
+  ...['admin', 'connect', 'jobs', 'metadata', 'producer', 'queue', 'transaction'].map(
+    (name) => `client/src/${name}`,
+  ),
   ...['api', 'coordinators', 'delivery', 'log', 'replica'].map((name) => `engine/${name}/src`),
   ...['group', 'queue', 'schedule', 'transaction'].map((name) => `state-machines/${name}/src`),
-  'client/src/admin',
   'foundation/record/src',
   'server/gateway/src',
 ];
 
 /** The names in texts that no public call can cause, for example because they check the arguments of code. */
 const UNREACHABLE: Readonly<Record<string, string>> = {
-  'client/src/admin/queue-options.ts':
+  'client/src/jobs/queue-options.ts':
     'keepFinished keepFinished.age rateLimit rateLimit.per maxBacklog maxBacklog.overflow',
   'client/src/connect/add-flow.ts': 'addFlow',
-  'client/src/connect/argument-checks.ts': 'deadLetterTopic',
   'client/src/connect/connect.ts': 'sendTimeout onError',
   'client/src/connect/queue.ts':
     'keepFinished rateLimit maxBacklog maxProcessingTime maxActive deduplicationWindow timeZone',

@@ -100,7 +100,7 @@ async function findDeadJobs(admin: Admin, queue: string, ids: readonly string[],
       continue;
     }
     const earlier =
-      job !== undefined && verb === 'discard' ? await findDeadPredecessors(admin, queue, job) : [];
+      job !== undefined && verb === 'discard' ? await findDeadPredecessors(admin.queues, queue, job) : [];
     if (earlier.length > 0) found.push(...earlier.map(({ record }) => record));
     else if (job?.revision) missingIds.push(`${id} (its revision ${job.revision} is ${job.state})`);
     else missingIds.push(id);

@@ -14,7 +14,7 @@ import type {
 } from '@tidemark/messages';
 import { watchDownload } from '../connection/download-watch.ts';
 import type { CallStream } from '../connection/transport.ts';
-import type { AdminContext } from './admin-context.ts';
+import type { AdminContext } from '../admin/admin-context.ts';
 
 export interface EventPage extends JobEventResultOutput {
   /** The topic ID of the event log. It changes if the queue is deleted and created again. */

@@ -9,15 +9,15 @@ import {
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import type { DescribedQueueOutput, QueueOptions as WireOptions } from '@tidemark/messages';
-import { requireInteger } from '../connect/argument-checks.ts';
-import { durationMs, durationText, type Duration } from '../connect/duration.ts';
+import { requireInteger } from '../settings/argument-checks.ts';
+import { durationMs, durationText, type Duration } from '../settings/duration.ts';
 import {
   MAX_ATTEMPTS,
   requireJitter,
   retryPolicy,
   type JobRetryOptions,
   type RetryOptions,
-} from '../connect/retries.ts';
+} from './retries.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 
 /** At most `max` attempts start within any period of `per`, over all workers and partitions. */

@@ -3,12 +3,12 @@
 import { TidemarkError } from '@tidemark/core';
 import { HELD_DUE_MS } from '@tidemark/record';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import type { AdminContext } from './admin-context.ts';
-import { GroupSeeks } from './group-seeks.ts';
-import { throwFirstError } from './item-results.ts';
+import type { AdminContext } from '../admin/admin-context.ts';
+import { GroupSeeks } from '../admin/group-seeks.ts';
+import { throwFirstError } from '../admin/item-results.ts';
 import type { JobAdmin } from './jobs.ts';
-import type { ScheduleCalls } from './schedules.ts';
-import type { RecordReference } from './share-records.ts';
+import type { ScheduleCalls } from '../admin/schedules.ts';
+import type { RecordReference } from '../admin/share-records.ts';
 
 export interface DrainOptions {
   /**

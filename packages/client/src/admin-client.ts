@@ -1,22 +1,22 @@
 // Admin client: inspects and changes the cluster. Reads are retried on other brokers after retriable errors.
 // Changes are sent once, to a broker that has just responded, because their outcome is unknown after a broken
 // connection. Both follow the controller address in NOT_CONTROLLER.
-import type { AdminConfigOptions } from '../generated/client-config.ts';
-import { LeaderCalls } from '../metadata/leader-calls.ts';
-import { adminSettings } from '../settings/admin-settings.ts';
-import { createWiring, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
-import { AnyBroker } from './any-broker.ts';
-import { BackupCalls } from './backups.ts';
-import { callAllBrokers } from './call-all-brokers.ts';
-import { ClusterCalls } from './cluster.ts';
-import { ConfigCalls } from './configs.ts';
-import { GroupCalls } from './groups.ts';
-import { NamespaceCalls } from './namespaces.ts';
-import { QueueCalls } from './queues.ts';
-import { ScheduleCalls } from './schedules.ts';
-import { SecurityCalls } from './security.ts';
-import { TopicCalls } from './topics.ts';
-import { TransactionCalls } from './transactions.ts';
+import type { AdminConfigOptions } from './generated/client-config.ts';
+import { LeaderCalls } from './metadata/leader-calls.ts';
+import { adminSettings } from './settings/admin-settings.ts';
+import { createWiring, type ClientOptions, type Wiring } from './settings/client-settings.ts';
+import { AnyBroker } from './admin/any-broker.ts';
+import { BackupCalls } from './admin/backups.ts';
+import { callAllBrokers } from './admin/call-all-brokers.ts';
+import { ClusterCalls } from './admin/cluster.ts';
+import { ConfigCalls } from './admin/configs.ts';
+import { GroupCalls } from './admin/groups.ts';
+import { NamespaceCalls } from './admin/namespaces.ts';
+import { QueueCalls } from './jobs/queues.ts';
+import { ScheduleCalls } from './admin/schedules.ts';
+import { SecurityCalls } from './admin/security.ts';
+import { TopicCalls } from './admin/topics.ts';
+import { TransactionCalls } from './admin/transactions.ts';
 
 export interface AdminOptions extends ClientOptions {
   /** Settings by their Kafka names, e.g. `{ 'default.api.timeout.ms': 10_000 }`. */

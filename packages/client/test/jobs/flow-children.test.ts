@@ -1,8 +1,8 @@
 // The children of a parent job, when the first response comes from a leader that was replaced.
 import { expect } from 'chai';
 import { JOB_CHILDREN_HEADER } from '@tidemark/record';
-import { FlowCalls } from '../../src/admin/flows.ts';
-import type { EventQuery } from '../../src/admin/job-event-log.ts';
+import { FlowCalls } from '../../src/jobs/flows.ts';
+import type { EventQuery } from '../../src/jobs/job-event-log.ts';
 
 const token = 'a-token-of-a-flow';
 const PARENT = {

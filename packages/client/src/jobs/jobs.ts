@@ -13,8 +13,8 @@ import {
   type DeadLetterPartition,
   type DeadLetterReference,
   MAX_LISTED_JOBS,
-} from './dead-letters.ts';
-import type { GroupCalls } from './groups.ts';
+} from '../admin/dead-letters.ts';
+import type { GroupCalls } from '../admin/groups.ts';
 import {
   storedJobStates,
   type StoredJobState,
@@ -23,9 +23,9 @@ import {
   type JobState,
   type StoredJob,
 } from './job-types.ts';
-import type { ScheduleCalls } from './schedules.ts';
+import type { ScheduleCalls } from '../admin/schedules.ts';
 import { toDeadJob, toDelayedJob, sizeOfJob, toUnfinishedJob, WIRE_JOB_STATES } from './stored-jobs.ts';
-import type { TopicCalls } from './topics.ts';
+import type { TopicCalls } from '../admin/topics.ts';
 
 export interface QueueStatus {
   readonly counts: JobCounts;

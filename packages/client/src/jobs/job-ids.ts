@@ -12,7 +12,7 @@ import {
   validateJobId,
 } from '@tidemark/record';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { AdminContext } from './admin-context.ts';
+import type { AdminContext } from '../admin/admin-context.ts';
 import { JobLocator, type LocatedJob } from './job-locator.ts';
 import type { JobLocation, StoredJob } from './job-types.ts';
 import type { JobAdmin, Jobs } from './jobs.ts';

@@ -1,6 +1,6 @@
 // Ends the delay or the backoff of a job.
 import { logService, throwFromDetail } from '@tidemark/grpc';
-import type { AdminContext } from './admin-context.ts';
+import type { AdminContext } from '../admin/admin-context.ts';
 import type { StoredJob } from './job-types.ts';
 import type { JobAdmin } from './jobs.ts';
 

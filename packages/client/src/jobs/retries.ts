@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { doublingRetryPolicy, type RetryPolicy } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { MAX_JOB_ATTEMPTS, MAX_JOB_DURATION_MS } from '@tidemark/record';
-import { durationMs, durationText, type Duration } from './duration.ts';
+import { durationMs, durationText, type Duration } from '../settings/duration.ts';
 
 export interface RetryOptions {
   /**

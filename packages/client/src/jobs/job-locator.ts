@@ -5,7 +5,7 @@ import { logService } from '@tidemark/grpc';
 import type { FindJobResultOutput } from '@tidemark/messages';
 import { parseDerivedJobId } from '@tidemark/record';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import type { AdminContext } from './admin-context.ts';
+import type { AdminContext } from '../admin/admin-context.ts';
 import type { JobLocation } from './job-types.ts';
 import type { JobAdmin } from './jobs.ts';
 

@@ -5,7 +5,7 @@ import { logService, throwFromDetail } from '@tidemark/grpc';
 import type { JobEventOutput, NewParent } from '@tidemark/messages';
 import { flowTokenOf, parentLinkOf, type RecordHeader } from '@tidemark/record';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
-import type { AdminContext } from './admin-context.ts';
+import type { AdminContext } from '../admin/admin-context.ts';
 import { isDenied } from './denied.ts';
 import type { AwaitedChild, ChildJob, ChildrenSummary } from './flow-types.ts';
 import { firstPosition, isEventOf, type JobEventLog, type JobPosition } from './job-event-log.ts';

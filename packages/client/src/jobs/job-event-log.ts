@@ -4,7 +4,7 @@ import { deadLetterTopicName, jobEventsTopicName, TidemarkError } from '@tidemar
 import type { JobEventOutput, JobEventQuery, JobEventType as WireType } from '@tidemark/messages';
 import { readDeadLetterHeaders } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
-import type { AdminContext } from './admin-context.ts';
+import type { AdminContext } from '../admin/admin-context.ts';
 import { JobEventReader, type EventPage } from './job-event-reader.ts';
 import { EVENT_TYPES, FINAL_TYPES } from './job-events.ts';
 import type { JobLocation, JobRecord } from './job-types.ts';

@@ -1,11 +1,11 @@
 // Implements `admin.queues`.
 import { TidemarkError } from '@tidemark/core';
 import { adminService, errorFromDetail, throwFromDetail } from '@tidemark/grpc';
-import { requireQueueName } from '../connect/argument-checks.ts';
+import { requireQueueName } from '../settings/argument-checks.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import type { AdminContext } from './admin-context.ts';
-import type { DeadLetterPartition } from './dead-letters.ts';
+import type { AdminContext } from '../admin/admin-context.ts';
+import type { DeadLetterPartition } from '../admin/dead-letters.ts';
 import type { ChildJob } from './flow-types.ts';
 import { FlowCalls } from './flows.ts';
 import { JobEventLog } from './job-event-log.ts';

@@ -1,10 +1,10 @@
 // Finds the dead jobs whose ID has been taken over by a later revision. A lookup by ID returns only the later
 // revision, so the whole list of dead jobs has to be scanned.
-import type { Admin } from './admin.ts';
 import type { StoredJob } from './job-types.ts';
+import type { QueueCalls } from './queues.ts';
 
 export async function findDeadPredecessors(
-  { queues }: Admin,
+  queues: QueueCalls,
   queue: string,
   { id, revision }: Pick<StoredJob, 'id' | 'revision'>,
 ): Promise<StoredJob[]> {
