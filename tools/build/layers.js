@@ -174,7 +174,7 @@ export const layers = {
   'object-store': {
     kind: 'edge',
     imports: ['core', 'config', 'async'],
-    libraries: ['@rgrove/parse-xml', 'aws4'],
+    libraries: ['@aws-sdk/credential-provider-node', '@rgrove/parse-xml', 'aws4'],
   },
   grpc: {
     kind: 'edge',

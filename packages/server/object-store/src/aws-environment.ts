@@ -12,19 +12,13 @@ export class AwsEnvironment {
     return names.map((name) => this.#variables[name]?.trim() ?? '').find((value) => value !== '');
   }
 
-  /** Throws if the first variable that is set is not an HTTP or HTTPS URL. */
-  url(...names: readonly string[]): URL | undefined {
-    const name = names.find((each) => this.get(each) !== undefined);
-    if (name === undefined) return undefined;
+  /** Throws if the variable that names the endpoint is not an HTTP or HTTPS URL. */
+  s3Endpoint(region: string): URL {
+    const name = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'].find((each) => this.get(each) !== undefined);
+    if (name === undefined)
+      return new URL(`https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
     const value = this.get(name)!;
     if (/^https?:\/\/[^@]+$/.test(value) && URL.canParse(value)) return new URL(value);
     throw new Error(`${name} is not an HTTP or HTTPS URL without credentials`);
-  }
-
-  endpoint(service: 's3' | 'sts', region: string): URL {
-    return (
-      this.url(`AWS_ENDPOINT_URL_${service.toUpperCase()}`, 'AWS_ENDPOINT_URL') ??
-      new URL(`https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`)
-    );
   }
 }

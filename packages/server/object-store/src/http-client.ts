@@ -17,7 +17,7 @@ import { slicesOf } from './slices.ts';
 import { StoreFailure } from './store-failure.ts';
 
 export interface HttpRequest {
-  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'PUT' | 'DELETE';
   readonly url: URL;
   readonly headers?: OutgoingHttpHeaders;
   readonly body?: readonly Uint8Array[];

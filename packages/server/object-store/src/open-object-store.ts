@@ -6,8 +6,9 @@ import type { ObjectStore } from '@tidemark/core';
 import { FolderStore } from './folder/folder-store.ts';
 
 /**
- * `remote.log.storage.url` must be set. `environment` has the `AWS_*` variables. Sends no request, and
- * rejects only if a variable or the trust store is invalid.
+ * `remote.log.storage.url` must be set. `environment` has the `AWS_*` variables. If neither has keys, the AWS
+ * SDK finds a role, and reads `process.env` for that. Sends no request, and rejects only if a variable or the
+ * trust store is invalid.
  */
 export async function openObjectStore(
   config: BrokerConfig,

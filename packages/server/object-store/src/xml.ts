@@ -1,4 +1,4 @@
-// Reads the XML responses of S3 and STS. The parser expands no custom entities and converts no values.
+// Reads the XML responses of S3. The parser expands no custom entities and converts no values.
 
 import { parseXml, XmlElement, XmlError } from '@rgrove/parse-xml';
 
@@ -18,7 +18,7 @@ export function childrenOf(parent: XmlElement | undefined, name: string): XmlEle
   );
 }
 
-/** The text of the first element at this path. Empty if there is none. */
-export function textAt(parent: XmlElement | undefined, ...path: readonly string[]): string {
-  return path.reduce((element, name) => childrenOf(element, name)[0], parent)?.text ?? '';
+/** The text of the first child with this name. Empty if there is none. */
+export function textAt(parent: XmlElement | undefined, name: string): string {
+  return childrenOf(parent, name)[0]?.text ?? '';
 }

@@ -5,7 +5,6 @@ import { setImmediate } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { ObjectStore } from '@tidemark/core';
 import { CredentialCache } from '../src/credentials/credential-cache.ts';
-import { HttpClient } from '../src/http-client.ts';
 import { FakeServer, KEYS, outcomeOf, type Settings } from './fake-server.ts';
 
 /** These credentials expire so soon that each request loads new ones. */
@@ -14,6 +13,7 @@ const json = (Token: unknown): string =>
   JSON.stringify({ AccessKeyId: 'role', SecretAccessKey: 'hunter2', Token, Expiration: expiration() });
 
 describe('credentials', () => {
+  const { env } = process;
   let s3: FakeServer;
   let source: FakeServer;
   let tokenFile: string;
@@ -21,7 +21,7 @@ describe('credentials', () => {
   beforeEach(async () => {
     [s3, source] = await Promise.all([FakeServer.start(), FakeServer.start()]);
     tokenFile = join(await mkdtemp(join(tmpdir(), 'tidemark-token-')), 'token');
-    await writeFile(tokenFile, 'first\n');
+    await writeFile(tokenFile, 'first');
     webIdentity = {
       AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile,
       AWS_ROLE_ARN: 'arn',
@@ -29,10 +29,18 @@ describe('credentials', () => {
     };
   });
   afterEach(async () => {
+    process.env = env;
     s3.close();
     source.close();
     await rm(join(tokenFile, '..'), { recursive: true });
   });
+
+  /** The SDK reads the variables of the process, and must not find the profiles of the developer. */
+  function connectWithRole(variables: Settings): Promise<ObjectStore> {
+    const HOME = join(tokenFile, '..');
+    process.env = { HOME, AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true', ...variables };
+    return s3.connect({}, variables);
+  }
 
   /** The key and the session token of a request. */
   async function identityOf(store: ObjectStore): Promise<string> {
@@ -59,7 +67,7 @@ describe('credentials', () => {
         <SessionToken>${form.get('WebIdentityToken')}</SessionToken><Expiration>${expiration()}</Expiration>
         </Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`);
     };
-    const store = await s3.connect({}, webIdentity);
+    const store = await connectWithRole(webIdentity);
     expect(await identityOf(store)).to.equal('arn first');
     await writeFile(tokenFile, 'second');
     expect(await identityOf(store)).to.equal('arn second');
@@ -70,14 +78,16 @@ describe('credentials', () => {
     expect(await outcomeOf(store.delete('key'))).to.match(
       /^rejected.*AccessDenied: \[hidden\].*trust policy/,
     );
+    source.respondWith(400, '<ErrorResponse><Error><Code>Throttling</Code></Error></ErrorResponse>');
+    expect(await outcomeOf(store.delete('key'))).to.match(/^unavailable.*Throttling/);
   });
 
   it('come from a container endpoint whose token rotates', async () => {
     source.handle = ({ headers }, response) => response.end(json(headers.authorization));
-    const store = await s3.connect(
-      {},
-      { AWS_CONTAINER_CREDENTIALS_FULL_URI: source.url, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: tokenFile },
-    );
+    const store = await connectWithRole({
+      AWS_CONTAINER_CREDENTIALS_FULL_URI: source.url,
+      AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: tokenFile,
+    });
     expect(await identityOf(store)).to.equal('role first');
     await writeFile(tokenFile, 'second');
     expect(await identityOf(store)).to.equal('role second');
@@ -89,27 +99,43 @@ describe('credentials', () => {
 
   it('come from the instance metadata service, with a session', async () => {
     const responses: Settings = {
-      'PUT /latest/api/token 60': 'session',
+      'PUT /latest/api/token': 'session',
       'GET /latest/meta-data/iam/security-credentials/ session': 'broker\n',
       'GET /latest/meta-data/iam/security-credentials/broker session': json('instance'),
     };
     source.handle = ({ method, url, headers }, response) => {
-      const header = headers['x-aws-ec2-metadata-token'] ?? headers['x-aws-ec2-metadata-token-ttl-seconds'];
-      response.end(responses[`${method} ${url} ${String(header)}`]);
+      response.end(responses[[method, url, headers['x-aws-ec2-metadata-token']].join(' ').trim()]);
     };
-    const store = await s3.connect({}, { AWS_EC2_METADATA_SERVICE_ENDPOINT: source.url });
+    const store = await connectWithRole({ AWS_EC2_METADATA_SERVICE_ENDPOINT: source.url });
     expect(await identityOf(store)).to.equal('role instance');
     source.respondWith(404);
-    expect(await outcomeOf(store.delete('key'))).to.match(/^rejected.*access\.key\.id.*attach a role/);
+    expect(await outcomeOf(store.delete('key'))).to.match(/^unavailable.*access\.key\.id.*attach a role/);
   });
 
   it('are not loaded with incomplete or unsafe variables', async () => {
-    for (const name of [
-      'AWS_ACCESS_KEY_ID',
-      'AWS_WEB_IDENTITY_TOKEN_FILE',
-      'AWS_CONTAINER_CREDENTIALS_FULL_URI',
-    ])
-      expect(await outcomeOf(s3.connect({}, { [name]: 'http://127.0.0.1.example.com' }))).to.include(name);
+    for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_WEB_IDENTITY_TOKEN_FILE'])
+      expect(await outcomeOf(s3.connect({}, { [name]: 'value' }))).to.include(name);
+    const store = await connectWithRole({
+      AWS_CONTAINER_CREDENTIALS_FULL_URI: source.url.replace('127.0.0.1', '0.0.0.0'),
+    });
+    expect(await outcomeOf(store.delete('key'))).to.include('no credentials');
+    expect(source.requests).to.have.length(0);
+  });
+
+  it('do not come from the instance if the role of the pod fails', async () => {
+    source.respondWith(403);
+    for (const role of [webIdentity, { AWS_CONTAINER_CREDENTIALS_FULL_URI: source.url }]) {
+      const store = await connectWithRole({ ...role, AWS_EC2_METADATA_SERVICE_ENDPOINT: s3.url });
+      expect(await outcomeOf(store.delete('key'))).to.include('no credentials');
+    }
+    expect(s3.requests).to.have.length(0);
+  });
+
+  it('are given up with their connection if STS does not respond @extended', async () => {
+    const closed = new Promise((resolve) => (source.handle = ({ socket }) => socket.on('close', resolve)));
+    const store = await connectWithRole(webIdentity);
+    expect(await outcomeOf(store.delete('key'))).to.match(/^unavailable.*no credentials/);
+    await closed;
   });
 
   it('are refreshed before they expire, and outlast a short outage of their source', async () => {
@@ -121,15 +147,11 @@ describe('credentials', () => {
       const credentials = {
         accessKeyId: `of ${minute}`,
         secretAccessKey: '',
-        expiresAtMs: (minute + 60) * 60_000,
+        expiration: new Date((minute + 60) * 60_000),
       };
       return isDown ? Promise.reject(new Error('down')) : Promise.resolve(credentials);
     };
-    const cache = new CredentialCache(
-      { name: 'a source', remedy: '', load },
-      new HttpClient(),
-      () => minute * 60_000,
-    );
+    const cache = new CredentialCache({ name: 'a source', remedy: '', load }, () => minute * 60_000);
     const at = async (now: number): Promise<string> => {
       minute = now;
       const key = await Promise.all([cache.get(), cache.get()]).then(

@@ -3,11 +3,10 @@
 // nothing.
 
 import { Deadlines } from '../deadlines.ts';
-import type { HttpClient } from '../http-client.ts';
 import { StoreFailure } from '../store-failure.ts';
 import type { Credentials, CredentialSource } from './credentials.ts';
 
-const LOAD_TIMEOUT_MS = 5_000;
+const LOAD_TIMEOUT_MS = 10_000;
 /** The shortest time between two refreshes in the background. */
 const BACKOFF_MS = 10_000;
 /**
@@ -16,9 +15,10 @@ const BACKOFF_MS = 10_000;
  */
 const EXPIRY_MARGIN_MS = 60_000;
 
+const expiryMs = ({ expiration }: Credentials): number => expiration?.getTime() ?? Infinity;
+
 export class CredentialCache {
   readonly #source: CredentialSource;
-  readonly #http: HttpClient;
   readonly #wallMs: () => number;
   readonly #deadlines = new Deadlines(LOAD_TIMEOUT_MS, `no response within ${LOAD_TIMEOUT_MS} ms`);
   #current: Credentials | undefined;
@@ -26,16 +26,15 @@ export class CredentialCache {
   #refreshAtMs = 0;
   #attemptedAtMs = 0;
 
-  constructor(source: CredentialSource, http: HttpClient, wallMs = Date.now) {
+  constructor(source: CredentialSource, wallMs = Date.now) {
     this.#source = source;
-    this.#http = http;
     this.#wallMs = wallMs;
   }
 
   async get(): Promise<Credentials> {
     const nowMs = this.#wallMs();
     const current = this.#current;
-    if (current !== undefined && nowMs < (current.expiresAtMs ?? Infinity) - EXPIRY_MARGIN_MS) {
+    if (current !== undefined && nowMs < expiryMs(current) - EXPIRY_MARGIN_MS) {
       // A failed background refresh is ignored. If the failure persists, callers get the error once the
       // current credentials expire.
       if (nowMs >= Math.max(this.#refreshAtMs, this.#attemptedAtMs + BACKOFF_MS)) void this.#refresh();
@@ -62,8 +61,8 @@ export class CredentialCache {
     const { name, remedy, load } = this.#source;
     this.#attemptedAtMs = this.#wallMs();
     try {
-      this.#current = await this.#deadlines.run((call) => load((request) => this.#http.send(request, call)));
-      this.#refreshAtMs = (this.#attemptedAtMs + (this.#current.expiresAtMs ?? Infinity)) / 2;
+      this.#current = await this.#deadlines.run(load);
+      this.#refreshAtMs = (this.#attemptedAtMs + expiryMs(this.#current)) / 2;
       return this.#current;
     } catch (error) {
       const { code, message } = StoreFailure.from(error);

@@ -1,21 +1,17 @@
-import type { HttpRequest, HttpResponse } from '../http-client.ts';
-
 export interface Credentials {
   readonly accessKeyId: string;
   readonly secretAccessKey: string;
   readonly sessionToken?: string;
-  /** Expiry time in ms since the Unix epoch. Undefined for static keys. */
-  readonly expiresAtMs?: number;
+  /** Undefined for static keys. */
+  readonly expiration?: Date;
 }
-
-export type Send = (request: HttpRequest) => Promise<HttpResponse>;
 
 export interface CredentialSource {
   /** Name of the source in error messages, as in "no credentials from NAME". */
   readonly name: string;
   /** The operator's next step if `load` fails. */
   readonly remedy: string;
-  readonly load: (send: Send) => Promise<Credentials>;
+  readonly load: () => Promise<Credentials>;
 }
 
 const MAX_QUOTED_CHARACTERS = 500;

@@ -32,7 +32,7 @@ const MAX_SKEW_MS = 900_000;
 
 export function s3Failure(response: HttpResponse, signed: SignedFor): StoreFailure {
   const { status } = response;
-  const { accessKeyId, secretAccessKey, sessionToken, expiresAtMs } = signed.credentials;
+  const { accessKeyId, secretAccessKey, sessionToken, expiration } = signed.credentials;
   const error = xmlRoot(response.body);
   const code = textAt(error, 'Code');
   const reason = code === '' ? '' : ` ${code} (${textAt(error, 'Message')})`;
@@ -44,7 +44,7 @@ export function s3Failure(response: HttpResponse, signed: SignedFor): StoreFailu
     (status >= 500 && status !== 501) ||
     RETRIABLE_STATUSES.includes(status) ||
     RETRIABLE_CODES.includes(code) ||
-    (TOKEN_CODES.includes(code) && expiresAtMs !== undefined);
+    (TOKEN_CODES.includes(code) && expiration !== undefined);
   if (isRetriable) return new StoreFailure('unavailable', cause);
   return new StoreFailure('rejected', `${cause}; ${remedy(response, code, textAt(error, 'Region'), signed)}`);
 }

@@ -21,22 +21,23 @@ export async function s3Options(config: BrokerConfig, variables: NodeJS.ProcessE
     .filter((name) => name !== '');
   const ownRegion = environment.get('AWS_REGION', 'AWS_DEFAULT_REGION');
   const region = setting('region') ?? ownRegion ?? 'us-east-1';
-  const endpoint = new URL(setting('endpoint') ?? environment.endpoint('s3', region));
+  const endpoint = new URL(setting('endpoint') ?? environment.s3Endpoint(region));
   const accessKeyId = setting('access.key.id');
   const secretAccessKey = config.get('remote.log.storage.s3.secret.access.key').trim();
   const trustStore = setting('ssl.truststore.location') ?? environment.get('AWS_CA_BUNDLE');
+  const authorities = trustStore === undefined ? undefined : await readAuthorities(trustStore);
   return {
     bucketUrl: bucketUrl(endpoint, bucket!, config.get('remote.log.storage.s3.path.style')),
     prefix: folders.map((name) => `${name}/`).join(''),
     region,
     credentials:
       accessKeyId === undefined
-        ? environmentSource(environment, ownRegion ?? region)
+        ? environmentSource(environment, ownRegion ?? region, authorities)
         : staticSource('remote.log.storage.s3.access.key.id', {
             accessKeyId: accessKeyId.trim(),
             secretAccessKey,
           }),
-    authorities: trustStore === undefined ? undefined : await readAuthorities(trustStore),
+    authorities,
     timeoutMs: config.get('remote.log.storage.request.timeout.ms'),
   };
 }

@@ -45,7 +45,7 @@ export class S3Store implements ObjectStore {
     this.#options = options;
     this.#calls = new StoreCalls(options.bucketUrl, options.timeoutMs);
     this.#http = new HttpClient(options.authorities);
-    this.#credentials = new CredentialCache(options.credentials, this.#http);
+    this.#credentials = new CredentialCache(options.credentials);
   }
 
   put(key: string, body: readonly Uint8Array[]): Promise<void> {
