@@ -21,8 +21,9 @@ const ALL = ['{packages,packages/*,tools}/*/test/**/*.test.ts', 'test/integratio
 /** The sources that nearly every test process loads. */
 const SOURCES =
   '{packages/{client,{foundation,state-machines,engine,server}/*},tools/simulation}/src/**/*.ts';
+/** The packages that have no test in real time. */
 const SIMULATED =
-  '{packages/*,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,tiering,coordinators,delivery,node,simulation}/test/**/*.test.ts';
+  '{packages/*,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,tiering,coordinators,delivery,backup,node,gateway,simulation}/test/**/*.test.ts';
 /**
  * The order of the queues. Long files come first, so that all processes end at about the same time. Files
  * that run the same code are neighbors, so that only one process has to optimize it.
@@ -30,7 +31,8 @@ const SIMULATED =
 const FIRST = [
   'test/integration/memory/prices.test.ts',
   'tools/simulation/test/**/*.test.ts',
-  'packages/engine/{node,tiering,coordinators,delivery,replica,quorum}/test/**/*.test.ts',
+  'packages/server/gateway/test/**/*.test.ts',
+  'packages/engine/{backup,delivery,coordinators,node,tiering,replica,quorum}/test/**/*.test.ts',
   'packages/engine/log/test/**/*.test.ts',
   'test/integration/**/*.test.ts',
   'packages/{testing,server/kafka,server/broker}/test/**/*.test.ts',
@@ -71,6 +73,10 @@ const write = (/** @type {readonly string[]} */ lines) => void process.stdout.wr
 const filesOf = (/** @type {readonly string[]} */ patterns) =>
   new Set(patterns.flatMap((pattern) => lookupFiles(pattern, ['ts'])));
 
+const inSimulatedPackages = filesOf([SIMULATED]);
+const isSimulated = (/** @type {string} */ file) =>
+  inSimulatedPackages.has(file) || readFileSync(file, 'utf8').includes("'@tidemark/simulation/fixtures'");
+
 /** @param {readonly string[]} patterns */
 function inOrder(patterns) {
   const files = filesOf(patterns);
@@ -99,7 +105,7 @@ async function work(next) {
 }
 
 async function fastTests() {
-  const files = inOrder([SIMULATED]);
+  const files = inOrder(ALL).filter(isSimulated);
   await Promise.all([work(() => files.shift()), work(() => files.pop())]);
 }
 
@@ -109,9 +115,8 @@ async function fastTests() {
  */
 async function allTests(patterns) {
   const files = inOrder(patterns);
-  const onSimulatedTime = filesOf([SIMULATED]);
-  const simulated = files.filter((file) => onSimulatedTime.has(file));
-  const real = files.filter((file) => !onSimulatedTime.has(file));
+  const simulated = files.filter(isSimulated);
+  const real = files.filter((file) => !isSimulated(file));
   const bundled = promisify(execFile)(process.execPath, ['tools/build/bundle-command.js'], {
     timeout: mocha.timeout,
     killSignal: 'SIGKILL',

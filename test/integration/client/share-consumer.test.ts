@@ -1,5 +1,5 @@
 // Share consumers of the client library with a real broker.
-// `tools/simulation/test/clients/job-signal.test.ts` tests the renewal of locks.
+// `packages/client/test/connect/job-signal.test.ts` tests the renewal of locks.
 import { expect } from 'chai';
 import { Consumer, Producer, ShareConsumer, stringDeserializer, type ShareRecord } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';

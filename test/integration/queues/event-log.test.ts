@@ -1,5 +1,5 @@
 // The event log of a queue with retention and namespaces.
-// `tools/simulation/test/clients/job-event-log.test.ts` tests the rest.
+// `packages/engine/delivery/test/job-events/job-event-log.test.ts` tests the rest.
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
 import { until } from '../../eventually.ts';

@@ -77,7 +77,7 @@ const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
       title: 'relieves a full disk',
     },
   ],
-  'tools/simulation/test/clients/replica-repair.test.ts': [
+  'tools/simulation/test/whole-cluster/replica-repair.test.ts': [
     {
       name: 'a returning broker trusts a dead leader',
       file: 'packages/engine/replica/src/hosted-partitions.ts',
@@ -95,7 +95,7 @@ const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
       title: 'until they have worked',
     },
   ],
-  'tools/simulation/test/clients/cut-links.test.ts': [
+  'tools/simulation/test/whole-cluster/cut-links.test.ts': [
     {
       name: 'both ends of a cut link keep leading',
       file: `${CONTROLLER}/src/image/metadata-image.ts`,

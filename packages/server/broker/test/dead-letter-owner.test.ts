@@ -1,5 +1,5 @@
 // The authorizer and the quotas of a broker apply to its dead letters.
-// `packages/engine/delivery/test/dead-letters.test.ts` tests the rest.
+// `packages/engine/delivery/test/dead-letters/dead-letters.test.ts` tests the rest.
 
 import { expect } from 'chai';
 import { adminService, groupService, logService, securityService } from '@tidemark/grpc';

@@ -1,4 +1,4 @@
-// Job IDs with ACLs and limits. `tools/simulation/test/clients/job-ids.test.ts` tests the rest.
+// Job IDs with ACLs and limits. `packages/engine/delivery/test/job-ids/job-ids.test.ts` tests the rest.
 
 import { expect } from 'chai';
 import { logService } from '@tidemark/grpc';

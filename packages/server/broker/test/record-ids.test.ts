@@ -1,4 +1,5 @@
-// The memory of record IDs. tools/simulation/test/clients/record-ids.test.ts has their other rules.
+// The memory of record IDs. packages/engine/delivery/test/record-ids/record-ids.test.ts has their other
+// rules.
 import { expect } from 'chai';
 import { adminService } from '@tidemark/grpc';
 import { BatchBuilder, JOB_ID_HEADER, RECORD_ID_HEADER } from '@tidemark/record';

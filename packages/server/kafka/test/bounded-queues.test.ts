@@ -1,4 +1,4 @@
-// `tools/simulation/test/clients/bounded-queues.test.ts` tests the rules of the limit.
+// `packages/engine/delivery/test/backlog/bounded-queues.test.ts` tests the rules of the limit.
 
 import { expect } from 'chai';
 import { errorName } from '@tidemark/core';
