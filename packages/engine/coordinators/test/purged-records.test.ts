@@ -52,11 +52,11 @@ describe('a compacted partition with a replica that is behind', () => {
     for (const id of [1, 2]) {
       expect(await cluster.records(id)).to.deep.equal(['bob=2', 'ann=null', 'cy=3']);
       expect(cluster.replica(id).localLog.purgeCount).to.equal(0);
-      expect(cluster.replica(id).describe().delayedPurges, 'a tombstone and a marker').to.equal(2);
+      expect(cluster.replica(id).localLog.delayedPurges, 'a tombstone and a marker').to.equal(2);
     }
     await returns(3);
     await cluster.work(LONG);
-    expect(cluster.replica(1).describe().delayedPurges).to.equal(0);
+    expect(cluster.replica(1).localLog.delayedPurges).to.equal(0);
     for (const id of [1, 2, 3]) expect(await cluster.records(id)).to.deep.equal(['bob=2', 'cy=3']);
     expect(cluster.copies(3)).to.equal(0);
   });

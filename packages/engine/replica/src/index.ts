@@ -8,6 +8,7 @@ export * from './produce/internal-producer.ts';
 export type * from './produce/write-intent.ts';
 export * from './partition.ts';
 export { sizeOfBatchesAt } from './fetch/partition-read.ts';
+export { describeReplica } from './replica-description.ts';
 export * from './replica-manager.ts';
 export type * from './replica-manager-options.ts';
 export * from './replica-observer.ts';

@@ -36,7 +36,7 @@ import { type AppendResult, isCausedByFullDisk, type PartitionLog } from '@tidem
 import { buildEndTxnBatch, readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
 import type { LeaderSettings } from '@tidemark/replication';
 import type { PartitionWatcher, WatchablePartition } from './fetch/fetch-purgatory.ts';
-import { StableBytesCounter } from './fetch/stable-bytes-counter.ts';
+import { PartitionWatchers, type ReadProgress } from './fetch/partition-watchers.ts';
 import type { AppendedRange } from './produce/append-times.ts';
 import { CommitWaiters } from './produce/commit-waiters.ts';
 import type { TransactionMarker } from './produce/transactions.ts';
@@ -45,7 +45,7 @@ import { LeadingReplica } from './replication/leading-replica.ts';
 import type { ReplicaContext } from './replication/replica-context.ts';
 import { ReplicaRepair } from './replication/replica-repair.ts';
 import { checkRoomToCopy, checkRoomToProduce } from './replication/replica-space.ts';
-import type { AcksLevel, LeaderHint, ReplicaDescription } from './requests.ts';
+import type { AcksLevel, LeaderHint } from './requests.ts';
 import type { TopicSettings } from './topic-settings.ts';
 import { UnifiedLog } from './unified-log.ts';
 
@@ -116,17 +116,13 @@ export class Partition implements WatchablePartition {
   readonly #codecs: Codecs;
   readonly #restorer: () => LogRestorer;
   readonly #waiters = new CommitWaiters();
-  readonly #watchers = new Set<PartitionWatcher>();
+  readonly #watchers = new PartitionWatchers(this);
   #image: PartitionImage;
   #settings: TopicSettings;
   #role: LeadingReplica | FollowingReplica | undefined;
   /** High watermark while the partition has no role. */
   #keptHighWatermark: Offset;
   #closedBy: Failure | undefined;
-  /** Bytes of batches that became readable since the partition was opened. Never decreases. */
-  #readableBytes = 0;
-  readonly #stable = new StableBytesCounter();
-  #invalidations = 0;
 
   constructor(options: PartitionOptions) {
     const { context, topic, image, log, settings, savedHighWatermark } = options;
@@ -173,20 +169,9 @@ export class Partition implements WatchablePartition {
     return this.log.lastStableOffset(this.highWatermark);
   }
 
-  get readableBytes(): number {
-    return this.#readableBytes;
-  }
-
-  /**
-   * Like `readableBytes`, for readers of committed data. Counts some bytes twice while transactions overlap.
-   */
-  get stableBytes(): number {
-    return this.#stable.total;
-  }
-
-  /** Number of `onInvalidated` events so far. */
-  get invalidations(): number {
-    return this.#invalidations;
+  /** Counts what watchers were told, so that a reader can see what it has missed. */
+  get progress(): ReadProgress {
+    return this.#watchers;
   }
 
   get leaderEpoch(): LeaderEpoch {
@@ -373,12 +358,12 @@ export class Partition implements WatchablePartition {
       this.#settings = settings;
       this.localLog.updateConfig(settings.log);
       this.log.mayLackUploads &&= isUploading(settings);
-      if (hasNewAccessMode) this.#invalidate();
+      if (hasNewAccessMode) this.#watchers.invalidate();
     }
     this.#image = image;
     if (before.leader === image.leader && before.leaderEpoch === image.leaderEpoch) {
       if (image.leader === this.#context.self) this.#observeIsr(before.isr, image.isr);
-      else if (before.isr !== image.isr && !this.isInSync) this.#invalidate();
+      else if (before.isr !== image.isr && !this.isInSync) this.#watchers.invalidate();
       this.leading?.metadataChanged(image, this.#leaderSettings);
       return;
     }
@@ -389,7 +374,7 @@ export class Partition implements WatchablePartition {
     this.#leaveRole(failure('FENCED_LEADER_EPOCH', `leader epoch ${before.leaderEpoch} has ended`));
     this.#waiters.fail(gone);
     this.#change();
-    this.#invalidate();
+    this.#watchers.invalidate();
   }
 
   #observeIsr(before: readonly BrokerId[], now: readonly BrokerId[]): void {
@@ -413,14 +398,14 @@ export class Partition implements WatchablePartition {
    */
   logStartMoved(): void {
     this.#role?.logStartMoved();
-    this.#invalidate();
+    this.#watchers.invalidate();
   }
 
   /** Called when the state of the remote log has changed in the metadata, before `update`. */
   remoteLogChanged(): void {
     const { logStartOffset } = this.log;
     this.#readRemoteLog();
-    if (this.log.logStartOffset !== logStartOffset) this.#invalidate();
+    if (this.log.logStartOffset !== logStartOffset) this.#watchers.invalidate();
   }
 
   #readRemoteLog(): void {
@@ -437,50 +422,7 @@ export class Partition implements WatchablePartition {
     this.#closedBy = why;
     this.#leaveRole(why);
     this.#waiters.fail(why);
-    this.#invalidate();
-  }
-
-  describe(): ReplicaDescription {
-    const { localLog: log, topic, topicId, index } = this;
-    return {
-      topic,
-      topicId,
-      partition: index,
-      isLeader: this.isLeader,
-      inSync: this.isInSync,
-      leaderEpoch: this.leaderEpoch,
-      leaderEpochs: log.leaderEpochs,
-      roleState: this.#roleState(),
-      logStartOffset: this.log.logStartOffset,
-      localLogStartOffset: log.logStartOffset,
-      highWatermark: this.highWatermark,
-      lastStableOffset: this.lastStableOffset,
-      logEndOffset: log.logEndOffset,
-      flushedOffset: log.flushedOffset,
-      sizeBytes: log.sizeBytes,
-      segmentCount: log.segmentCount,
-      delayedPurges: log.delayedPurges,
-      damage: this.repair.status,
-      oldestTransactionMs: log.oldestTransaction?.lastTimestamp,
-    };
-  }
-
-  #roleState(): ReplicaDescription['roleState'] {
-    const role = this.#role;
-    switch (role?.role) {
-      case undefined:
-        return { role: 'changing' };
-      case 'leader':
-        return {
-          role: 'leader',
-          epochStartOffset: role.epochStartOffset,
-          isIsolated: role.isIsolated,
-          followers: role.followers(),
-          rejection: this.checkAppend('all'),
-        };
-      case 'follower':
-        return { role: 'follower', leader: role.leader, state: role.state, rejection: role.rejection };
-    }
+    this.#watchers.invalidate();
   }
 
   /**
@@ -571,7 +513,7 @@ export class Partition implements WatchablePartition {
       this.#leaderships.began(this, role);
     } else {
       const onLogStart = (): void => {
-        this.#invalidate();
+        this.#watchers.invalidate();
         // The role may have changed while the records were being deleted. Tell the new role, so that the new
         // leader learns of the start offset, too.
         if (this.#role !== role) this.#role?.logStartMoved();
@@ -587,7 +529,7 @@ export class Partition implements WatchablePartition {
         isRepairTarget: () => isRepairTarget(this.#image, self),
         checkRoom: () => checkRoomToCopy(this.#context, this.#image, this.#settings, this.topic),
         onLogStart,
-        onInterrupted: () => this.#invalidate(),
+        onInterrupted: () => this.#watchers.invalidate(),
         onAppendForConsumers: (endOffset, bytes, written) =>
           this.#waiters.appended(endOffset, bytes, written),
         onHighWatermark: () => this.#followerAdvanced(),
@@ -640,7 +582,7 @@ export class Partition implements WatchablePartition {
     const bytes = this.#waiters.passed(role.highWatermark, () => this.#afterAppend());
     // The byte count is complete only if the high watermark was already within this leader's epoch, because
     // appends of earlier leaders are not tracked.
-    this.#becameReadable(bytes, from >= role.epochStartOffset);
+    this.#watchers.becameReadable(bytes, from >= role.epochStartOffset);
   }
 
   /**
@@ -648,26 +590,10 @@ export class Partition implements WatchablePartition {
    * only while it has consumers. Without these sizes, all watchers must read again.
    */
   #followerAdvanced(): void {
-    if (this.#waiters.spanCount === 0) this.#invalidate();
+    if (this.#waiters.spanCount === 0) this.#watchers.invalidate();
     else {
       const bytes = this.#waiters.passed(this.highWatermark, () => undefined);
-      this.#becameReadable(bytes, bytes > 0);
-    }
-  }
-
-  /**
-   * Tells the watchers that `bytes` more bytes are readable. If `isCounted` is false, `bytes` may be too low,
-   * so all watchers are woken regardless of how much they wait for.
-   */
-  #becameReadable(bytes: number, isCounted: boolean): void {
-    this.#readableBytes += bytes;
-    const stable = this.#stable.advance(this.lastStableOffset, this.highWatermark, bytes);
-    if (!isCounted) this.#invalidate();
-    else {
-      for (const watcher of [...this.#watchers]) {
-        watcher.onHighWatermark(bytes);
-        if (stable !== undefined) watcher.onLastStableOffset?.(stable);
-      }
+      this.#watchers.becameReadable(bytes, bytes > 0);
     }
   }
 
@@ -675,12 +601,12 @@ export class Partition implements WatchablePartition {
     const { isolation } = this;
     if (this.#role !== role || isolation === undefined) return;
     this.#onUnderMinIsr(isolation);
-    this.#invalidate();
+    this.#watchers.invalidate();
   }
 
   #onUnderMinIsr(why: Failure): void {
     this.#waiters.reject(why);
-    for (const watcher of [...this.#watchers]) watcher.onUnderMinIsr?.(why);
+    this.#watchers.underMinIsr(why);
   }
 
   /**
@@ -694,11 +620,6 @@ export class Partition implements WatchablePartition {
 
   #withName(failed: Failure): Failure {
     return { ...failed, message: `${partitionName(this.topic, this.index)}: ${failed.message}` };
-  }
-
-  #invalidate(): void {
-    this.#invalidations += 1;
-    for (const watcher of [...this.#watchers]) watcher.onInvalidated();
   }
 }
 

@@ -10,15 +10,11 @@ import {
   type Failure,
   INTERNAL_TOPICS,
   isFailure,
-  isInternalTopic,
   type Offset,
   type PartitionIndex,
-  TidemarkError,
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { isCausedByFullDisk, isCompacted } from '@tidemark/log';
-import { METADATA_TOPIC } from '@tidemark/quorum';
 import { validateBatches, type ValidatedBatch } from '@tidemark/record';
 import { CoordinatorLogCleaner, defaultCoordinatorLogLimits } from './coordinator-log-cleaner.ts';
 import { BatchTrimmer } from './fetch/batch-trimmer.ts';
@@ -30,7 +26,6 @@ import { PositionReader } from './fetch/position-reader.ts';
 import { RackAwareReader } from './fetch/rack-aware-reader.ts';
 import { HostedPartitions, type LogOpenFailure } from './hosted-partitions.ts';
 import { IsolationMonitor } from './isolation-monitor.ts';
-import { applyLocalRetention } from './local-retention.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
 import type { Partition, LeadershipListener, LogRestorer } from './partition.ts';
@@ -51,6 +46,8 @@ import { ValidationQueue } from './produce/validation-queue.ts';
 import { validationRules } from './produce/validation-rules.ts';
 import type { WriteCheck } from './produce/write-intent.ts';
 import type { RemoteTier } from './remote-tier.ts';
+import { ReplicaCleanup } from './replica-cleanup.ts';
+import { describeReplica } from './replica-description.ts';
 import type { ReplicaManagerOptions } from './replica-manager-options.ts';
 import { IsrProposals } from './replication/isr-proposals.ts';
 import { LeadershipNotifier } from './replication/leadership-notifier.ts';
@@ -74,6 +71,7 @@ import { ReplicaThinning } from './replica-thinning.ts';
 import { RetentionFloors } from './retention-floors.ts';
 import { GroupRoutes } from './routing/group-routes.ts';
 import { GroupSelectors } from './routing/group-selectors.ts';
+import { removeStrayPartitions } from './stray-partitions.ts';
 
 /**
  * Tick interval for time-based replication checks: `replica.lag.time.max.ms` divided by this number, within
@@ -234,7 +232,7 @@ export class ReplicaManager implements TransactionPartitions {
    */
   async start(): Promise<void> {
     const { clock, intervals, metadata, onError } = this.#options;
-    await this.#removeStrays();
+    await removeStrayPartitions(this.#options, this.#hosted, () => this.#isClosed);
     if (this.#isEnded()) return;
     this.#unfollow = metadata.onImage((image) => {
       this.#setQuotas(image);
@@ -247,11 +245,12 @@ export class ReplicaManager implements TransactionPartitions {
     const every = (intervalMs: number | (() => number), doing: string, run: () => Promise<void>): void => {
       this.#tasks.push(new PeriodicTask(clock, intervalMs, run, (cause) => onError(cause, doing)));
     };
-    every(intervals.retentionMs, 'retention', () => this.#retain());
+    const cleanup = new ReplicaCleanup(this.#options, this);
+    every(intervals.retentionMs, 'retention', () => cleanup.retain());
     const { cleanMs } = intervals;
     if (cleanMs !== Infinity) {
       const backoffMs = (): number => (typeof cleanMs === 'number' ? cleanMs : cleanMs(metadata.image));
-      every(backoffMs, 'cleaning', () => this.#clean());
+      every(backoffMs, 'cleaning', () => cleanup.clean());
       const limits = { ...defaultCoordinatorLogLimits, ...this.#options.coordinatorLogs };
       const cleaner = new CoordinatorLogCleaner({ clock, limits, floors: this.floors, backoffMs, onError });
       every(limits.checkMs, 'cleaning internal topics', () =>
@@ -464,7 +463,7 @@ export class ReplicaManager implements TransactionPartitions {
     const descriptions: ReplicaDescription[] = [];
     for (const partition of this.#hosted.all()) {
       if (topics !== undefined && !topics.has(partition.topic)) continue;
-      descriptions.push(partition.describe());
+      descriptions.push(describeReplica(partition));
     }
     return descriptions;
   }
@@ -574,57 +573,6 @@ export class ReplicaManager implements TransactionPartitions {
     this.#quotas.follower.setRate(followerBytesPerSecond, nowMs);
   }
 
-  /**
-   * Asks the leaders of followed partitions for their retention floors. It does not wait for the responses,
-   * so that an unavailable leader delays no other partition. The next run of retention or cleaning uses them.
-   */
-  #refreshFloors(): void {
-    const { onError } = this.#options;
-    this.floors
-      .refresh(this.#hosted.all())
-      .catch((cause: unknown) => onError(cause, 'requesting retention floors'));
-  }
-
-  async #retain(): Promise<void> {
-    this.#refreshFloors();
-    const nowMs = this.#options.clock.wallMs();
-    for (const partition of this.partitions) {
-      try {
-        await applyLocalRetention(partition, this.floors, nowMs);
-      } catch (cause) {
-        // Only this log failed. Retention must continue for the others, or the disk fills up.
-        this.#options.onError(cause, `retention of ${partition.log.name}`);
-      }
-    }
-    this.thinning.start(this.partitions);
-  }
-
-  /**
-   * Cleans until no log is left to clean. Logs whose cleaning was stopped or failed wait for the next run.
-   */
-  async #clean(): Promise<void> {
-    const { clock, logManager } = this.#options;
-    this.#refreshFloors();
-    for (const partition of this.partitions) {
-      const updating = this.floors.update(partition, 'compaction');
-      if (updating !== undefined) await updating;
-    }
-    const removableEnds = (): Map<string, Offset> =>
-      new Map(
-        this.partitions
-          .filter(({ topic, localLog }) => isCompacted(localLog.config) && !isInternalTopic(topic))
-          .map((each) => [each.log.name, this.floors.removableEnd(each, 'compaction')]),
-      );
-    for (let type: string | undefined = 'cleaned'; type === 'cleaned';) {
-      const known = removableEnds();
-      // Logs that are not hosted here, i.e. the metadata log and partitions being removed, get offset 0 and
-      // are not cleaned. So do the internal topics, which have their own cleaner.
-      const report = await logManager.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
-      type = report?.type;
-    }
-    await this.thinning.compact(this.partitions);
-  }
-
   async #saveHighWatermarks(): Promise<void> {
     const { logManager } = this.#options;
     const moved = new Map<string, Offset>();
@@ -632,40 +580,5 @@ export class ReplicaManager implements TransactionPartitions {
       if (logManager.savedHighWatermark(log.name) !== highWatermark) moved.set(log.name, highWatermark);
     }
     if (moved.size > 0) await logManager.saveHighWatermarks(moved);
-  }
-
-  /**
-   * Removes directories of partitions that were deleted or moved while this broker was down. Other
-   * directories are reported and kept.
-   */
-  async #removeStrays(): Promise<void> {
-    const { logManager, onError } = this.#options;
-    // The metadata log is in the same folder but belongs to the controller.
-    const partitions = [...logManager.listPartitions(), ...logManager.listMissingPartitions()].filter(
-      ({ topic }) => topic !== METADATA_TOPIC,
-    );
-    for (const { name: stray, topic, partition } of this.#hosted.strays(partitions)) {
-      if (this.#isEnded()) return;
-      const topicId = this.image.topicByName(topic)?.id;
-      const hasMoved = topicId !== undefined && topicId === logManager.topicIdOf(stray);
-      if (hasMoved) {
-        this.#hosted.retire(stray, topicId, partition);
-        continue;
-      }
-      try {
-        const [what, doing] = (await logManager.deletePartition(stray))
-          ? [`${stray} does not belong to any topic`, 'removing a stray partition']
-          : [
-              `the directory ${stray} is not a partition of this broker and is left alone`,
-              'checking the log directory',
-            ];
-        onError(new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', what), doing);
-      } catch (cause) {
-        // A remaining directory is harmless and the next start retries. A broker with a full disk must still
-        // serve reads.
-        if (!isCausedByFullDisk(cause)) throw cause;
-        onError(cause, `removing the stray partition ${stray}`);
-      }
-    }
   }
 }

@@ -263,11 +263,14 @@ export class FetchPath {
 
 function readableBytes(partitions: readonly Partition[], isolationLevel: IsolationLevel | undefined): number {
   const isCommitted = isolationLevel === 'read_committed';
-  return partitions.reduce((sum, each) => sum + (isCommitted ? each.stableBytes : each.readableBytes), 0);
+  return partitions.reduce(
+    (sum, { progress }) => sum + (isCommitted ? progress.stableBytes : progress.readableBytes),
+    0,
+  );
 }
 
 function invalidations(partitions: readonly Partition[]): number {
-  return partitions.reduce((sum, each) => sum + each.invalidations, 0);
+  return partitions.reduce((sum, each) => sum + each.progress.invalidations, 0);
 }
 
 /** Total size of the batches in the outcomes, in bytes. */

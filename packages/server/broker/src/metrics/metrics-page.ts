@@ -6,7 +6,7 @@ import type * as PromClientModule from 'prom-client';
 import type { Clock } from '@tidemark/core';
 import { EventLoopBudget } from '@tidemark/log';
 import type { TcpNetwork } from '@tidemark/net';
-import type { ReplicaDescription } from '@tidemark/replica';
+import { describeReplica, type ReplicaDescription } from '@tidemark/replica';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import type { Readiness } from '../listeners/readiness.ts';
 import { addClusterGauges } from './cluster-gauges.ts';
@@ -93,7 +93,7 @@ export class MetricsPage {
     const replicas = this.#replicas;
     const partitions = context.replicas?.partitions ?? [];
     await new EventLoopBudget(context.clock, Infinity).forEach(partitions.values(), (partition) =>
-      replicas.push(partition.describe()),
+      replicas.push(describeReplica(partition)),
     );
     writeTieringMetrics(page, context, replicas);
     writePeerMetrics(page, network);

@@ -3,7 +3,7 @@
 
 import { partitionName, type Offset, type PartitionIndex } from '@tidemark/core';
 import { batchBaseOffset, batchLeaderEpoch, batchSizeBytes } from '@tidemark/record';
-import type { UnifiedLog } from '@tidemark/replica';
+import { describeReplica, type UnifiedLog } from '@tidemark/replica';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import type { RecordHistory } from '../checkers/record-history.ts';
 import { openReplicas, partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
@@ -196,9 +196,9 @@ export class RecordLoad {
   #described({ topic, partition, leader, leaderEpoch, isr, replicas }: PartitionMetadata): string {
     const ends = this.#world.hosts.flatMap(({ id, node }) => {
       if (node === undefined) return [];
-      const found = node.replicas?.partition(topic, partition as PartitionIndex)?.describe();
+      const found = node.replicas?.partition(topic, partition as PartitionIndex);
       if (found === undefined) return [`${id}: none`];
-      const { roleState, logEndOffset, flushedOffset, highWatermark } = found;
+      const { roleState, logEndOffset, flushedOffset, highWatermark } = describeReplica(found);
       const why = 'rejection' in roleState ? (roleState.rejection?.message ?? '') : '';
       const state = roleState.role === 'follower' ? roleState.state : '';
       return [
