@@ -4,18 +4,7 @@
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import { failureFromDetail } from '@tidemark/grpc';
 import type { FetchPartitionResultOutput } from '@tidemark/messages';
-import {
-  AbortedFilter,
-  batchCrcIsValid,
-  batchIsControl,
-  batchLastOffset,
-  batchLeaderEpoch,
-  batchMagic,
-  batchRecordCount,
-  batchSizeBytes,
-  BATCH_HEADER_BYTES,
-  BATCH_MAGIC,
-} from '@tidemark/record';
+import { AbortedFilter } from '@tidemark/record';
 import type { Connections } from '../connection/connections.ts';
 import type { Leader, PartitionInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
@@ -33,6 +22,7 @@ import { PartitionErrors, isTopicLevelError } from './partition-errors.ts';
 import { PositionManager, type CommittedOffsetLookup } from './position-manager.ts';
 import { PrefetchWindow } from './prefetch-window.ts';
 import { ReadReplicas } from './read-replicas.ts';
+import { ReadyPartitions, type FetchedBatch } from './ready-partitions.ts';
 import { StorageStalls, type StorageStallOptions } from './storage-stalls.ts';
 
 export interface FetcherOptions extends StorageStallOptions {
@@ -80,24 +70,10 @@ const SLOW_HANDLER_MS = 1_000;
  */
 export const FETCHES_PER_PASS = 250;
 
-/** A complete, validated batch. */
-export interface FetchedBatch {
-  readonly partition: ConsumerPartition;
-  readonly bytes: Uint8Array;
-  /** The application's position before the batch was taken. */
-  readonly fromOffset: number;
-  /**
-   * The batch has no records for the application: it is empty or a transaction marker, or its transaction was
-   * aborted.
-   */
-  readonly isSkipped: boolean;
-}
-
 export class Fetcher {
   readonly #options: FetcherOptions;
   readonly #partitions = new Map<string, ConsumerPartition>();
-  /** Partitions with batches to take, in round-robin order. */
-  readonly #ready = new Set<ConsumerPartition>();
+  readonly #ready: ReadyPartitions;
   readonly #connections = new Map<number, FetchConnection>();
   readonly #windows = new Map<number, PrefetchWindow>();
   readonly #brokerBackoffs = new Map<number, LeaderBackoff>();
@@ -116,6 +92,16 @@ export class Fetcher {
   constructor(options: FetcherOptions) {
     this.#options = options;
     this.#errors = new PartitionErrors(options.metrics);
+    this.#ready = new ReadyPartitions({
+      metrics: options.metrics,
+      checkCrcs: options.settings.checkCrcs,
+      onBlocked: (partition) => {
+        partition.blockedSinceMs = options.clock.monotonicMs();
+        this.#timer.setAt(partition.blockedSinceMs + SLOW_HANDLER_MS);
+      },
+      onUsedUp: (partition) => this.schedule(partition),
+      onCorrupt: (partition, error) => this.fail(partition, error),
+    });
     this.#stalls = new StorageStalls(options);
     this.#replicas = new ReadReplicas(options.settings.rack, options.metadata, options.clock);
     this.#timer = new DeadlineTimer(options.clock, () => this.schedule());
@@ -236,25 +222,7 @@ export class Fetcher {
    * Undefined if there is none or `nextError` has an error.
    */
   take(withSkipped = false): FetchedBatch | undefined {
-    for (const partition of this.#ready) {
-      if (partition.inProcess && partition.blockedSinceMs === undefined) {
-        partition.blockedSinceMs = this.#options.clock.monotonicMs();
-        this.#timer.setAt(partition.blockedSinceMs + SLOW_HANDLER_MS);
-      }
-      if (partition.withheld || partition.inProcess) continue;
-      const taken = this.#takeFrom(partition, withSkipped);
-      if (taken !== undefined) return taken;
-    }
-    return undefined;
-  }
-
-  #takeFrom(partition: ConsumerPartition, withSkipped: boolean): FetchedBatch | undefined {
-    const taken = this.#nextBatch(partition, withSkipped);
-    if (taken !== undefined) return taken;
-    this.#ready.delete(partition);
-    // A rejected fetch is handled only after all fetched batches are delivered, which is now the case.
-    if (partition.rejection !== undefined) this.schedule(partition);
-    return undefined;
+    return this.#ready.take(withSkipped);
   }
 
   close(): void {
@@ -264,60 +232,6 @@ export class Fetcher {
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
     this.#ready.clear();
-  }
-
-  #nextBatch(partition: ConsumerPartition, withSkipped: boolean): FetchedBatch | undefined {
-    for (let chunk = partition.chunk; chunk !== undefined; chunk = partition.chunk) {
-      const { bytes, at, window, filter } = chunk;
-      const sizeBytes = this.#checkedSize(partition, bytes, at);
-      if (sizeBytes === undefined) return undefined;
-      chunk.at = at + sizeBytes;
-      if (window !== undefined) {
-        window.left(sizeBytes);
-        this.#options.metrics.prefetchedBytes -= sizeBytes;
-      }
-      if (chunk.at >= bytes.length) {
-        partition.shift();
-        // Rotate the partitions after each chunk.
-        this.#ready.delete(partition);
-        if (partition.chunk !== undefined) this.#ready.add(partition);
-        else if (partition.isDraining) this.schedule(partition);
-      }
-      const isAborted = filter?.isAborted(bytes, at) === true;
-      const fromOffset = partition.position;
-      const lastOffset = batchLastOffset(bytes, at);
-      if (lastOffset < fromOffset) continue;
-      partition.position = lastOffset + 1;
-      partition.takenEpoch = batchLeaderEpoch(bytes, at);
-      const isSkipped = isAborted || batchIsControl(bytes, at) || batchRecordCount(bytes, at) === 0;
-      if (isSkipped && !withSkipped) continue;
-      this.#options.metrics.batchesConsumed += 1;
-      this.#options.metrics.bytesConsumed += sizeBytes;
-      // Use a plain Uint8Array, because Buffer.subarray is several times slower.
-      const batch = new Uint8Array(bytes.buffer, bytes.byteOffset + at, sizeBytes);
-      return { partition, bytes: batch, fromOffset, isSkipped };
-    }
-    return undefined;
-  }
-
-  /**
-   * Size of the batch at `at`. A corrupt batch stops the partition, so that no records are skipped silently,
-   * and returns undefined.
-   */
-  #checkedSize(partition: ConsumerPartition, bytes: Uint8Array, at: number): number | undefined {
-    const sizeBytes = bytes.length - at < BATCH_HEADER_BYTES ? -1 : batchSizeBytes(bytes, at);
-    let fault: string | undefined;
-    if (sizeBytes < BATCH_HEADER_BYTES || at + sizeBytes > bytes.length) {
-      fault = `its size is ${sizeBytes} bytes, but there are only ${bytes.length - at}`;
-    } else if (batchMagic(bytes, at) !== BATCH_MAGIC) {
-      fault = `its format version is ${batchMagic(bytes, at)}, not ${BATCH_MAGIC}`;
-    } else if (this.#options.settings.checkCrcs && !batchCrcIsValid(bytes, at)) {
-      fault = `its CRC does not match; seek to ${batchLastOffset(bytes, at) + 1} to skip it`;
-    }
-    if (fault === undefined) return sizeBytes;
-    const text = `the batch at ${partition.name}@${partition.position} is corrupt: ${fault}`;
-    this.fail(partition, new TidemarkError('CORRUPT_MESSAGE', text));
-    return undefined;
   }
 
   #clear(partition: ConsumerPartition): void {

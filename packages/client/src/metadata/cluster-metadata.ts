@@ -5,7 +5,7 @@
 // partition never returns to an older leader epoch (KIP-320).
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { type Clock, partitionName, TidemarkError, type Timer, withNamespaceFlag } from '@tidemark/core';
-import { clusterService, errorFromDetail, type RequestOf, type ResponseOf } from '@tidemark/grpc';
+import { clusterService, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
 import { BrokerAddresses, type SharedAddresses } from './broker-addresses.ts';
 import { BrokerMonitor } from './broker-monitor.ts';
@@ -18,12 +18,8 @@ import {
   type TopicPartition,
 } from './cluster-info.ts';
 import { MetadataWatch, type MetadataScope } from './metadata-watch.ts';
-import {
-  TopicMetadataCache,
-  type ResponsePartition,
-  type LeaderHint,
-  type TopicMetadataResponse,
-} from './topic-metadata-cache.ts';
+import { TopicMetadataCache, type ResponsePartition, type LeaderHint } from './topic-metadata-cache.ts';
+import { TopicWaiters } from './topic-waiters.ts';
 import { TrackedTopics } from './tracked-topics.ts';
 
 type MetadataResponse = ResponseOf<typeof clusterService.GetMetadata>;
@@ -41,19 +37,6 @@ export interface MetadataOptions {
   readonly retryBackoff: BackoffRange;
   readonly skipTopicCreation?: boolean | undefined;
   readonly sharedAddresses?: SharedAddresses | undefined;
-}
-
-interface Waiter {
-  readonly topic: string;
-  /** Lowest partition number that must exist; -1 to accept any partition count. */
-  readonly partition: number;
-  readonly resolve: (info: TopicInfo) => void;
-  readonly reject: (error: Error) => void;
-  readonly timers: readonly Timer[];
-  /** A broker queried after the wait began has responded that the topic does not exist. */
-  isUnknown: boolean;
-  /** `unknownTopicTimeoutMs` have elapsed. */
-  isLate: boolean;
 }
 
 /** A caller waiting for metadata requested after its call. */
@@ -79,7 +62,7 @@ export class ClusterMetadata {
   readonly #topics = new TopicMetadataCache();
   readonly #addresses: BrokerAddresses;
   readonly #listeners = new Set<() => void>();
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters: TopicWaiters;
   readonly #watch: MetadataWatch;
   #monitor: BrokerMonitor | undefined;
   /** `metadataOffset` of the last response to `#watch`. */
@@ -115,7 +98,13 @@ export class ClusterMetadata {
         this.#learn(metadata, scope);
       },
     });
-    this.#tracked.keep(() => [...this.#waiters].map(({ topic }) => topic));
+    this.#waiters = new TopicWaiters({
+      clock,
+      cache: this.#topics,
+      unknownTopicTimeoutMs: options.unknownTopicTimeoutMs,
+      missingError: (wanted, waitedMs) => this.missingError(wanted, waitedMs),
+    });
+    this.#tracked.keep(() => this.#waiters.topics);
     connections.firstContact.onUnreachable((error) => this.#failWaiters(error));
   }
 
@@ -315,30 +304,10 @@ export class ClusterMetadata {
     }
     if (this.#closed) return Promise.reject(new TidemarkError('NETWORK_EXCEPTION', 'the client is closed'));
     const isNew = this.track([name]);
-    return new Promise((resolve, reject) => {
-      const { clock, unknownTopicTimeoutMs } = this.#options;
-      const timeout = clock.setTimer(timeoutMs, () => {
-        this.#endWait(waiter);
-        reject(this.missingError({ topic: name, partition }, timeoutMs));
-      });
-      const late = clock.setTimer(unknownTopicTimeoutMs, () => {
-        waiter.isLate = true;
-        this.#settleWaiters();
-      });
-      const timers = [timeout, late];
-      const waiter: Waiter = {
-        topic: name,
-        partition,
-        resolve,
-        reject,
-        timers,
-        isUnknown: false,
-        isLate: false,
-      };
-      this.#waiters.add(waiter);
-      if (isNew) this.#requestNew(name);
-      else if (!this.#newTopics.has(name)) this.#scheduleRequest();
-    });
+    const found = this.#waiters.wait(name, partition, timeoutMs);
+    if (isNew) this.#requestNew(name);
+    else if (!this.#newTopics.has(name)) this.#scheduleRequest();
+    return found;
   }
 
   /**
@@ -398,7 +367,7 @@ export class ClusterMetadata {
       if (response !== undefined) this.#received(response, false);
       for (const name of names) this.#newTopics.delete(name);
       const isMissing = (name: string): boolean => this.topic(name) === undefined;
-      const isAwaited = [...this.#waiters].some(({ topic }) => names.includes(topic));
+      const isAwaited = this.#waiters.topics.some((topic) => names.includes(topic));
       if (isAwaited || names.some(isMissing)) this.#scheduleRequest();
     }
   }
@@ -443,24 +412,13 @@ export class ClusterMetadata {
     this.#watch.close();
     this.#monitor?.close();
     this.#timer?.cancel();
-    for (const waiter of this.#waiters) {
-      this.#endWait(waiter);
-      waiter.reject(new TidemarkError('NETWORK_EXCEPTION', 'the client was closed'));
-    }
+    this.#waiters.fail(new TidemarkError('NETWORK_EXCEPTION', 'the client was closed'));
     this.#listeners.clear();
     for (const { settle } of this.#fresh.splice(0)) settle();
   }
 
-  #endWait(waiter: Waiter): void {
-    this.#waiters.delete(waiter);
-    for (const timer of waiter.timers) timer.cancel();
-  }
-
   #failWaiters(error: TidemarkError): void {
-    for (const waiter of this.#waiters) {
-      this.#endWait(waiter);
-      waiter.reject(error);
-    }
+    this.#waiters.fail(error);
     for (const { fail } of this.#fresh.splice(0)) fail(error);
   }
 
@@ -485,13 +443,13 @@ export class ClusterMetadata {
       ? { allTopics: true }
       : { topics: this.#tracked.names.map((name) => ({ name })), skipTopicCreation };
     const requested = [...this.#fresh];
-    const waiting = [...this.#waiters];
+    const noteUnknown = this.#waiters.beginRequest();
     const response = await this.#send(request);
     this.#refreshing = false;
     if (this.#isClosed()) return;
     const before = this.#topics.leadersLearned;
     if (response !== undefined) {
-      this.#noteUnknown(waiting, response);
+      noteUnknown(response);
       this.#received(response, all);
       this.#fresh = this.#fresh.filter((each) => !requested.includes(each));
       for (const { settle } of requested) settle();
@@ -596,7 +554,7 @@ export class ClusterMetadata {
     // Ignore a response that is older than what the watch has delivered. The watch sends each change only
     // once, so it would not repair the overwritten metadata.
     const isOutdated = this.#watch.covers(all) && response.metadataOffset < this.#watchedOffset;
-    if (isOutdated) this.#settleWaiters();
+    if (isOutdated) this.#waiters.settle();
     else this.#learn(response, all ? 'all' : 'tracked');
   }
 
@@ -617,39 +575,10 @@ export class ClusterMetadata {
     if (scope === 'all') {
       const present = new Set(response.topics.map(({ name }) => name));
       this.#topics.keepOnly(present);
-      for (const { topic } of this.#waiters) if (!present.has(topic)) this.#topics.markUnknown(topic);
+      for (const topic of this.#waiters.topics) if (!present.has(topic)) this.#topics.markUnknown(topic);
     }
-    this.#settleWaiters();
+    this.#waiters.settle();
     this.#notify();
-  }
-
-  /**
-   * Records for each waiter whether the response reports its topic as unknown. `waiting` must contain only
-   * waiters that were added before the request was sent.
-   */
-  #noteUnknown(waiting: readonly Waiter[], { brokers, topics }: MetadataResponse): void {
-    // A broker that reports no brokers has not loaded the cluster's metadata yet.
-    if (brokers.length === 0) return;
-    const isPresent = ({ error }: TopicMetadataResponse): boolean =>
-      errorFromDetail(error)?.error !== 'UNKNOWN_TOPIC_OR_PARTITION';
-    const existing = new Set(topics.filter(isPresent).map(({ name }) => name));
-    for (const waiter of waiting) waiter.isUnknown = !existing.has(waiter.topic);
-  }
-
-  #settleWaiters(): void {
-    for (const waiter of this.#waiters) {
-      const { topic, partition } = waiter;
-      const info = this.#topics.get(topic);
-      const error = this.#topics.error(topic);
-      const isPresent = info !== undefined && partition < info.partitions.length;
-      const isUnknown =
-        waiter.isLate && waiter.isUnknown && error?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && !isPresent;
-      if (!isPresent && !isUnknown && (error === undefined || error.retriable)) continue;
-      this.#endWait(waiter);
-      if (isPresent) waiter.resolve(info);
-      else if (isUnknown) waiter.reject(this.missingError(waiter, this.#options.unknownTopicTimeoutMs));
-      else waiter.reject(error!);
-    }
   }
 
   /**
