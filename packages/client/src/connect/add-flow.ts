@@ -23,7 +23,8 @@ import { createPropertyCheck, requireKnownProperties } from '../settings/option-
 import { addResult, type AddResult } from './add-result.ts';
 import type { FormatOptions } from './data-format.ts';
 import { addOptionNames } from './job-options.ts';
-import { Queue, type AddOptions } from './queue.ts';
+import type { AddOptions } from './queue-arguments.ts';
+import { Queue } from './queue.ts';
 import type { SharedClients } from './shared-clients.ts';
 import {
   MAX_TRANSACTION_BYTES,

@@ -15,7 +15,8 @@ import type { AddResult } from './add-result.ts';
 import { requireInteger } from '../settings/argument-checks.ts';
 import type { FormatOptions } from './data-format.ts';
 import { durationMs, type Duration } from '../settings/duration.ts';
-import { Queue, type QueueOptions } from './queue.ts';
+import type { QueueOptions } from './queue-arguments.ts';
+import { Queue } from './queue.ts';
 import {
   SharedClients,
   type BorrowOptions,

@@ -8,7 +8,8 @@ import type { AddResult } from './add-result.ts';
 import type { Tidemark } from './connect.ts';
 import type { FormatOptions } from './data-format.ts';
 import type { QueueJob } from './queue-worker.ts';
-import type { ProcessOptions, Queue } from './queue.ts';
+import type { ProcessOptions } from './queue-arguments.ts';
+import type { Queue } from './queue.ts';
 import type { RemoteAttempt, RemoteOptions, RemoteProcessing, ResumableJob } from './remote-worker.ts';
 import type { BorrowOptions } from './shared-clients.ts';
 

@@ -11,20 +11,18 @@ import { UnsentRecords } from './close-report.ts';
 import type { CloseReport } from './close-report.ts';
 import { splitBatch } from './batch-splitter.ts';
 import { createWiring } from '../settings/client-settings.ts';
-import type { ClientOptions, Wiring } from '../settings/client-settings.ts';
-import type { ProducerConfigOptions } from '../generated/client-config.ts';
+import type { Wiring } from '../settings/client-settings.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
 import type { PartitionInfo } from '../metadata/cluster-info.ts';
 import { InterceptorChain } from './interceptors.ts';
-import type { ProducerInterceptor } from './interceptors.ts';
 import { PendingFlushes } from './pending-flushes.ts';
-import type { Partitioner } from './partitioner.ts';
 import { finalError } from './produce-response-handler.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import { ProducerIdentity, noProducerIdError } from './producer-identity.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
 import { newProducerMetrics } from './producer-metrics.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
+import type { ProducerOptions } from './producer-options.ts';
 import { NO_HEADERS, scheduledHeaders, unknownRecordProperty, withRoutingKey } from './producer-record.ts';
 import type { TransactionalProducer } from './producer-identity.ts';
 import type { ProducerRecord } from './producer-record.ts';
@@ -36,7 +34,7 @@ import { RecordAccumulator } from './record-accumulator.ts';
 import { RecordClock } from './record-clock.ts';
 import { serializationError, serializeOrThrow } from './record-serialization.ts';
 import type { GroupMetadata, OffsetSource } from '../transaction/group-metadata.ts';
-import type { OutcomeCallback, PreparedTransaction } from '../transaction/prepared-transaction.ts';
+import type { PreparedTransaction } from '../transaction/prepared-transaction.ts';
 import type { CommitTransactionOptions, Transaction } from '../transaction/transaction.ts';
 import { Transactions } from '../transaction/transactions.ts';
 import { MissingPartitions } from './missing-partitions.ts';
@@ -44,54 +42,6 @@ import { UndeliveredBatches } from './undelivered-batches.ts';
 import { bytesSerializer } from '../serializers.ts';
 import { withTraceContext } from '../trace-context.ts';
 import type { Bytes, Serializer } from '../serializers.ts';
-
-export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
-  /** Settings by their Kafka names, e.g. `{ 'linger.ms': 20 }`. */
-  readonly config?: ProducerConfigOptions | undefined;
-  /** Default: UTF-8 for strings, unchanged for bytes. */
-  readonly keySerializer?: Serializer<K> | undefined;
-  readonly valueSerializer?: Serializer<V> | undefined;
-  /** Default: Kafka's key hash, or sticky partitioning for records without a key. */
-  readonly partitioner?: Partitioner | undefined;
-  readonly interceptors?: readonly ProducerInterceptor<K, V>[] | undefined;
-  /**
-   * Adds `traceparent` and `tracestate` of the active OpenTelemetry span to records without these headers.
-   * Does not apply to `sendBytes`. Default: false.
-   */
-  readonly traceHeaders?: boolean | undefined;
-  /**
-   * Fails batches that do not fit the partitions of a recreated topic. See `PartitionsChanged` and
-   * `MissingPartitions`. @internal
-   */
-  readonly checksPartitions?: boolean | undefined;
-  /**
-   * Gives each partition only a share of `buffer.memory`, and each busy topic its own streams, so that a
-   * blocked topic or partition does not delay the rest. Without this option, all records wait for memory in a
-   * single queue, as in Kafka. @internal
-   */
-  readonly isolatesTopics?: boolean | undefined;
-  /**
-   * A batch fails after the leader has refused it this often with THROTTLING_QUOTA_EXCEEDED. Default: no
-   * limit. @internal
-   */
-  readonly maxThrottledAttempts?: number | undefined;
-  /**
-   * The session timeout for a `transactional.id` that no other producer will use. See
-   * `TransactionSession`. @internal
-   */
-  readonly transactionSessionMs?: number | undefined;
-  /**
-   * Decides whether to commit or abort a prepared transaction that a failed producer has left behind. It is
-   * called for an earlier producer with the same `transactional.id` and, with `transactional.id.prefix`, for
-   * any producer whose ID has that prefix. See `prepareTransaction`.
-   */
-  readonly onPreparedTransaction?: OutcomeCallback | undefined;
-  /**
-   * Receives errors that no call can report: failed one-way records, and errors thrown by callbacks and
-   * interceptors.
-   */
-  readonly onError?: ((error: unknown) => void) | undefined;
-}
 
 /**
  * Writes records to topics, in batches. `K` and `V` are the types that the serializers accept. The methods
@@ -351,12 +301,12 @@ export class Producer<K = Bytes, V = Bytes> {
    * or failed. Does not reject for failed records.
    */
   async flush(): Promise<void> {
-    this.#accumulator.beginEager();
+    this.#accumulator.openBatches.beginEager();
     try {
       await this.#accumulator.noneWaits();
       if (!this.#hasEnded) await this.#flushes.wait(new Set(this.#accumulator.batches));
     } finally {
-      this.#accumulator.endEager();
+      this.#accumulator.openBatches.endEager();
     }
   }
 

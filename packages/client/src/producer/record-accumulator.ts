@@ -6,33 +6,20 @@
 //
 // With `isolatesTopics`, each partition waits in a line of its own, and if too many bytes wait, the newest
 // records of the longest line fail.
-import {
-  deadlineRefusal,
-  invariant,
-  outlastsDeadline,
-  TidemarkError,
-  type Clock,
-  type Timer,
-} from '@tidemark/core';
+import { deadlineRefusal, invariant, outlastsDeadline, TidemarkError, type Clock } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, BatchBuilder, type RecordHeader } from '@tidemark/record';
-import { errorMessageOf } from '../handler-outcome.ts';
 import { type TopicInfo, checkPartitionNumber } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { batchLimitBytes, MAX_SHARED_AGE_MS } from './batch-growth.ts';
 import { FlushGenerations } from './flush-generations.ts';
+import { OpenBatches } from './open-batches.ts';
 import { isRecreatedWithOtherPartitions } from './outdated-batches.ts';
-import { PartitionQueue, type RetiredEpochs } from './partition-queue.ts';
-import {
-  StickyPartition,
-  availablePartitions,
-  checkChosenPartition,
-  hashedPartition,
-  type Partitioner,
-  type PartitionerInput,
-} from './partitioner.ts';
+import type { PartitionQueue, RetiredEpochs } from './partition-queue.ts';
+import type { Partitioner } from './partitioner.ts';
 import { isCancelled, ProducerBatch, type BatchPosition } from './producer-batch.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
+import { ProducerTopic } from './producer-topic.ts';
 import type { DeliveryCallback } from './receipt.ts';
 import { RecordsAwaitingMetadata } from './records-awaiting-metadata.ts';
 import { isWithinShare, RecordsAwaitingShare } from './records-awaiting-share.ts';
@@ -63,18 +50,6 @@ export interface AccumulatorOptions {
   readonly onRefused: (callback: DeliveryCallback | undefined, error: TidemarkError) => void;
 }
 
-interface TopicState {
-  readonly name: string;
-  readonly queues: PartitionQueue[];
-  readonly sticky: StickyPartition;
-  /** Whether a batch was opened since the sticky partition was chosen. */
-  stickyUsed: boolean;
-  info: TopicInfo | undefined;
-  available: readonly number[];
-  /** The part of `buffer.memory` that the topic's batches occupy. */
-  heldBytes: number;
-}
-
 const NO_HEADERS: readonly RecordHeader[] = [];
 /** Upper limit for the lengths, attributes, deltas and header count of a record. */
 const RECORD_OVERHEAD_BYTES = 36;
@@ -83,12 +58,9 @@ const TIME_RAN_OUT = 'its timeout passed while it waited behind earlier records'
 export class RecordAccumulator {
   readonly #options: AccumulatorOptions;
   readonly #batchSize: number;
-  readonly #topics = new Map<string, TopicState>();
+  readonly #topics = new Map<string, ProducerTopic>();
   readonly #retiredEpochs: RetiredEpochs = new Map();
-  /** Queues whose open batch has not reached linger.ms, oldest batch first. */
-  readonly #open = new Set<PartitionQueue>();
-  /** Queues whose open batch became due behind waiting batches. Some of these may have been sent since. */
-  readonly #due = new Set<PartitionQueue>();
+  readonly openBatches: OpenBatches;
   readonly #free: BatchBuilder[] = [];
   /** All batches that occupy memory. */
   readonly #batches = new Set<ProducerBatch>();
@@ -100,8 +72,6 @@ export class RecordAccumulator {
   #usedBytes = 0;
   #waitingBytes = 0;
   #nextOrdinal = 0;
-  #eager = 0;
-  #lingerTimer: Timer | undefined;
 
   constructor(options: AccumulatorOptions) {
     this.#options = options;
@@ -111,6 +81,7 @@ export class RecordAccumulator {
     const mostBytes =
       compression === 'none' ? Math.min(maxRequestBytes, bufferMemoryBytes) : bufferMemoryBytes;
     this.#maxRecordBytes = mostBytes - BATCH_HEADER_BYTES;
+    this.openBatches = new OpenBatches(options);
     this.#line = new WaitingRecordQueue(options.clock, (records) => this.#blockedTooLong(records));
     this.#heldBack = new RecordsAwaitingShare(
       options.clock,
@@ -198,7 +169,7 @@ export class RecordAccumulator {
     let queue: PartitionQueue | undefined;
     if (topic.info !== undefined && this.#line.length === 0 && !isMissing(topic.info, partition)) {
       try {
-        queue = this.#queueFor(topic, topic.info, partition, key, value, headers, bytes);
+        queue = topic.queueFor(partition, key, value, headers, bytes);
         if (deadlineMs !== Infinity) this.#requireQuota(topic.info, queue, deadlineMs);
         if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs)) {
           queue.open!.append(timestampMs, key, value, headers, callback, deadlineMs);
@@ -272,16 +243,6 @@ export class RecordAccumulator {
     return batch;
   }
 
-  /** Disables linger.ms until `endEager`. */
-  beginEager(): void {
-    this.#eager += 1;
-    for (const queue of [...this.#open]) this.#hasLingered(queue);
-  }
-
-  endEager(): void {
-    this.#eager -= 1;
-  }
-
   /** Call this when partitions may have changed. */
   metadataChanged(): void {
     for (const topic of this.#topics.values()) {
@@ -294,7 +255,7 @@ export class RecordAccumulator {
    * Fails all records that are not in a batch and returns their partitions. Nothing may be added afterwards.
    */
   drop(error: TidemarkError): readonly { topic: string; partition: number; records: number }[] {
-    this.#lingerTimer?.cancel();
+    this.openBatches.stop();
     const dropped = this.failWaiting(error);
     this.#line.close();
     return dropped;
@@ -314,22 +275,7 @@ export class RecordAccumulator {
     return dropped;
   }
 
-  /** Closes the open batch, and marks it as ready to send. */
-  closeOpen(queue: PartitionQueue): void {
-    this.#open.delete(queue);
-    this.#due.delete(queue);
-    queue.closeOpen();
-    this.#options.onReady(queue);
-  }
-
-  /** A batch has left the queue without being sent. */
-  forgetOpen(queue: PartitionQueue): void {
-    if (queue.open !== undefined) return;
-    this.#open.delete(queue);
-    this.#due.delete(queue);
-  }
-
-  #isBusy({ name, queues }: TopicState): boolean {
+  #isBusy({ name, queues }: ProducerTopic): boolean {
     return this.#unplaced.has(name) || queues.some((queue) => !queue.isIdle || this.#heldBack.has(queue));
   }
 
@@ -341,40 +287,18 @@ export class RecordAccumulator {
     this.#options.metrics.bufferedBytes = this.#usedBytes;
   }
 
-  #addTopic(name: string): TopicState {
-    const { random, metadata, settings } = this.#options;
-    const queues: PartitionQueue[] = [];
-    const load = (partition: number): number => {
-      const queue = queues[partition];
-      return queue === undefined ? 0 : queue.waiting + queue.inFlight;
-    };
-    const { isUnavailable } = this.#options;
-    const topic: TopicState = {
-      name,
-      queues,
-      sticky: new StickyPartition(
-        random,
-        settings.adaptivePartitioning ? { load, isUnavailable } : undefined,
-      ),
-      stickyUsed: false,
-      info: undefined,
-      available: [],
-      heldBytes: 0,
-    };
+  #addTopic(name: string): ProducerTopic {
+    const topic = new ProducerTopic(name, this.#options, this.#batchSize);
     this.#topics.set(name, topic);
     this.#options.onNewTopic();
-    const info = metadata.topic(name);
+    const info = this.#options.metadata.topic(name);
     if (info !== undefined) this.#learn(topic, info);
     return topic;
   }
 
-  #learn(topic: TopicState, info: TopicInfo): void {
+  #learn(topic: ProducerTopic, info: TopicInfo): void {
     const isResized = isRecreatedWithOtherPartitions(topic.info, info);
-    topic.info = info;
-    topic.available = availablePartitions(info);
-    for (let partition = topic.queues.length; partition < info.partitions.length; partition++) {
-      topic.queues.push(new PartitionQueue(topic.name, partition, this.#retiredEpochs));
-    }
+    topic.learn(info, this.#retiredEpochs);
     const isGone = (queue: PartitionQueue): boolean =>
       queue.topic === topic.name && (isResized || isMissing(info, queue.partition));
     const placed = [...this.#heldBack.take(isGone), ...this.#unplaced.take(info)];
@@ -383,33 +307,6 @@ export class RecordAccumulator {
     const nowMs = clock.monotonicMs();
     for (const record of placed) this.#line.push(record, nowMs, settings.maxBlockMs);
     this.#advance();
-  }
-
-  /**
-   * Chooses the record's partition. `wanted` must be a partition of the topic. Throws INVALID_PARTITIONS if
-   * the partitioner chooses a partition that does not exist.
-   */
-  #queueFor(
-    topic: TopicState,
-    info: TopicInfo,
-    wanted: number | undefined,
-    key: Uint8Array | null,
-    value: Uint8Array | null,
-    headers: readonly RecordHeader[],
-    bytes: number,
-  ): PartitionQueue {
-    let partition =
-      wanted ??
-      this.#choose(topic, info, key, value) ??
-      hashedPartition(key, headers, info.partitions.length);
-    if (partition < 0) {
-      partition = topic.sticky.current(info);
-      if (!this.#staysSticky(topic.queues[partition]!, bytes)) {
-        if (topic.stickyUsed) partition = topic.sticky.next(info);
-        topic.stickyUsed = true;
-      }
-    }
-    return topic.queues[partition]!;
   }
 
   /** Throws if the partition's leader accepts nothing from this client before the deadline. */
@@ -424,7 +321,7 @@ export class RecordAccumulator {
    * Opens a new batch unless the open one takes the record. Returns false without any change if there is not
    * enough memory.
    */
-  #makeRoom(topic: TopicState, queue: PartitionQueue, bytes: number, deadlineMs: number): boolean {
+  #makeRoom(topic: ProducerTopic, queue: PartitionQueue, bytes: number, deadlineMs: number): boolean {
     const mayJoin =
       queue.open !== undefined &&
       (deadlineMs === Infinity ||
@@ -434,40 +331,13 @@ export class RecordAccumulator {
 
   #appended(queue: PartitionQueue, deadlineMs: number): void {
     this.#options.onDeadline(deadlineMs);
-    const { sizeBytes } = queue.open!.builder;
-    if (sizeBytes >= this.#batchSize && sizeBytes >= batchLimitBytes(queue, this.#options.settings))
-      this.closeOpen(queue);
-    else if (!queue.isDue && (this.#eager > 0 || sizeBytes >= this.#batchSize)) this.#hasLingered(queue);
-  }
-
-  /** Returns the choice of the custom partitioner, if there is one. */
-  #choose(
-    topic: TopicState,
-    info: TopicInfo,
-    key: Uint8Array | null,
-    value: Uint8Array | null,
-  ): number | undefined {
-    const { partitioner } = this.#options;
-    if (partitioner === undefined) return undefined;
-    const partitionCount = info.partitions.length;
-    const { available, name } = topic;
-    const chosen = chosenBy(partitioner, { topic: name, key, value, partitionCount, available });
-    return chosen === undefined ? undefined : checkChosenPartition(info, chosen);
-  }
-
-  /**
-   * Whether a record without a key stays on the current sticky partition. The partition changes after every
-   * `batch.size` bytes, even if its batch can grow further, so that a backlogged partition does not attract
-   * more records.
-   */
-  #staysSticky({ open }: PartitionQueue, bytes: number): boolean {
-    return open !== undefined && (open.builder.sizeBytes % this.#batchSize) + bytes <= this.#batchSize;
+    this.openBatches.appended(queue, this.#batchSize);
   }
 
   /**
    * Returns whether the open batch has room for the record, and reserves more memory if it grows for that.
    */
-  #extendOpen(topic: TopicState, queue: PartitionQueue, bytes: number): boolean {
+  #extendOpen(topic: ProducerTopic, queue: PartitionQueue, bytes: number): boolean {
     const batch = queue.open!;
     const sizeBytes = batch.builder.sizeBytes + bytes;
     if (sizeBytes <= this.#batchSize) return true;
@@ -481,7 +351,7 @@ export class RecordAccumulator {
     return true;
   }
 
-  #hasMemory(topic: TopicState, queue: PartitionQueue, bytes: number): boolean {
+  #hasMemory(topic: ProducerTopic, queue: PartitionQueue, bytes: number): boolean {
     const { settings, isolatesTopics } = this.#options;
     const freeBytes = settings.bufferMemoryBytes - this.#usedBytes;
     return bytes <= freeBytes && (!isolatesTopics || isWithinShare(topic, queue, freeBytes));
@@ -490,11 +360,11 @@ export class RecordAccumulator {
   /**
    * Closes the open batch and opens another. Returns false without any change if there is not enough memory.
    */
-  #openBatch(state: TopicState, queue: PartitionQueue, bytes: number): boolean {
+  #openBatch(state: ProducerTopic, queue: PartitionQueue, bytes: number): boolean {
     const { settings } = this.#options;
     const capacityBytes = Math.max(this.#batchSize, BATCH_HEADER_BYTES + bytes);
     if (!this.#hasMemory(state, queue, capacityBytes)) return false;
-    if (queue.open !== undefined) this.closeOpen(queue);
+    if (queue.open !== undefined) this.openBatches.close(queue);
     const recycled = capacityBytes === this.#batchSize ? this.#free.pop() : undefined;
     const { topic, partition } = queue;
     this.#options.metadata.use(topic);
@@ -506,65 +376,19 @@ export class RecordAccumulator {
       recycled,
     );
     queue.open.chosenFor = state.info;
-    this.#due.delete(queue);
-    this.#open.add(queue);
-    this.#watchLinger();
+    this.openBatches.opened(queue);
     return true;
-  }
-
-  /**
-   * Marks the open batch as ready to send. If it must wait behind other batches, or would take the last
-   * in-flight slot, it stays open and accepts records until it is actually sent.
-   */
-  #hasLingered(queue: PartitionQueue): void {
-    if (queue.waiting === 0 && queue.batchesAhead + 1 < this.#options.settings.maxBatchesInFlight) {
-      this.closeOpen(queue);
-      return;
-    }
-    queue.isDue = true;
-    this.#open.delete(queue);
-    this.#due.add(queue);
-    this.#options.onReady(queue);
-  }
-
-  #closeAll(): void {
-    for (const queue of [...this.#open, ...this.#due]) this.closeOpen(queue);
-  }
-
-  /**
-   * A record waits for memory. Batches being sent will release some. Close the open batches only if they hold
-   * all of the memory. Closing them earlier would lead to small batches for as long as memory is exhausted.
-   */
-  #freeUpSpace(): void {
-    for (const queue of this.#due) if (!queue.isDue) this.#due.delete(queue);
-    if (this.#open.size + this.#due.size === this.#batches.size) this.#closeAll();
-  }
-
-  /** Uses one timer for the oldest open batch. */
-  #watchLinger(): void {
-    if (this.#lingerTimer !== undefined) return;
-    const [oldest] = this.#open;
-    if (oldest?.open === undefined) return;
-    const { clock, settings } = this.#options;
-    const dueMs = oldest.open.createdAtMs + settings.lingerMs;
-    this.#lingerTimer = clock.setTimer(Math.max(0, Math.ceil(dueMs - clock.monotonicMs())), () => {
-      this.#lingerTimer = undefined;
-      const nowMs = clock.monotonicMs();
-      for (const queue of [...this.#open]) {
-        // Compute the due time exactly like `dueMs`. Comparing the elapsed time instead could round
-        // differently, leave the batch open and set a timer of 0 ms again.
-        if (queue.open === undefined || queue.open.createdAtMs + settings.lingerMs > nowMs) break;
-        this.#hasLingered(queue);
-      }
-      this.#watchLinger();
-    });
   }
 
   /**
    * Queues a record that must wait for metadata or memory. `queue` is the record's partition, or undefined if
    * none was chosen yet.
    */
-  #wait(topic: TopicState, queue: PartitionQueue | undefined, waiting: Omit<WaitingRecord, 'cohort'>): void {
+  #wait(
+    topic: ProducerTopic,
+    queue: PartitionQueue | undefined,
+    waiting: Omit<WaitingRecord, 'cohort'>,
+  ): void {
     const { settings, metrics, isolatesTopics } = this.#options;
     const { bufferMemoryBytes } = settings;
     if (!isolatesTopics && this.#waitingBytes + waiting.bytes > bufferMemoryBytes) {
@@ -580,7 +404,7 @@ export class RecordAccumulator {
     else if (isolatesTopics && queue !== undefined) this.#heldBack.add(queue, record);
     else {
       this.#line.push(record, this.#options.clock.monotonicMs(), settings.maxBlockMs);
-      this.#freeUpSpace();
+      this.openBatches.freeUpSpace(this.#batches.size);
     }
     while (this.#waitingBytes > bufferMemoryBytes) this.#shortenLongestLine();
   }
@@ -622,10 +446,10 @@ export class RecordAccumulator {
       }
       try {
         const { partition, key, value, headers, bytes } = head;
-        const queue = this.#queueFor(topic, topic.info, partition, key, value, headers, bytes);
+        const queue = topic.queueFor(partition, key, value, headers, bytes);
         if (this.#heldBack.has(queue) || !this.#place(queue, head)) {
           if (!this.#options.isolatesTopics) {
-            this.#freeUpSpace();
+            this.openBatches.freeUpSpace(this.#batches.size);
             return;
           }
           this.#heldBack.add(queue, head);
@@ -700,20 +524,6 @@ function notSentError(
 /** Whether the record names a partition that is not in the known metadata. */
 function isMissing({ partitions }: TopicInfo, partition: number | undefined): boolean {
   return partition !== undefined && partitions[partition] === undefined;
-}
-
-/**
- * An error in the partitioner fails only this record. The call may come from processing queued records, where
- * throwing would affect others.
- */
-function chosenBy(partitioner: Partitioner, input: PartitionerInput): number | undefined {
-  try {
-    return partitioner(input);
-  } catch (cause) {
-    const reason = errorMessageOf(cause);
-    const text = `the partitioner failed for a record of topic "${input.topic}": ${reason}`;
-    throw new TidemarkError('INVALID_RECORD', text, { cause });
-  }
 }
 
 /** Upper limit for the record's size in a batch. */

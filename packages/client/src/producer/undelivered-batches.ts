@@ -122,7 +122,7 @@ export class UndeliveredBatches {
     const { accumulator, split, onReleased } = this.#options;
     const overdue = batch.mayBeStored || batch.settled ? undefined : batch.overduePart(nowMs);
     if (overdue === undefined) return batch;
-    if (batch === queue.open) accumulator.closeOpen(queue);
+    if (batch === queue.open) accumulator.openBatches.close(queue);
     const parts = split(batch, overdue);
     const { chosenFor, lastError } = batch;
     for (const part of parts) Object.assign(part, { chosenFor, lastError });
@@ -139,7 +139,7 @@ export class UndeliveredBatches {
     const { accumulator, onFailed, onReleased } = this.#options;
     for (const batch of queue.expire(matches)) {
       if (!batch.settled) onFailed(batch, errorFor(batch));
-      accumulator.forgetOpen(queue);
+      accumulator.openBatches.forget(queue);
       onReleased(batch);
     }
   }

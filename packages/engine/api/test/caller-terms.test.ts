@@ -23,7 +23,7 @@ const UNREACHABLE: Readonly<Record<string, string>> = {
     'keepFinished keepFinished.age rateLimit rateLimit.per maxBacklog maxBacklog.overflow',
   'client/src/connect/add-flow.ts': 'addFlow',
   'client/src/connect/connect.ts': 'sendTimeout onError',
-  'client/src/connect/queue.ts':
+  'client/src/connect/queue-arguments.ts':
     'keepFinished rateLimit maxBacklog maxProcessingTime maxActive deduplicationWindow timeZone',
   'client/src/connect/time-limit.ts': 'maxProcessingTime',
   'client/src/metadata/offset-lookup.ts': 'timestampMs',
