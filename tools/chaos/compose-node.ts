@@ -17,6 +17,7 @@ const lowered = config.entries().filter(({ source }) => source.where === 'memory
 
 export const COMPOSE_NODE = {
   settings: Object.fromEntries(lowered.map(({ name, value }) => [name, value])),
-  nodeOptions: [`--max-old-space-size=${heapMib}`],
+  // Node chooses this size for young objects in a container of 1 GiB.
+  nodeOptions: [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=16'],
   environment: { MALLOC_MMAP_THRESHOLD_: '2097152', MALLOC_TRIM_THRESHOLD_: '33554432' },
 };

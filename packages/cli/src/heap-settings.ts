@@ -29,7 +29,9 @@ export function tuneHeap(isServer: boolean): void {
 
 /**
  * Stops the young generation from growing once it is near YOUNG_GENERATION_BYTES. Its maximum size cannot be
- * changed in a running process, so its growth factor is set to 1 instead.
+ * changed in a running process, so its growth factor is set to 1 instead. Node 24 loads all modules before
+ * the observer first runs, so the generation keeps the size that it has by then, which is 64 MiB on a large
+ * machine.
  */
 function limitYoungGeneration(): void {
   let factor = 2;
