@@ -29,8 +29,8 @@ const SETTINGS: ServerSettings = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
-  'schedules.topic.num.partitions': '1',
-  'remote.log.object.bytes': `${OBJECT_BYTES}`,
+  // An object has half the size of the cache.
+  'remote.log.cache.bytes': `${2 * OBJECT_BYTES}`,
   'remote.backup.secret': 'the secret of the fixtures',
   'transaction.max.timeout.ms': `${DAY_MS}`,
   // Members stay in their groups, however slow the machine is.

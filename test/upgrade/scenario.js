@@ -39,7 +39,6 @@ async function testUpgrade({ from }, context) {
     'offsets.topic.num.partitions': '3',
     'transaction.state.log.num.partitions': '3',
     'share.coordinator.state.topic.num.partitions': '3',
-    'schedules.topic.num.partitions': '3',
     'logging.level': 'info',
   };
   const current = { name: 'this version', checkout: REPOSITORY };

@@ -9,7 +9,6 @@ const profiles = {
   /** Short detection timeouts. docs/operations/failover.md describes the cost of each. */
   fast: {
     settings: {
-      'broker.refused.timeout.ms': '100',
       'broker.heartbeat.interval.ms': '150',
       'broker.session.timeout.ms': '800',
       'broker.unreachable.timeout.ms': '400',

@@ -18,5 +18,4 @@ export const testSettings: Readonly<Record<string, string>> = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
-  'schedules.topic.num.partitions': '1',
 };

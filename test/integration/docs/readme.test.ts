@@ -31,7 +31,6 @@ describe('the walk-through of the README @extended', function () {
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
       'share.coordinator.state.topic.num.partitions': '1',
-      'schedules.topic.num.partitions': '1',
     };
     cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings, hasHttp: true });
   });

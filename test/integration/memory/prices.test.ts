@@ -106,7 +106,6 @@ describe('the prices of calls @extended', () => {
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
       'share.coordinator.state.topic.num.partitions': '1',
-      'schedules.topic.num.partitions': '1',
       'group.initial.rebalance.delay.ms': '0',
     });
     scene = new Scene(node.ports, folder);

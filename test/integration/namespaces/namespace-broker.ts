@@ -39,7 +39,6 @@ export class NamespaceBroker {
       'offsets.topic.num.partitions': '2',
       'transaction.state.log.num.partitions': '2',
       'share.coordinator.state.topic.num.partitions': '1',
-      'schedules.topic.num.partitions': '1',
       ...settings,
     });
     return new NamespaceBroker(secured);

@@ -90,12 +90,7 @@ describe('the public API behind a load balancer @extended', () => {
       ...BROKERS.map((id) => ({ id, roles: 'broker' as const })),
       { id: 4, roles: 'controller' as const },
     ];
-    const internal = [
-      'offsets.topic',
-      'transaction.state.log',
-      'share.coordinator.state.topic',
-      'schedules.topic',
-    ];
+    const internal = ['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic'];
     const sizes = Object.fromEntries(internal.map((name) => [`${name}.num.partitions`, '1']));
     cluster = await Cluster.start({ nodes, settings: { ...ONLY_KILLS_FAIL_OVER, ...sizes } });
     brokers = BROKERS.map((id) => new Stubs(cluster.node(id).address));

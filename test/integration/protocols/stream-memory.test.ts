@@ -23,12 +23,14 @@ describe('the memory for gRPC callers, on a node without a PEER listener', () =>
   let channel: Channel;
 
   beforeEach(async () => {
-    broker = await TestBroker.start({
+    const settings = {
       listeners: 'CLIENT://127.0.0.1:0,HTTP://127.0.0.1:0',
       'offsets.topic.num.partitions': '1',
       'share.coordinator.state.topic.num.partitions': '1',
       'client.heap.max.bytes': `${32 * 1024 * 1024}`,
-      'producer.ids.max.bytes': '16384',
+    };
+    broker = await TestBroker.start(settings, undefined, {
+      constants: { folder: { producerBytes: 16_384 } },
     });
     admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
     channel = new Channel(`127.0.0.1:${broker.port}`, { requestTimeoutMs: 60_000 });

@@ -25,7 +25,6 @@ describe("a worker with Kafka's protocol", () => {
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
       'share.coordinator.state.topic.num.partitions': '1',
-      'schedules.topic.num.partitions': '1',
       'group.share.record.lock.duration.ms': '3600000',
       'group.share.session.timeout.ms': '600000',
     }));

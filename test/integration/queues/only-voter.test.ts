@@ -12,7 +12,6 @@ describe('a lone broker that lists itself as the only voter', () => {
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
       'share.coordinator.state.topic.num.partitions': '1',
-      'schedules.topic.num.partitions': '1',
     });
     const tidemark = connect(`127.0.0.1:${broker.port}`);
     try {

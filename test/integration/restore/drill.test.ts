@@ -56,12 +56,7 @@ function drill(isTiered: boolean): void {
     addresses = (['CLIENT_APP', 'KAFKA'] as const).map((name) =>
       nodes.map(({ ports }) => `127.0.0.1:${ports[name]}`).join(),
     );
-    const internalTopics = [
-      'offsets.topic',
-      'transaction.state.log',
-      'share.coordinator.state.topic',
-      'schedules.topic',
-    ];
+    const internalTopics = ['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic'];
     cluster = await Cluster.start({
       nodes,
       hasKafka: true,

@@ -13,7 +13,6 @@ const SMALL = {
   'client.buffer.max.bytes': '134217728',
   'fetch.max.bytes': '8388608',
   'max.inflated.batch.bytes': '33554432',
-  'log.tail.bytes': '33554432',
 };
 /** As in the image: docs/operations/memory.md. */
 const ALLOCATOR = { MALLOC_MMAP_THRESHOLD_: '2097152', MALLOC_TRIM_THRESHOLD_: '33554432' };

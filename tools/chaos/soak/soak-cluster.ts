@@ -37,7 +37,6 @@ const STEADY_STATE = {
   'remote.log.cleanup.delay.ms': 60_000,
   // Caches must be full by the end of the warm-up.
   'remote.log.cache.bytes': 2 ** 20,
-  'log.tail.bytes': 2 ** 20,
   'producer.id.expiration.ms': RETENTION_MS,
   'transactional.id.expiration.ms': RETENTION_MS,
   'transaction.remove.expired.transaction.cleanup.interval.ms': CHECK_MS,
@@ -51,7 +50,6 @@ const STEADY_STATE = {
   'offsets.topic.num.partitions': INTERNAL_PARTITIONS,
   'transaction.state.log.num.partitions': INTERNAL_PARTITIONS,
   'share.coordinator.state.topic.num.partitions': INTERNAL_PARTITIONS,
-  'schedules.topic.num.partitions': INTERNAL_PARTITIONS,
 };
 
 export interface SoakCluster {

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { addMail, commitScenario, failureOf, range, type ClientFixture } from '@tidemark/simulation/fixtures';
 
 /** This is enough for about 170 IDs of one queue. */
-const FEW_IDS = 'job.ids.max.bytes=65536';
+const FEW_IDS = { jobs: { maxIdBytes: 65_536 } };
 
 async function replaceMailsByTopic({ admin }: ClientFixture): Promise<void> {
   await admin.queues.delete('mails');
@@ -72,21 +72,22 @@ describe('the commit of a job fails at once @extended', () => {
     });
   }
 
-  for (const [setting, options] of [
-    ['schedules.max.records.per.partition=200', () => ({ delay: '1h' as const })],
-    [FEW_IDS, (at: number) => ({ id: `${at}` })],
+  for (const [limit, constants, options] of [
+    ['the limit per partition', { schedules: { maxWaitingRecords: 200 } }, () => ({ delay: '1h' as const })],
+    ['the 65536 bytes for job IDs', FEW_IDS, (at: number) => ({ id: `${at}` })],
   ] as const) {
     commitScenario(
-      `if its batches together exceed ${setting}`,
+      `if its batches together exceed ${limit}`,
       async (s) => {
         s.work(({ transaction }, tidemark) => {
           const mails = tidemark.queue('mails', { partitions: 1 });
           for (const at of range(400)) void mails.add('x'.repeat(8_000), { ...options(at), transaction });
         });
         await s.add('a');
-        await s.expectRejected('a', setting.split('=')[0]!);
+        await s.expectRejected('a', limit);
       },
-      [setting],
+      [],
+      constants,
     );
   }
 
@@ -120,7 +121,8 @@ describe('a queue that adds to itself does not deadlock @extended', () => {
       );
       await steps.wait('20', { timeout: 10_000 });
     },
-    [FEW_IDS],
+    [],
+    FEW_IDS,
   );
 
   commitScenario('when its parents fill keepFinished', async ({ tidemark }) => {

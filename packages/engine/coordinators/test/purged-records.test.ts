@@ -81,7 +81,7 @@ describe('a compacted partition with a replica that is behind', () => {
     expect(await cluster.records(3)).to.deep.equal(['bob=2', 'ann=null', 'cy=3']);
   });
 
-  describe('for longer than log.cleaner.replica.wait.ms', () => {
+  describe('for longer than the cleaner waits for it', () => {
     beforeEach(async () => {
       await start(1_000);
       await missEnds();

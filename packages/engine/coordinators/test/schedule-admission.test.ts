@@ -123,12 +123,12 @@ describe('a scheduled record', () => {
       return outcome!.failure?.message;
     };
     expect(await sendAs('User:ann')).to.equal(undefined);
-    expect(await sendAs('User:ann')).to.match(/1 scheduled records of User:ann wait for t-0.*per.user is 1/);
+    expect(await sendAs('User:ann')).to.match(/1 scheduled records of User:ann wait for t-0.*per user is 1/);
     expect([await sendAs('User:ANONYMOUS'), await sendAs('User:ANONYMOUS')]).to.deep.equal([
       undefined,
       undefined,
     ]);
-    expect(await sendAs('User:bob')).to.contain('per.partition is 3');
+    expect(await sendAs('User:bob')).to.contain('per partition is 3');
   });
 
   it('is not rejected if its producer repeats it', async () => {

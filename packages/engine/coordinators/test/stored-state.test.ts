@@ -200,7 +200,7 @@ describe('a cluster whose memory for stored state is full @extended', () => {
 
   scenario('says that a list lacks the groups of replicas that it cannot open', async (fixture) => {
     await fillWithGroups(fixture);
-    fixture.useBrokerSettings([...memory(MIB / 16), `producer.ids.max.bytes=${MIB / 32}`]);
+    fixture.useBrokerSettings(memory(48 * 1024));
     await fixture.restartBrokers();
     await fixture.pause(10_000);
     const { groups } = fixture.admin;

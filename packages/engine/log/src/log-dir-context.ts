@@ -2,7 +2,6 @@
 // Contract: the folder goes offline once and permanently, and all partitions and the owner are notified.
 // Errors that do not come from the disk are bugs and are rethrown.
 
-import { brokerConfigs } from '@tidemark/config';
 import {
   BufferPool,
   type Clock,
@@ -44,7 +43,7 @@ export interface LogDirSettings {
    */
   readonly batchWorker?: BatchWorker | undefined;
   /**
-   * Memory for recently appended batches of all partitions, in bytes. Default: that of `log.tail.bytes`. 0
+   * Memory for recently appended batches of all partitions, in bytes. Default: 16 MiB. 0
    * disables the cache.
    */
   readonly tailBytes?: number | undefined;
@@ -149,10 +148,7 @@ export class LogDirContext implements LogContext {
     });
     this.files = new OpenFiles(disk, MAX_IDLE_FILES);
     this.buffers = settings.buffers ?? new BufferPool();
-    this.tailBudget = new TailCacheBudget(
-      settings.tailBytes ?? Number(brokerConfigs.specs['log.tail.bytes'].default),
-      this.buffers,
-    );
+    this.tailBudget = new TailCacheBudget(settings.tailBytes ?? 16 * MIB, this.buffers);
     this.limits = {
       maxWriteBytes: settings.maxWriteBytes ?? 8 * MIB,
       maxPartitionPendingBytes: settings.maxPartitionPendingBytes ?? 32 * MIB,

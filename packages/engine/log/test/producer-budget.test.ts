@@ -41,7 +41,7 @@ describe('the producers of all partitions of a node', () => {
     let count = 0;
     while (count < LIMIT && budget.checkNewProducer(busy) === undefined) write(busy, count++);
     expect(busy.size).to.equal(count);
-    expect(budget.checkNewProducer(busy)?.message).to.include('producer.ids.max.bytes');
+    expect(budget.checkNewProducer(busy)?.message).to.include('state.max.bytes');
     expect(budget.checkNewProducer(quiet)).to.equal(undefined);
     time.nowMs += RETRY_WINDOW_MS;
     expect(budget.checkNewProducer(busy)).to.equal(undefined);

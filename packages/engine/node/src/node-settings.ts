@@ -1,9 +1,9 @@
-// The settings of a node's parts, derived from its configuration. The simulator replaces some of them with
-// values below the limits of the configuration, so that a few seconds include segment rolls, snapshots and
-// elections.
+// The settings of a node's parts: constants, and values that are derived from its configuration. Tests and
+// the simulator replace some of them, so that a few seconds include segment rolls, snapshots and elections.
 
 import {
   brokerConfigWith,
+  producerStateBytes,
   replicationThrottleRates,
   topicConfigOf,
   type BrokerConfig,
@@ -14,6 +14,7 @@ import type { LogDirSettings, LogConfig } from '@tidemark/log';
 import { type BrokerLifecycleOptions, metadataLogConfig, type MetadataNodeOptions } from '@tidemark/quorum';
 import { defaultRaftLimits } from '@tidemark/raft';
 import { type ReplicaManagerOptions, topicSettings } from '@tidemark/replica';
+import { bufferSizes } from './buffer-sizes.ts';
 import { featureSettings, type FeatureSettings } from './features/broker-features.ts';
 
 export interface NodeSettings extends FeatureSettings {
@@ -54,8 +55,14 @@ const HEARTBEATS = 5;
  * the node start, which writes up to 4 MiB to the metadata store and needs another 1 MiB to be free.
  */
 const RESERVE_BYTES = 12 * 1024 * 1024;
+/**
+ * A week covers the repair of a machine. A replica that returns later only has to copy its partition again.
+ */
+const PURGE_WAIT_MS = 7 * 86_400_000;
 
-export function nodeSettings(config: BrokerConfig): NodeSettings {
+/** `heapBytes` is the limit of the heap. Without it, the caches have their full size. */
+export function nodeSettings(config: BrokerConfig, heapBytes = Infinity): NodeSettings {
+  const { windowBytes, ...caches } = bufferSizes(config, heapBytes);
   const electionTimeoutMs = config.get('controller.quorum.election.timeout.ms');
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms');
   const retryBackoffMs = config.get('controller.quorum.retry.backoff.ms');
@@ -68,10 +75,8 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
     config,
     folder: {
       reserveBytes: RESERVE_BYTES,
-      producerBytes: config.get('producer.ids.max.bytes'),
-      tailBytes: config.get('log.tail.bytes'),
-      indexCacheBytes: config.get('log.index.cache.bytes'),
-      searchIndexCacheBytes: config.get('log.search.cache.bytes'),
+      producerBytes: producerStateBytes(config),
+      ...caches,
       cleaner: {
         dedupeBufferBytes: dedupeBytes - internalDedupeBytes,
         ioBytesPerSecond: config.get('log.cleaner.io.max.bytes.per.second'),
@@ -110,10 +115,10 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
         lagTimeMaxMs: config.get('replica.lag.time.max.ms'),
         fetchMaxBytes: config.get('replica.fetch.max.bytes'),
         responseMaxBytes: config.get('replica.fetch.response.max.bytes'),
-        windowBytes: config.get('replica.fetch.window.bytes'),
+        windowBytes,
         keepAliveMs: config.get('replica.fetch.wait.max.ms'),
         backoffMs: config.get('replica.fetch.backoff.ms'),
-        purgeWaitMs: config.get('log.cleaner.replica.wait.ms'),
+        purgeWaitMs: PURGE_WAIT_MS,
         readsFromLeaderOnly:
           config.get('replica.selector.class') === 'org.apache.kafka.common.replica.LeaderSelector',
         requestTimeoutMs,
@@ -146,6 +151,19 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
     controlledShutdownMs: config.get('controlled.shutdown.enable')
       ? config.get('controlled.shutdown.timeout.ms')
       : undefined,
+  };
+}
+
+type NodePart = 'folder' | keyof FeatureSettings;
+
+/** The values that a test uses instead of a node's own, such as `{ folder: { tailBytes: 0 } }`. */
+export type NodeConstants = { readonly [Part in NodePart]?: Partial<NodeSettings[Part]> };
+
+export function withConstants(settings: NodeSettings, constants: NodeConstants = {}): NodeSettings {
+  const parts = Object.keys(constants) as NodePart[];
+  return {
+    ...settings,
+    ...Object.fromEntries(parts.map((part) => [part, { ...settings[part], ...constants[part] }])),
   };
 }
 

@@ -37,12 +37,7 @@ const TOPIC = 'orders' as TopicName;
 const FIRST = 0 as PartitionIndex;
 const GROUP = 'billing' as GroupId;
 const PRODUCER = 'checkout' as TransactionalId;
-const SETTINGS = [
-  'offsets.topic',
-  'transaction.state.log',
-  'share.coordinator.state.topic',
-  'schedules.topic',
-]
+const SETTINGS = ['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic']
   .map((prefix) => `${prefix}.num.partitions=1`)
   .join('\n');
 

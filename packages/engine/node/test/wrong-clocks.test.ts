@@ -36,7 +36,7 @@ const UNTOUCHED = { hasRecord: true, hasOffset: true, hasProducer: true, isDeliv
 
 /** Starts a cluster with a record, a delayed record, an offset and a transactional ID. Node 1 leads. */
 async function filledCluster(count: number) {
-  const internal = ['offsets.topic', 'transaction.state.log', 'schedules.topic'].map(
+  const internal = ['offsets.topic', 'transaction.state.log'].map(
     (prefix) => `${prefix}.num.partitions=1\n${prefix}.replication.factor=${count}`,
   );
   const { clock, aheadMs, machines } = await startCluster(count, [...internal, SETTINGS].join('\n'));

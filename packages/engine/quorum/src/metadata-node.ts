@@ -26,7 +26,7 @@ import {
 } from '@tidemark/raft';
 import { AppliedOffsetWaiters } from './applied-offset-waiters.ts';
 import { ActiveController } from './controller/active-controller.ts';
-import { BrokerWatch } from './controller/broker-watch.ts';
+import { BrokerWatch, refusedTimeoutMs } from './controller/broker-watch.ts';
 import {
   ControllerRequests,
   type ForwardedResponse,
@@ -147,7 +147,7 @@ export class MetadataNode {
       prng,
       maxWaitingCommands: options.maxWaitingCommands,
       sessionTimeoutMs: options.sessionTimeoutMs,
-      refusedTimeoutMs: options.config.get('broker.refused.timeout.ms'),
+      refusedTimeoutMs: refusedTimeoutMs(options.config),
       isReachable: (id, epoch, nowMs) => this.reachability.isReachable(id, epoch, nowMs),
       self: options.broker,
       onActive: (isActive) => this.#activated(isActive),

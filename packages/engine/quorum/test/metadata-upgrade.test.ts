@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { brokerConfigs, resolveConfig } from '@tidemark/config';
 import { FIRST_METADATA_VERSION_LEVEL, isFailure, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { upgradeMetadata, type MetadataNode, type UpgradingNode } from '@tidemark/quorum';
 import { outcome, QuorumGroup, TIMEOUT_MS } from './quorum-group.ts';
@@ -117,16 +116,7 @@ describe('raising metadata.version', () => {
 
 describe('the metadata of a development build', () => {
   it('stops a node that gets it', async () => {
-    const resolved = resolveConfig(brokerConfigs, {});
-    if (!resolved.ok) throw new RangeError('not a configuration');
-    const get = (name: 'node.id'): number =>
-      (name as string) === 'metadata.version.initial'
-        ? FIRST_METADATA_VERSION_LEVEL - 1
-        : resolved.config.get(name);
-    const group = new QuorumGroup({
-      voters: 1,
-      controllerConfig: new Proxy(resolved.config, { get: () => get }),
-    });
+    const group = new QuorumGroup({ voters: 1, initialLevel: FIRST_METADATA_VERSION_LEVEL - 1 });
     await group.clock.settle(group.start(1));
     await group.until(() => group.fatal.length > 0);
     expect(String(group.fatal[0])).to.contain('created by a development build');

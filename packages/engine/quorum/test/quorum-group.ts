@@ -35,7 +35,7 @@ export const TIMEOUT_MS = 10_000;
 export interface GroupOptions {
   readonly voters: number;
   readonly seed?: number;
-  readonly controllerConfig?: typeof config;
+  readonly initialLevel?: number;
   /** The configuration with which nodes detect failures. */
   readonly nodeConfig?: typeof config;
   /** The highest level of `metadata.version` that the nodes support. Default: that of this version. */
@@ -358,8 +358,9 @@ export class QuorumGroup {
       broker: id as BrokerId,
       configuredVoters,
       controller: new Controller(
-        this.#options.controllerConfig ?? config,
+        config,
         as.highestLevel ?? this.#options.highestLevel,
+        this.#options.initialLevel,
       ),
       timing: { electionTimeoutMs: 1000, heartbeatIntervalMs: 200, checkQuorumMs: 2000, lingerMs: 25 },
       limits: {

@@ -5,7 +5,7 @@ import { type GroupId, NO_GENERATION, NO_MEMBER_ID } from '@tidemark/group';
 import { expect } from 'chai';
 import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
 import type { NodeId, Offset, PartitionIndex, TopicName } from '@tidemark/core';
-import { nodeSettings, openNode, type OpenNode } from '@tidemark/node';
+import { nodeSettings, openNode, withConstants, type OpenNode } from '@tidemark/node';
 import type { Codecs } from '@tidemark/record';
 import {
   SimClock,
@@ -51,7 +51,7 @@ class Cluster {
 
   async open(id: number): Promise<void> {
     const { clock } = this;
-    const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=4@node-4:9291\nlog.tail.bytes=0
+    const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=4@node-4:9291
       process.roles=${id === 4 ? 'controller' : 'broker'}\nauto.leader.rebalance.enable=false\n${this.#settings}`;
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new RangeError('not a configuration');
@@ -76,7 +76,7 @@ class Cluster {
         failure: { isRaised: false, raise: (cause) => expect.fail(String(cause)) },
         observer: {},
       },
-      withSmallReserve(nodeSettings(resolved.config)),
+      withConstants(withSmallReserve(nodeSettings(resolved.config)), { folder: { tailBytes: 0 } }),
     );
     this.#nodes.set(id, node);
   }

@@ -36,7 +36,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export interface ClusterPlan {
-  /** `log.cleaner.replica.wait.ms` */
+  /** How long tombstones and markers are kept for an absent replica. */
   readonly purgeWaitMs: number;
   readonly readsFromLeaderOnly?: boolean;
   readonly configs: Readonly<Record<string, string>>;

@@ -23,14 +23,18 @@ export interface TieredStorageSettings {
  * they take.
  */
 const MAX_BLOCK_BYTES = 512 * 1024;
+/** Larger objects would save few requests, and a broker keeps up to three in memory while it uploads. */
+const MAX_OBJECT_BYTES = 32 * 1024 * 1024;
 
 export function tieredStorageSettings(config: BrokerConfig): TieredStorageSettings {
-  const objectBytes = config.get('remote.log.object.bytes');
+  const cacheBytes = config.get('remote.log.cache.bytes');
+  // The cache shrinks with the memory of the node, and the buffers for uploads must shrink with it.
+  const objectBytes = Math.min(Math.floor(cacheBytes / 2), MAX_OBJECT_BYTES);
   return {
     objectBytes,
     blockBytes: Math.min(Math.ceil(objectBytes / 8), MAX_BLOCK_BYTES),
     extentsPerPage: 64,
-    cacheBytes: config.get('remote.log.cache.bytes'),
+    cacheBytes,
     taskIntervalMs: config.get('remote.log.manager.task.interval.ms'),
     retentionCheckMs: config.get('log.retention.check.interval.ms'),
     cleanupDelayMs: config.get('remote.log.cleanup.delay.ms'),

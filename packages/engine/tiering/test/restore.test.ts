@@ -261,7 +261,7 @@ describe('a restore', () => {
 
   it('observes the limits for new topics', async () => {
     const old = await afterLoss(2);
-    const small = await startBeside(old, { 'state.max.bytes': 65_536, 'producer.ids.max.bytes': 32_768 });
+    const small = await startBeside(old, { 'state.max.bytes': 48 * 1024 });
     await restore(small);
     expect(await errorOf(small, { topic: 'u' })).to.include('state.max.bytes');
     expect(await attempt(small, { storedTopic: '../t' })).to.include({ error: 'INVALID_TOPIC_EXCEPTION' });

@@ -24,13 +24,12 @@ describe('consumers of many remote partitions @extended', () => {
   before(async () => {
     const settings = {
       'remote.log.cache.bytes': 128 * MIB,
-      // An object has eight blocks of 512 KiB.
-      'remote.log.object.bytes': 4 * MIB,
       'remote.log.manager.task.interval.ms': 5_000,
       'remote.log.cleanup.delay.ms': 600_000,
       'log.retention.check.interval.ms': 10_000,
     };
     cluster = await TieredCluster.start(0, settings);
+    cluster.sizes = { objectBytes: 4 * MIB, blockBytes: MIB / 2 };
     const { store } = cluster;
     const connect = store.client.bind(store);
     store.client = () => {

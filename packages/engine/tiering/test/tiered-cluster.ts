@@ -12,7 +12,7 @@ import {
   type PartitionIndex,
   type TopicName,
 } from '@tidemark/core';
-import { nodeSettings, openNode, type OpenBroker, type OpenNode } from '@tidemark/node';
+import { nodeSettings, openNode, withConstants, type OpenBroker, type OpenNode } from '@tidemark/node';
 import { BatchBuilder, RecordCursor, type Codecs } from '@tidemark/record';
 import {
   deliverableBatches,
@@ -58,7 +58,6 @@ export const CLEANUP_DELAY_MS = 6_000;
 const BROKER: Settings = {
   'cluster.id': 'test',
   'remote.log.storage.url': 's3://simulated',
-  'remote.log.object.bytes': 2_048,
   'remote.log.manager.task.interval.ms': 100,
   'remote.log.cleanup.delay.ms': CLEANUP_DELAY_MS,
   'log.retention.check.interval.ms': 200,
@@ -87,6 +86,8 @@ export class TieredCluster {
   readonly store: SimObjectStore;
   readonly network: SimNetwork;
   readonly nodes = new Map<number, OpenNode>();
+  /** They apply to the nodes that are started from now on. */
+  sizes = { objectBytes: 2_048, blockBytes: 256 };
   readonly #disks = new Map<number, { readonly disk: SimDisk; readonly metadata: SimKeyValueStore }>();
   readonly #settings: Settings;
   #starts: number;
@@ -142,7 +143,7 @@ export class TieredCluster {
         failure: { isRaised: false, raise: (cause) => expect.fail(String((cause as Error).stack)) },
         observer: {},
       },
-      { ...settings, tiering: { ...settings.tiering, extentsPerPage: 2 } },
+      withConstants(settings, { tiering: { ...this.sizes, extentsPerPage: 2 } }),
     );
     this.nodes.set(id, await clock.settle(opening));
   }

@@ -83,8 +83,8 @@ describe('consumer group metrics', () => {
     expect(page.get('tidemark_group_partitions_without_lag')).to.equal(0);
   });
 
-  it('omit whole groups beyond metrics.max.group.partitions, starting with those without members @extended', async () => {
-    await start({ 'metrics.max.group.partitions': '5' });
+  it('omit whole groups beyond metrics.max.partitions, starting with those without members @extended', async () => {
+    await start({ 'metrics.max.partitions': '5' });
     for (const name of ['a', 'b']) await commitAlone(call, name, [1, 1]);
     const member = new ScenarioMember(call, 'watched', ['orders']);
     await served(call, 'watched');

@@ -6,12 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mock } from 'node:test';
 import { Client, credentials, type ClientReadableStream, type MethodDefinition } from '@grpc/grpc-js';
-import type { Tracer } from '@opentelemetry/api';
 import { pino } from 'pino';
 import { packRecords } from '@tidemark/api';
-import { NodeClock, startBroker, type RunningBroker } from '@tidemark/broker';
+import { NodeClock, startBroker, type BrokerOptions, type RunningBroker } from '@tidemark/broker';
 import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
-import type { Disk } from '@tidemark/core';
 import { adminService, logService, recordService } from '@tidemark/grpc';
 import type {
   CreateTopicResultOutput,
@@ -48,7 +46,6 @@ export function testConfig(folder: string, settings: Readonly<Record<string, str
       'offsets.topic.num.partitions': '3',
       'transaction.state.log.num.partitions': '3',
       'share.coordinator.state.topic.num.partitions': '3',
-      'schedules.topic.num.partitions': '3',
       ...settings,
     },
   });
@@ -92,11 +89,9 @@ export class TestBroker {
   static async start(
     settings: Readonly<Record<string, string>> = {},
     folder: string = temporaryFolder(),
-    diskAt?: (folder: string) => Disk,
-    tracer?: Tracer,
+    options: Pick<BrokerOptions, 'constants' | 'diskAt' | 'tracer'> = {},
   ): Promise<TestBroker> {
     const config = testConfig(folder, settings);
-    const options = { ...(diskAt && { diskAt }), ...(tracer && { tracer }) };
     return new TestBroker(folder, await startBroker({ config, log: silent, ...options }));
   }
 

@@ -6,7 +6,7 @@ import { streamed } from '../../../../test/streamed-calls.ts';
 import { packed } from './harness.ts';
 import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
-const SETTINGS = { 'share.coordinator.state.topic.num.partitions': '1', 'job.ids.max.bytes': '100000' };
+const SETTINGS = { 'share.coordinator.state.topic.num.partitions': '1' };
 
 const acl = (user: string, operation: Binding['operation']): Binding => ({
   principal: `User:${user}`,
@@ -31,7 +31,9 @@ describe('job IDs on a broker', () => {
   let ann: TestCaller;
   let bob: TestCaller;
   before(async () => {
-    secured = await SecuredBroker.start(SETTINGS);
+    secured = await SecuredBroker.start(SETTINGS, undefined, {
+      constants: { jobs: { maxIdBytes: 100_000 } },
+    });
     for (const topic of ['jobs', 'a', 'b', 'c']) await secured.broker.createTopic(topic);
     [ann, bob] = [await secured.as('ann'), await secured.as('bob')];
     await secured.allow(acl('ann', 'write'), acl('bob', 'write'), acl('bob', 'read'));
@@ -64,7 +66,7 @@ describe('job IDs on a broker', () => {
     };
     const error = await fill('a');
     expect(error).to.include({ name: 'THROTTLING_QUOTA_EXCEEDED', retriable: true });
-    expect(error.message).to.match(/IDs of queue a take \d+ bytes.*job.ids.max.bytes = 100000/);
+    expect(error.message).to.match(/IDs of queue a take \d+ bytes.*100000 bytes for job IDs/);
     expect(await add(ann, 'a', ['0-0'])).to.deep.include({ error: null, duplicateJobs: [0] });
     expect((await fill('b')).message).to.include('queue b');
     expect((await fill('c')).message).to.include('User:ann');

@@ -177,7 +177,7 @@ describe('broker lifecycle', () => {
         },
       });
     };
-    const running = await TestBroker.start({}, folder, failingDisk);
+    const running = await TestBroker.start({}, folder, { diskAt: failingDisk });
     await running.createTopic('t');
     await running.produce({ topic: 't', batches: batchOf(['kept']) });
     failing = true;

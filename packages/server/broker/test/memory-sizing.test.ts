@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import type { Logger } from 'pino';
+import { bufferSizes, nodeSettings } from '@tidemark/node';
 import { serverHeapMib } from '../../../cli/src/heap-limit.ts';
 import { largestPeerMessageBytes } from '../src/network/peer-limits.ts';
 import { YOUNG_BYTES } from '../src/process/heap-limits.ts';
@@ -65,14 +66,20 @@ describe('defaults that follow the memory', () => {
   it('give stored state three eighths of the old generation, including job IDs and producers', () => {
     const { config } = composeFile('docker-compose.yml');
     expect(config.get('state.max.bytes')).to.equal(144 * MIB);
-    expect(config.get('job.ids.max.bytes')).to.equal(72 * MIB);
-    expect(config.get('producer.ids.max.bytes')).to.equal(24 * MIB);
+    expect(nodeSettings(config).jobs.maxIdBytes).to.equal(72 * MIB);
+    expect(nodeSettings(config).folder.producerBytes).to.equal(24 * MIB);
   });
 
-  it('leave room for stored state beside an explicit limit for producers', () => {
-    expect(fitted(1024, { 'producer.ids.max.bytes': `${200 * MIB}` }).get('state.max.bytes')).to.equal(
-      400 * MIB,
-    );
+  it('size the caches and the replication window', () => {
+    const sizesMib = (heapBytes: number, settings = {}): number[] =>
+      Object.values({ ...bufferSizes(testConfig('/nowhere', settings), heapBytes) }).map(
+        (bytes) => bytes / MIB,
+      );
+    expect(sizesMib(composeFile('docker-compose.yml').heapBytes)).to.deep.equal([8, 4, 4, 8]);
+    expect(sizesMib(4096 * MIB)).to.deep.equal([16, 32, 64, 16]);
+    expect(sizesMib(256 * MIB, { 'replica.fetch.response.max.bytes': `${10 * MIB}` })).to.deep.equal([
+      8, 4, 4, 20,
+    ]);
   });
 
   for (const limitMib of [1024, 2048, 2560]) {
@@ -87,7 +94,7 @@ describe('defaults that follow the memory', () => {
       ['message.max.bytes', 60],
       ['socket.request.max.bytes', 90],
       ['fetch.max.bytes', 50],
-      ['log.tail.bytes', 200],
+      ['record.ids.max.bytes', 200],
     ] as const) {
       const config = fitted(256, { [name]: String(mib * MIB) });
       expect(config.get(name)).to.equal(mib * MIB);

@@ -18,7 +18,6 @@ describe('the permissions of a queue', () => {
     secured = await SecuredBroker.start({
       'offsets.topic.num.partitions': '1',
       'share.coordinator.state.topic.num.partitions': '1',
-      'schedules.topic.num.partitions': '1',
     });
     ann = await secured.as('ann');
   });

@@ -51,7 +51,7 @@ describe('scheduled records on a broker with users', () => {
 
   async function start(): Promise<void> {
     secured = await SecuredBroker.start({
-      'schedules.topic.num.partitions': '1',
+      'offsets.topic.num.partitions': '1',
     });
     await secured.broker.createTopic('jobs', 1, { 'max.message.bytes': '10000' });
     [ann, bob, operator] = [await secured.as('ann'), await secured.as('bob'), await secured.as('operator')];

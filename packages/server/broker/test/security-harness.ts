@@ -65,6 +65,7 @@ export class SecuredBroker {
   static async start(
     settings: Readonly<Record<string, string>> = {},
     folder?: string,
+    options?: Parameters<typeof TestBroker.start>[2],
   ): Promise<SecuredBroker> {
     const all = {
       listeners: LISTENERS,
@@ -74,7 +75,7 @@ export class SecuredBroker {
       'connection.failed.authentication.delay.ms': '0',
       ...settings,
     };
-    const broker = await TestBroker.start(all, folder);
+    const broker = await TestBroker.start(all, folder, options);
     return new SecuredBroker(broker);
   }
 

@@ -18,7 +18,7 @@ describe('broker tracing', () => {
   let broker: TestBroker;
   beforeEach(async () => {
     collector = new SpanCollector();
-    broker = await TestBroker.start({}, undefined, undefined, collector);
+    broker = await TestBroker.start({}, undefined, { tracer: collector });
     await broker.createTopic('orders', 2);
     collector.spans.length = 0;
   });

@@ -29,7 +29,7 @@ describe('settings of a topic that reject records', () => {
     const listeners = ['CLIENT', 'CLIENT_SASL', 'KAFKA', 'HTTP']
       .map((name) => `${name}://127.0.0.1:0`)
       .join();
-    secured = await SecuredBroker.start({ listeners, 'schedules.topic.num.partitions': '1' });
+    secured = await SecuredBroker.start({ listeners, 'offsets.topic.num.partitions': '1' });
     kafka = await RawClient.connect(secured.port('KAFKA'));
     admin = new Admin({ brokers: [`127.0.0.1:${secured.port('CLIENT')}`] });
   });

@@ -17,12 +17,21 @@ export class Controller {
    * The highest level of `metadata.version` that this node supports. Tests pass a level that no release has.
    */
   readonly highestLevel: number;
+  readonly #initialLevel: number;
   readonly #config: BrokerConfig;
   readonly #admission = new StateAdmission();
 
-  /** `config` is the controller node's own. Its defaults and limits apply to new topics. */
-  constructor(config: BrokerConfig, highestLevel = METADATA_VERSION_LEVEL) {
+  /**
+   * `config` is the controller node's own. Its defaults and limits apply to new topics. A new cluster has no
+   * older nodes, so only tests start it at another `initialLevel` than the latest.
+   */
+  constructor(
+    config: BrokerConfig,
+    highestLevel = METADATA_VERSION_LEVEL,
+    initialLevel = METADATA_VERSION_LEVEL,
+  ) {
     this.highestLevel = highestLevel;
+    this.#initialLevel = initialLevel;
     this.#config = config;
   }
 
@@ -42,7 +51,12 @@ export class Controller {
     const needed = findUnsupportedFormat(level, schema, command);
     if (needed !== undefined)
       return failure('UNSUPPORTED_VERSION', metadataVersionTooLowMessage('This request', needed, level));
-    const context = { ...input, config: this.#config, highestLevel: this.highestLevel };
+    const context = {
+      ...input,
+      config: this.#config,
+      highestLevel: this.highestLevel,
+      initialLevel: this.#initialLevel,
+    };
     const result = schema.handle(command, context);
     if (!result.ok) return result;
     const growth = schema.growth?.(command, input.image);

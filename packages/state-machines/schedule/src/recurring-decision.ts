@@ -81,7 +81,7 @@ export function checkOwnerLimit(
   let count = 0;
   for (const { recurring } of state.destinations) count += recurring.countOf(owner.principal);
   if (count < limit) return undefined;
-  const message = `${owner.principal} has ${count} recurring records in this partition of __schedules, and schedules.max.recurring.per.user is ${limit}: cancel some, or raise the limit`;
+  const message = `${owner.principal} has ${count} recurring records in this partition of __schedules, and the limit per user is ${limit}: cancel some`;
   return failure('POLICY_VIOLATION', message);
 }
 

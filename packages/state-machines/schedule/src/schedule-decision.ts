@@ -190,7 +190,7 @@ function forward(
 ): ScheduleDecision<'forward'> {
   const { producerId, maxWaiting } = request;
   if (state.waiting.size >= maxWaiting) {
-    const message = `${state.waiting.size} unroutable records wait for their topic, and schedules.max.records.per.partition is ${maxWaiting}`;
+    const message = `${state.waiting.size} unroutable records wait for their topic, and the limit per partition is ${maxWaiting}`;
     return { records: [], response: failure('THROTTLING_QUOTA_EXCEEDED', message) };
   }
   const { records, response } = accept(state, {

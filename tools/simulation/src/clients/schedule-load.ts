@@ -23,7 +23,7 @@ export interface ScheduleLoadOptions {
   readonly transactionOneIn: number;
   /** Whether retention removes records as soon as the auditor has read past them. Default: false. */
   readonly hasRetention?: boolean | undefined;
-  /** `schedules.max.records.per.partition`. Undefined: the default. */
+  /** How many scheduled records can wait for a partition. Undefined: the default. */
   readonly maxWaiting?: number | undefined;
   /** Whether the topic also has a recurring record. Default: false. */
   readonly hasRecurring?: boolean | undefined;

@@ -35,9 +35,9 @@ interface Usage {
 export interface ScheduleForwarderOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
-  /** `schedules.max.records.per.partition` */
+  /** How many scheduled records can wait for the partition. */
   readonly maxWaitingRecords: number;
-  /** `schedules.max.records.per.user` */
+  /** How many of them can belong to one authenticated user. */
   readonly maxOwnedRecords: number;
   readonly schedules: Pick<ScheduleClient, 'send' | 'ensureTopic'>;
   /** See `ScheduleCoordinator.checkRoom`. */
@@ -213,4 +213,4 @@ export class ScheduleAdmission {
 }
 
 const describeLimit = (usage: Usage): string =>
-  `schedules.max.records.per.${usage.owner === undefined ? 'partition' : 'user'} is ${usage.limit}`;
+  `the limit per ${usage.owner === undefined ? 'partition' : 'user'} is ${usage.limit}`;

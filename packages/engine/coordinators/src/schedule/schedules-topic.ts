@@ -1,4 +1,4 @@
-// The settings of `__schedules`.
+// The settings of `__schedules`. Its size and replication follow those of `__consumer_offsets`.
 
 import type { BrokerConfig } from '@tidemark/config';
 import { SCHEDULES_MIN_IN_SYNC } from '@tidemark/controller';
@@ -13,13 +13,17 @@ import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 const OVERHEAD_BYTES = 1_048_576;
 /** The default of the other internal topics. */
 const SEGMENT_BYTES = 100 * 1024 * 1024;
+/**
+ * Enough to spread the work over a large cluster. Each partition takes memory and files even if it is idle.
+ */
+const MAX_PARTITIONS = 16;
 
 export function schedulesTopicSettings(config: BrokerConfig): InternalTopicSettings {
-  const replicationFactorSetting = 'schedules.topic.replication.factor';
+  const replicationFactorSetting = 'offsets.topic.replication.factor';
   const replicationFactor = config.get(replicationFactorSetting);
   return {
     name: SCHEDULES_TOPIC,
-    partitionCount: config.get('schedules.topic.num.partitions'),
+    partitionCount: Math.min(config.get('offsets.topic.num.partitions'), MAX_PARTITIONS),
     replicationFactor,
     replicationFactorSetting,
     configs: {

@@ -36,7 +36,7 @@ export interface StateMemoryOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly image: () => MetadataImage;
   readonly imageSize?: ImageSize;
-  /** `state.max.bytes` without `producer.ids.max.bytes`. */
+  /** `state.max.bytes` without the part for producers. */
   readonly capacityBytes: number;
   /** The size of the local log of a partition. 0 if there is none. */
   readonly logBytes?: (topic: string, partition: PartitionIndex) => number;

@@ -33,7 +33,7 @@ export class JobIdMemory {
   readonly #users = new Map<string, JobIdMemoryAccount>();
   #sizeBytes = 0;
 
-  /** @param maxBytes The broker's memory limit for job IDs (`job.ids.max.bytes`). */
+  /** @param maxBytes The broker's memory limit for job IDs. */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
@@ -48,7 +48,7 @@ export class JobIdMemory {
     const [name, bytes] = fitsTopic ? [user, userBytes] : [`queue ${topic}`, topicBytes];
     return failure(
       'THROTTLING_QUOTA_EXCEEDED',
-      `the job IDs of ${name} take ${bytes} bytes on this broker, which is their share of job.ids.max.bytes = ${this.#maxBytes}, and the request needs ${addedBytes} more. Try again when jobs have finished and their window has passed, shorten share.deduplication.window.ms, or raise the limit`,
+      `the job IDs of ${name} take ${bytes} bytes on this broker, which is their share of the ${this.#maxBytes} bytes for job IDs, and the request needs ${addedBytes} more. Try again when jobs have finished and their window has passed, shorten share.deduplication.window.ms, or raise state.max.bytes`,
     );
   }
 
@@ -60,7 +60,7 @@ export class JobIdMemory {
     if (heldBytes <= topicFactor(isFromWorker) * (this.#maxBytes - heldBytes - addedBytes)) return undefined;
     return failure(
       'INVALID_REQUEST',
-      `the job IDs of the transaction need at least ${heldBytes + addedBytes} bytes on this broker, above the share of one queue in job.ids.max.bytes = ${this.#maxBytes}: divide it, or raise the limit`,
+      `the job IDs of the transaction need at least ${heldBytes + addedBytes} bytes on this broker, above the share of one queue in the ${this.#maxBytes} bytes for job IDs: divide it, or raise state.max.bytes`,
     );
   }
 

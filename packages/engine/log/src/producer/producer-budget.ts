@@ -65,8 +65,8 @@ export class ProducerBudget {
     if (state.size < this.#refusingSize) return undefined;
     return failure(
       'THROTTLING_QUOTA_EXCEEDED',
-      `${state.size} producers have recently written to the partition, which is its share of producer.ids.max.bytes ` +
-        `(${this.#maxBytes}). Retry later, keep producers and streams open for longer, or raise the setting.`,
+      `${state.size} producers have recently written to the partition, which is its share of the ${this.#maxBytes} bytes ` +
+        `for producers. Retry later, keep producers and streams open for longer, or raise state.max.bytes.`,
     );
   }
 

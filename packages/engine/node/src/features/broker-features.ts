@@ -7,7 +7,7 @@ import { tieredStorageSettings } from '@tidemark/tiering';
 import { openBackups, type BackupServices } from './backups.ts';
 import type { Feature, FeatureContext } from './feature.ts';
 import { groupFeatureSettings, openGroups, type GroupServices } from './groups.ts';
-import { openJobs, type JobServices } from './jobs.ts';
+import { jobFeatureSettings, openJobs, type JobServices } from './jobs.ts';
 import { type NamespaceServices, openNamespaces } from './namespaces.ts';
 import { openRecordIds, type RecordIdServices } from './record-ids.ts';
 import { openSchedules, scheduleFeatureSettings, type ScheduleServices } from './schedules.ts';
@@ -36,6 +36,7 @@ export function featureSettings(config: BrokerConfig) {
     groups: groupFeatureSettings(config, limits),
     transactions: transactionFeatureSettings(config, limits),
     shares: shareFeatureSettings(config, limits),
+    jobs: jobFeatureSettings(config),
     tiering: tieredStorageSettings(config),
     schedules: scheduleFeatureSettings(config, limits),
   };
@@ -48,7 +49,7 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
   const shares = openShareGroups(context, settings.shares, groups.services, transactions.services);
   const schedules = openSchedules(context, settings.schedules);
   const namespaces = openNamespaces(context, groups.services, transactions.services, schedules.services);
-  const jobs = openJobs(context, settings.shares, shares.services, schedules.services);
+  const jobs = openJobs(context, settings.jobs, settings.shares, shares.services, schedules.services);
   const recordIds = openRecordIds(context);
   const backups = openBackups(
     context,

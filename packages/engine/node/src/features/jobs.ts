@@ -1,6 +1,7 @@
 // Jobs, on top of share groups and schedules: job IDs, counts and lists by state, the resending of dead
 // letters, cancellations, and flows.
 
+import type { BrokerConfig } from '@tidemark/config';
 import type { TopicId } from '@tidemark/core';
 import {
   CancellationChecks,
@@ -38,24 +39,25 @@ export interface JobServices {
   };
 }
 
+export interface JobFeatureSettings {
+  /** The memory for the job IDs of the partitions that this broker leads. */
+  readonly maxIdBytes: number;
+}
+
+/** Job IDs get half of the memory for stored state, so that a backlog leaves room for topics and groups. */
+export function jobFeatureSettings(config: BrokerConfig): JobFeatureSettings {
+  return { maxIdBytes: Math.floor(config.get('state.max.bytes') / 2) };
+}
+
 export function openJobs(
   context: FeatureContext,
+  settings: JobFeatureSettings,
   shares: ShareFeatureSettings,
   { eventLogs, jobResults: results, sharePartitions, shareStates, subscribeShareGroup }: ShareServices,
   { schedules, scheduleForwarder }: ScheduleServices,
 ): Feature<JobServices> {
-  const {
-    calls,
-    clock,
-    codecs,
-    config,
-    internalProducer,
-    metadata,
-    onError,
-    producerIds,
-    readBarrier,
-    replicas,
-  } = context;
+  const { calls, clock, codecs, internalProducer, metadata, onError, producerIds, readBarrier, replicas } =
+    context;
   const ledLog = (logId: TopicId) => ledLogs.find(logId);
   const cancellations = new Cancellations({ ...calls, eventLogs, ledLog });
   const sources = { ...calls, codecs, replicas, sharePartitions, schedules, cancellations };
@@ -64,7 +66,7 @@ export function openJobs(
     ...sources,
     forwarder: scheduleForwarder,
     states: shareStates,
-    memory: new JobIdMemory(config.get('job.ids.max.bytes')),
+    memory: new JobIdMemory(settings.maxIdBytes),
     stateMemory: context.stateMemory,
     windowMs,
     readBarrier,

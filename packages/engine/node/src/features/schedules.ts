@@ -23,7 +23,17 @@ export interface ScheduleServices {
 export type ScheduleFeatureSettings = Pick<
   ScheduleCoordinatorOptions,
   'commitTimeout' | 'limits' | 'settings'
->;
+> & {
+  /** How many scheduled records can wait for one partition. */
+  readonly maxWaitingRecords: number;
+};
+
+/** So many records take up to 720 MB, which is half of the largest default of `state.max.bytes`. */
+const MAX_WAITING_RECORDS = 10_000_000;
+/** One authenticated user leaves half of a partition's limit to the others. */
+const MAX_OWNED_RECORDS = MAX_WAITING_RECORDS / 2;
+/** In each partition of `__schedules`, one user can own as many recurring records as ten partitions allow. */
+const MAX_RECURRING_PER_USER = 10_000;
 
 export function scheduleFeatureSettings(
   config: BrokerConfig,
@@ -35,8 +45,9 @@ export function scheduleFeatureSettings(
       aheadMs: 20,
       maxDeliveryBytes: 256 * 1024,
       maxDeliveryRecords: 1_000,
-      maxRecurringPerUser: config.get('schedules.max.recurring.per.user'),
+      maxRecurringPerUser: MAX_RECURRING_PER_USER,
     },
+    maxWaitingRecords: MAX_WAITING_RECORDS,
     limits,
     commitTimeout: { ms: config.get(commitTimeout), setting: commitTimeout },
   };
@@ -44,7 +55,7 @@ export function scheduleFeatureSettings(
 
 export function openSchedules(
   context: FeatureContext,
-  settings: ScheduleFeatureSettings,
+  { maxWaitingRecords, ...settings }: ScheduleFeatureSettings,
 ): Feature<ScheduleServices> {
   const { calls, clock, codecs, config, internalProducer, log, onError, producerIds, replicas } = context;
   const onFatal = context.fatalIn('the delivery of scheduled records');
@@ -66,12 +77,11 @@ export function openSchedules(
       return 'error' in created && topic.isRejected ? { ...created, error: 'POLICY_VIOLATION' } : created;
     },
   });
-  const maxWaitingRecords = config.get('schedules.max.records.per.partition');
   const scheduleForwarder = new ScheduleForwarder({
     clock,
     codecs,
     maxWaitingRecords,
-    maxOwnedRecords: config.get('schedules.max.records.per.user'),
+    maxOwnedRecords: MAX_OWNED_RECORDS,
     schedules,
     checkRoom: (destination, count) => scheduleCoordinator.checkRoom(destination, count),
     onForwarded: ({ topicId }, count) => replicas.unroutable.count(topicId, 'forwarded', count),

@@ -134,8 +134,18 @@ export class BrokerWatch {
   }
 }
 
+/** A refused connection shows that the process is gone, so a slow network is no reason to wait longer. */
+const MAX_REFUSED_TIMEOUT_MS = 500;
+
 /**
- * Probes twice per `broker.refused.timeout.ms`, at brokers whose heartbeat is late by half an interval.
+ * How long the host of a silent broker must refuse connections before the broker is fenced. A cluster that is
+ * tuned to replace its controller sooner also replaces a broker sooner.
+ */
+export const refusedTimeoutMs = (config: MetadataNodeOptions['config']): number =>
+  Math.min(MAX_REFUSED_TIMEOUT_MS, config.get('controller.quorum.election.timeout.ms') / 2);
+
+/**
+ * Probes twice per `refusedTimeoutMs`, at brokers whose heartbeat is late by half an interval.
  * Disabled if the network does not report refused connections.
  */
 function brokerProbeOf(
@@ -143,12 +153,12 @@ function brokerProbeOf(
   channel: PeerChannel,
   sessions: ActiveController['sessions'],
 ): BrokerProbe {
-  const refusedMs = config.get('broker.refused.timeout.ms');
+  const refusedMs = refusedTimeoutMs(config);
   const silentMs = config.get('broker.heartbeat.interval.ms') * 1.5;
   return new BrokerProbe({
     clock,
     channel,
-    intervalMs: refusedMs === 0 || network.onRefused === undefined ? Infinity : Math.max(1, refusedMs / 2),
+    intervalMs: network.onRefused === undefined ? Infinity : Math.max(1, refusedMs / 2),
     silent: (nowMs) => sessions.silent(nowMs, silentMs),
   });
 }

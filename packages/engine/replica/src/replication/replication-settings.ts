@@ -7,13 +7,13 @@ export interface ReplicationSettings {
   readonly fetchMaxBytes: number;
   /** `replica.fetch.response.max.bytes` */
   readonly responseMaxBytes: number;
-  /** `replica.fetch.window.bytes` */
+  /** A leader pauses when this much is in transit to the follower, or waits to be written by it. */
   readonly windowBytes: number;
   /** `replica.fetch.wait.max.ms` */
   readonly keepAliveMs: number;
   /** `replica.fetch.backoff.ms` */
   readonly backoffMs: number;
-  /** `log.cleaner.replica.wait.ms` */
+  /** How much longer than `delete.retention.ms` tombstones and markers are kept for an absent replica. */
   readonly purgeWaitMs: number;
   /** Whether `replica.selector.class` is LeaderSelector. */
   readonly readsFromLeaderOnly?: boolean;

@@ -14,7 +14,6 @@ import { hostSpecs } from './host-configs.ts';
 import { checkListeners } from './listeners.ts';
 import { objectStoreSpecs } from './object-store-configs.ts';
 import { clusterSpecs } from './quorum-configs.ts';
-import { scheduleSpecs } from './schedule-configs.ts';
 import { shareSpecs } from './share-configs.ts';
 import { tieringSpecs } from './tiering-configs.ts';
 import { transactionSpecs } from './transaction-configs.ts';
@@ -64,11 +63,7 @@ const nodeSpecs = {
   }),
   'metrics.max.partitions': int(10_000, {
     own: true,
-    doc: 'The maximum number of replicas on this node for which `/metrics` has per-partition metrics. If there are more, it has only totals. Set it to 0 to keep scrapes small.',
-  }),
-  'metrics.max.group.partitions': int(10_000, {
-    own: true,
-    doc: 'The maximum number of committed offsets that `/metrics` shows for the consumer groups of this coordinator. Each group also counts as one. If there are more, groups are omitted, those without members first. `tidemark_groups_left_out` is the number of omitted groups. Set it to 0 to show no groups.',
+    doc: 'The maximum number of replicas on this node for which `/metrics` has per-partition metrics. If there are more, it has only totals. The same number limits the groups and committed offsets that it shows; groups without members are omitted first. Set it to 0 to keep scrapes small.',
   }),
 };
 
@@ -98,10 +93,10 @@ const topicDefaultSpecs = {
     doc: 'Whether producing to a topic that does not exist creates it. Disabled by default, so that a misspelled topic name causes an error.',
   }),
   'state.max.bytes': long(1440 * MIB, {
-    min: 64 * 1024,
+    min: 32 * 1024,
     unit: 'bytes',
     own: true,
-    doc: 'The memory for stored state: metadata, replicas, groups, offsets, transactional IDs, share partitions, schedules, job IDs and producers. `producer.ids.max.bytes` of it is reserved for producers. When 85 % of the rest is in use, new entries are rejected with POLICY_VIOLATION. The default is at most three eighths of the heap.',
+    doc: 'The memory for stored state: metadata, replicas, groups, offsets, transactional IDs, share partitions, schedules, job IDs and producers. A sixth of it is reserved for producers. When 85 % of the rest is in use, new entries are rejected with POLICY_VIOLATION. Job IDs can take at most half of it. The default is at most three eighths of the heap.',
   }),
 };
 
@@ -172,11 +167,6 @@ const logSpecs = {
     min: 1,
     unit: 'ms',
     doc: 'How long the cleaner waits before it checks again if there is nothing to clean.',
-  }),
-  'log.cleaner.replica.wait.ms': long(7 * DAY_MS, {
-    own: true,
-    unit: 'ms',
-    doc: 'How much longer than `delete.retention.ms` to keep tombstones and transaction markers while a replica of their partition is down. A replica that has missed one of them copies the partition again when it returns.',
   }),
   'log.cleaner.min.cleanable.ratio': double(0.5, {
     min: 0,
@@ -275,35 +265,11 @@ const logSpecs = {
     dynamic: true,
     doc: 'With CreateTime, how far the timestamp of a record may be in the future.',
   }),
-  'log.tail.bytes': long(16 * MIB, {
-    unit: 'bytes',
-    own: true,
-    doc: 'Memory for the newest batches of the partitions that this broker leads. Consumers and followers that are close to the end of the log read from this memory instead of the disk. The default is lower if the node has little memory.',
-  }),
-  'log.index.cache.bytes': long(32 * MIB, {
-    min: MIB,
-    unit: 'bytes',
-    own: true,
-    doc: 'Memory for the offset and time indexes of older segments. The default is lower if the node has little memory.',
-  }),
-  'log.search.cache.bytes': long(64 * MIB, {
-    min: MIB,
-    unit: 'bytes',
-    own: true,
-    doc: 'Memory for the indexes that searches by key or header use. The default is lower if the node has little memory.',
-  }),
   'producer.id.expiration.ms': int(DAY_MS, {
     min: 1,
     unit: 'ms',
     dynamic: true,
     doc: 'How long a partition keeps the state of an idempotent producer after its last batch.',
-  }),
-  'producer.ids.max.bytes': long(240 * MIB, {
-    derivedDefault: 'a sixth of `state.max.bytes`',
-    min: 16 * 1024,
-    unit: 'bytes',
-    own: true,
-    doc: 'The memory for the state of idempotent producers, 768 bytes for each producer and replica on this broker. Above half of it, the partitions with the most producers forget those that were silent for two minutes. Above three quarters, they reject new producers with THROTTLING_QUOTA_EXCEEDED.',
   }),
 };
 
@@ -323,13 +289,7 @@ const replicationSpecs = {
   'replica.fetch.response.max.bytes': int(4 * MIB, {
     min: 1024,
     unit: 'bytes',
-    doc: 'The size at which a leader sends a message with batches to a follower, for all partitions together.',
-  }),
-  'replica.fetch.window.bytes': int(16 * MIB, {
-    min: 1024,
-    unit: 'bytes',
-    own: true,
-    doc: 'The maximum size of batches from one leader broker that are in transit or waiting to be written by this follower. When it is reached, the leader pauses. The default is lower if the node has little memory.',
+    doc: 'The size at which a leader sends a message with batches to a follower, for all partitions together. At least two such messages can be in transit.',
   }),
   'replica.fetch.wait.max.ms': int(500, {
     min: 10,
@@ -424,7 +384,6 @@ export const brokerSpecs = {
   ...replicationSpecs,
   ...groupSpecs,
   ...shareSpecs,
-  ...scheduleSpecs,
   ...tieringSpecs,
   ...transactionSpecs,
   ...objectStoreSpecs,

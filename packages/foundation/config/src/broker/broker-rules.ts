@@ -55,16 +55,6 @@ const rules: readonly ConfigRule<BrokerSpecs>[] = [
   checkRoleListeners,
   checkAdvertisedListeners,
   ...groupRules,
-  (config) =>
-    stateCapacityBytes(config) > 0
-      ? []
-      : [
-          config.problem(
-            'producer.ids.max.bytes',
-            `is not below state.max.bytes (${config.get('state.max.bytes')}), of which it is a part`,
-            'Lower it, or raise state.max.bytes.',
-          ),
-        ],
   checkSecuritySettings,
   checkObjectStoreSettings,
   checkLargestRequestFits,
@@ -136,14 +126,19 @@ const defaultBufferBytes = (config: BrokerConfig): number =>
     REQUEST_COPIES * config.get('socket.request.max.bytes'),
   );
 
-const partOfState =
-  (name: 'job.ids.max.bytes' | 'producer.ids.max.bytes', part: number) =>
-  (config: BrokerConfig): number =>
-    Math.max(brokerSpecs[name].min ?? 0, Math.floor(part * config.get('state.max.bytes')));
+/** The smallest node still remembers about 20 producers. */
+const MIN_PRODUCER_STATE_BYTES = 16 * 1024;
+
+/**
+ * The bytes of `state.max.bytes` that are reserved for producers. With a sixth, a node that is full of
+ * replicas remembers about five producers for each.
+ */
+export const producerStateBytes = (config: BrokerConfig): number =>
+  Math.max(MIN_PRODUCER_STATE_BYTES, Math.floor(config.get('state.max.bytes') / 6));
 
 /** The bytes of `state.max.bytes` that are not reserved for producers. */
 export const stateCapacityBytes = (config: BrokerConfig): number =>
-  config.get('state.max.bytes') - config.get('producer.ids.max.bytes');
+  config.get('state.max.bytes') - producerStateBytes(config);
 
 /** A single-node cluster can only have one replica. */
 const oneIfAlone =
@@ -172,17 +167,11 @@ export const brokerConfigs = configTable<BrokerSpecs>({
     'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),
     'socket.request.max.bytes': defaultRequestBytes,
     'client.buffer.max.bytes': defaultBufferBytes,
-    'producer.ids.max.bytes': partOfState('producer.ids.max.bytes', 1 / 6),
-    'job.ids.max.bytes': partOfState('job.ids.max.bytes', 1 / 2),
     'offsets.topic.replication.factor': oneIfAlone(3),
     'transaction.state.log.replication.factor': oneIfAlone(3),
     'transaction.state.log.min.isr': oneIfAlone(2),
     'share.coordinator.state.topic.replication.factor': oneIfAlone(3),
     'share.coordinator.state.topic.min.isr': oneIfAlone(2),
-    // A configuration written for Kafka has no setting for this topic, and its cluster may have fewer than
-    // three brokers. The default then follows the offsets topic.
-    'schedules.topic.replication.factor': (config) =>
-      isKafkaConfig(config) ? config.get('offsets.topic.replication.factor') : oneIfAlone(3)(config),
     'min.insync.replicas': (config) => (config.get('default.replication.factor') >= 3 ? 2 : 1),
   },
   rules,

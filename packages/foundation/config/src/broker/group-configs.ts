@@ -84,13 +84,13 @@ export const groupSpecs = {
   }),
   'offsets.topic.num.partitions': int(50, {
     min: 1,
-    doc: 'The number of partitions of `__consumer_offsets`. Groups are distributed over the leaders of these partitions. It applies when the topic is created, with the first group, and cannot be changed later.',
+    doc: 'The number of partitions of `__consumer_offsets`. Groups are distributed over the leaders of these partitions. It applies when the topic is created, with the first group, and cannot be changed later. `__schedules` is created with as many partitions, but at most 16.',
   }),
   'offsets.topic.replication.factor': int(3, {
     min: 1,
     max: 32767,
     derivedDefault: '3, but on the only voter at most the number of hosts',
-    doc: 'The replication factor of `__consumer_offsets`. The controller adds replicas if the topic has fewer. Consumer groups do not work until the cluster has this many brokers.',
+    doc: 'The replication factor of `__consumer_offsets` and `__schedules`. The controller adds replicas if a topic has fewer. Consumer groups and scheduled records do not work until the cluster has this many brokers.',
   }),
   'offsets.topic.segment.bytes': int(100 * MIB, {
     min: MIB,

@@ -2,7 +2,6 @@
 // are those of Kafka's QuorumConfig, KRaftConfigs and ServerConfigs. Settings that Kafka does not have are
 // marked as `own`.
 
-import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { boolean, int, list, long, type ConfigValue } from '../descriptor.ts';
 import { checkBootstrapServers, checkVoters } from './quorum-voters.ts';
 
@@ -22,7 +21,7 @@ const quorumSpecs = {
   'controller.quorum.election.timeout.ms': int(1000, {
     min: 1,
     unit: 'ms',
-    doc: 'How long a voter waits for a message from the leader before it starts an election. A random delay of up to the same length is added. The leader sends five heartbeats in this time. If the host of the leader refuses connections, the election starts after one missed heartbeat.',
+    doc: 'How long a voter waits for a message from the leader before it starts an election. A random delay of up to the same length is added. The leader sends five heartbeats in this time. If the host of the leader refuses connections, the election starts after one missed heartbeat. A broker whose host refuses connections is fenced after half of this time, or after 500 ms if that is shorter.',
   }),
   'controller.quorum.fetch.timeout.ms': int(2000, {
     min: 1,
@@ -51,12 +50,6 @@ const quorumSpecs = {
 };
 
 const metadataLogSpecs = {
-  'metadata.version.initial': int(METADATA_VERSION_LEVEL, {
-    min: FIRST_METADATA_VERSION_LEVEL,
-    max: METADATA_VERSION_LEVEL,
-    own: true,
-    doc: 'The level of `metadata.version` at which a new cluster starts. Set a lower level on all controllers to create a cluster that an earlier version can join. It has no effect on an existing cluster; raise its level with `tidemark cluster upgrade`.',
-  }),
   'metadata.log.segment.bytes': int(1024 * MIB, {
     min: MIB,
     unit: 'bytes',
@@ -95,11 +88,6 @@ const membershipSpecs = {
     min: 1,
     unit: 'ms',
     doc: 'A broker that sends no heartbeat for this time is fenced, and other brokers take over its partitions.',
-  }),
-  'broker.refused.timeout.ms': int(500, {
-    own: true,
-    unit: 'ms',
-    doc: 'If a broker sends no heartbeats and its host refuses connections, as after a crash, the controller fences it after this time instead of waiting for broker.session.timeout.ms. 0 disables this.',
   }),
   'broker.unreachable.timeout.ms': int(1200, {
     own: true,

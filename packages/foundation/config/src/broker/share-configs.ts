@@ -22,13 +22,6 @@ export const shareSpecs = {
     max: 100_000,
     doc: 'The maximum number of locked records per partition and share group. It can be exceeded by less than a batch. The default for all groups.',
   }),
-  'job.ids.max.bytes': long(720 * MIB, {
-    derivedDefault: 'half of `state.max.bytes`',
-    own: true,
-    min: 65_536,
-    unit: 'bytes',
-    doc: 'The memory for the job IDs of the partitions that a broker leads. An ID takes 180 bytes and 2 for each character. One queue can use up to half of it, and one user four fifths. Then further IDs are rejected with the retriable THROTTLING_QUOTA_EXCEEDED. The IDs also count towards `state.max.bytes`. A new leader loads all stored IDs, also above this limit.',
-  }),
   'record.ids.max.bytes': long(48 * MIB, {
     own: true,
     min: 4_096,

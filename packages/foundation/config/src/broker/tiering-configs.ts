@@ -1,6 +1,6 @@
 // The broker settings of tiered storage (KIP-405), apart from those of the object store.
 
-import { boolean, int, long } from '../descriptor.ts';
+import { boolean, long } from '../descriptor.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 
 const MIB = 1_048_576;
@@ -37,18 +37,11 @@ export const tieringSpecs = {
     topicOverride: 'remote.upload.interval.ms',
     doc: 'How long records of a tiered topic wait for a full object before they are uploaded. The value of the brokers is also the time between two backups of the cluster. A restore lacks the changes of this time. A shorter time causes more requests to the store.',
   }),
-  'remote.log.object.bytes': int(32 * MIB, {
-    own: true,
-    min: 1_024,
-    max: 256 * MIB,
-    unit: 'bytes',
-    doc: 'The size of a full object in the store. The uploads of tiered topics take twice this memory. Backups and restores of the other topics take it once more, and use objects of at most 8 MiB.',
-  }),
   'remote.log.cache.bytes': long(128 * MIB, {
     own: true,
     min: 1_024,
     unit: 'bytes',
-    doc: 'The memory for records and indexes that were downloaded from the store. When it is in use, further remote reads wait.',
+    doc: 'The memory for records and indexes that were downloaded from the store. When it is in use, further remote reads wait. A full object in the store has half this size, but at most 32 MiB.',
   }),
   'remote.log.cleanup.delay.ms': long(600_000, {
     own: true,

@@ -55,7 +55,7 @@ export async function writeConsumerGroupMetrics(
   for (const [name, help, value] of [
     [
       'tidemark_groups_left_out',
-      'Number of groups of this coordinator that are omitted because of metrics.max.group.partitions.',
+      'Number of groups of this coordinator that are omitted because of metrics.max.partitions.',
       shown.groupsLeftOut,
     ],
     [
@@ -117,7 +117,7 @@ const families = (
 async function collect(context: BrokerContext, ends: ReadonlyMap<string, number>): Promise<Shown> {
   const shown = new Shown();
   const { groups, config } = context;
-  let left = config.get('metrics.max.group.partitions');
+  let left = config.get('metrics.max.partitions');
   let sinceYield = 0;
   const all: GroupSummary[] = [];
   for (const some of groups.listEach()) {

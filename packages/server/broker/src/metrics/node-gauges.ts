@@ -118,7 +118,7 @@ function addReplicaGauges(
   add('tidemark_waiting_fetches', 'Number of fetches that wait for new records.', [], () =>
     singleSample(replicas.waitingFetches),
   );
-  add('tidemark_log_tail_bytes', 'Size of the newest batches in memory. log.tail.bytes limits it.', [], () =>
+  add('tidemark_log_tail_bytes', 'Size of the newest batches in memory.', [], () =>
     singleSample(replicas.logMemory.tailBytes),
   );
   add('tidemark_log_pending_bytes', 'Size of appended batches that are not yet written to disk.', [], () =>

@@ -53,16 +53,7 @@ const buffers = {
     // The largest request must fit into the share of appends, which is a quarter.
     holds: (config) => 4 * config.get('socket.request.max.bytes'),
   },
-  'replica.fetch.window.bytes': {
-    smallMib: 8,
-    minMib: 4,
-    holds: (config) => config.get('replica.fetch.response.max.bytes'),
-  },
   'record.ids.max.bytes': { smallMib: 40, minMib: 2 },
-  'log.tail.bytes': { smallMib: 8, minMib: 4 },
-  'log.index.cache.bytes': { smallMib: 4, minMib: 4 },
-  'log.search.cache.bytes': { smallMib: 4, minMib: 4 },
-  'remote.log.object.bytes': { smallMib: 4, minMib: 4 },
   'remote.log.cache.bytes': { smallMib: 8, minMib: 8 },
   'log.cleaner.dedupe.buffer.size': { smallMib: 16, minMib: 8 },
 } satisfies Record<string, BufferSize>;
@@ -75,13 +66,9 @@ const heapShares = {
     const oldBytes = heapBytes - YOUNG_BYTES;
     return Math.max(oldBytes / 3, Math.min(MIN_CLIENT_BYTES, (oldBytes * 5) / 8 - RUNTIME_BYTES));
   },
-  // The limits for job IDs and producers are derived from this one. An explicit one for producers must fit.
-  'state.max.bytes': (heapBytes, config) =>
-    Math.max(
-      ((heapBytes - YOUNG_BYTES) * 3) / 8,
-      config.isSet('producer.ids.max.bytes') ? 2 * config.get('producer.ids.max.bytes') : 0,
-    ),
-} satisfies Record<string, (heapBytes: number, config: BrokerConfig) => number>;
+  // The limits for job IDs and producers are derived from this one.
+  'state.max.bytes': (heapBytes) => ((heapBytes - YOUNG_BYTES) * 3) / 8,
+} satisfies Record<string, (heapBytes: number) => number>;
 
 type BufferName = keyof typeof buffers;
 type HeapShareName = keyof typeof heapShares;
@@ -96,11 +83,7 @@ export function withMemoryDefaults(
 ): BrokerConfig {
   let withinHeap = config;
   for (const name of Object.keys(heapShares) as HeapShareName[])
-    withinHeap = lowered(
-      withinHeap,
-      name,
-      Math.max(1, Math.floor(heapShares[name](heapBytes, config) / MIB)) * MIB,
-    );
+    withinHeap = lowered(withinHeap, name, Math.max(1, Math.floor(heapShares[name](heapBytes) / MIB)) * MIB);
   for (let step = STEPS; ; step--) {
     const result = scaled(withinHeap, step / STEPS);
     if (step === -STEPS || memoryNeededBytes(result, heapBytes) <= limitBytes - MARGIN_BYTES) return result;

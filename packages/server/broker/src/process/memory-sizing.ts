@@ -4,6 +4,7 @@
 import type { Logger } from 'pino';
 import type { BrokerConfig } from '@tidemark/config';
 import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
+import { bufferSizes, nodeSettings } from '@tidemark/node';
 import { defaultPeerRequestLimits } from '@tidemark/quorum';
 import { HTTP_LISTENER_BYTES } from '../listeners/http-listener.ts';
 import { peerMessageBytes } from '../network/peer-limits.ts';
@@ -22,26 +23,26 @@ const OTHER_BROKERS = 2;
  */
 export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readonly<Record<string, number>> {
   const { maxCallBytes, maxServedBytes } = defaultPeerRequestLimits;
+  const sizes = bufferSizes(config, heapBytes);
   return {
     'the heap (--max-old-space-size)': heapBytes,
-    'log.tail.bytes': config.get('log.tail.bytes'),
+    'the tails of logs': sizes.tailBytes,
     'buffers kept for reuse': MAX_IDLE_BUFFER_BYTES,
     'record.ids.max.bytes': config.get('record.ids.max.bytes'),
-    'log.index.cache.bytes': config.get('log.index.cache.bytes'),
-    'log.search.cache.bytes': config.get('log.search.cache.bytes'),
+    'offset and time indexes': sizes.indexCacheBytes,
+    'search indexes': sizes.searchIndexCacheBytes,
     'messages arriving from nodes': peerMessageBytes(config, config.get('socket.request.max.bytes')),
     'client.buffer.max.bytes': config.get('client.buffer.max.bytes'),
     // zlib's output and the buffer into which it is joined. Node decompresses one batch at a time.
     '2 x max.inflated.batch.bytes': 2 * config.get('max.inflated.batch.bytes'),
     'log.cleaner.dedupe.buffer.size': config.get('log.cleaner.dedupe.buffer.size'),
     // One window in each direction for each other broker.
-    [`${2 * OTHER_BROKERS} x replica.fetch.window.bytes`]:
-      2 * OTHER_BROKERS * config.get('replica.fetch.window.bytes'),
+    'replication windows': 2 * OTHER_BROKERS * sizes.windowBytes,
     ...(config.get('remote.log.storage.url') === ''
       ? {}
       : {
           'remote.log.cache.bytes': config.get('remote.log.cache.bytes'),
-          '3 x remote.log.object.bytes': 3 * config.get('remote.log.object.bytes'),
+          'objects being uploaded': 3 * nodeSettings(config).tiering.objectBytes,
         }),
     'requests between nodes': maxCallBytes + maxServedBytes,
     'the HTTP listener': HTTP_LISTENER_BYTES,

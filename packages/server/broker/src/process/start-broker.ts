@@ -16,9 +16,11 @@ import {
   METADATA_STORE_NAME,
   nodeSettings,
   openNode,
+  withConstants,
   type ClientFacingServer,
   type OpenNode,
   type DiskStatus,
+  type NodeConstants,
   type NodeObserver,
 } from '@tidemark/node';
 import { LevelDbStore } from '../disk/leveldb-store.ts';
@@ -42,7 +44,7 @@ import { registeredTracer, Tracing } from '../tracing.ts';
 import { backupCipherOf, brokerObjectStore } from './broker-object-store.ts';
 import { FailureSignal } from './failure-signal.ts';
 import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
-import { oldSpaceLimitBytes } from './heap-limits.ts';
+import { heapLimitBytes, oldSpaceLimitBytes } from './heap-limits.ts';
 import { createLogger } from './logger.ts';
 import { warnIfMemoryLow } from './memory-sizing.ts';
 import { NodeClock } from './node-clock.ts';
@@ -52,6 +54,8 @@ import { ThreadBatchWorker } from './thread-batch-worker.ts';
 
 export interface BrokerOptions {
   readonly config: BrokerConfig;
+  /** For tests: replaces values that are not settings. */
+  readonly constants?: NodeConstants;
   /** Default: JSON lines on stderr at `logging.level`. */
   readonly log?: Logger;
   /** The `AWS_*` variables for the object store. Default: none. */
@@ -178,7 +182,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
           replicas: tracing.beside(replication),
         },
       },
-      nodeSettings(config),
+      withConstants(nodeSettings(config, heapLimitBytes()), options.constants),
     );
     const process = {
       ...shared,

@@ -90,7 +90,7 @@ export class BrokerSessions implements SessionsView {
   readonly #partitionStateBytes = new Map<BrokerId, number>();
 
   /**
-   * `broker.session.timeout.ms` and `broker.refused.timeout.ms`; 0 ignores refused connections. `isReachable`
+   * A session ends early if connections are refused for `refusedTimeoutMs`; 0 ignores them. `isReachable`
    * is determined by round trips to the broker. By default, all brokers are reachable.
    */
   constructor(
@@ -301,7 +301,7 @@ export class RefusedConnections {
   readonly #refusedTimeoutMs: number;
   readonly #refused = new Map<BrokerId, { readonly sinceMs: number; readonly lastMs: number }>();
 
-  /** `broker.refused.timeout.ms`; 0 ignores refused connections. */
+  /** A series ends when no connection was refused for `refusedTimeoutMs`. */
   constructor(refusedTimeoutMs: number) {
     this.#refusedTimeoutMs = refusedTimeoutMs;
   }

@@ -36,6 +36,8 @@ export interface CommandContext extends CommandInput {
   readonly config: BrokerConfig;
   /** The highest level of `metadata.version` that this controller supports. */
   readonly highestLevel: number;
+  /** The level of `metadata.version` at which a new cluster starts. */
+  readonly initialLevel: number;
 }
 
 export type CommandResult<R> =

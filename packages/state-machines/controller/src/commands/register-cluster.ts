@@ -16,7 +16,7 @@ export const registerCluster = defineCommand({
     /** The current level of `metadata.version`. */
     metadataVersion: int32(),
   },
-  handle: ({ clusterId }, { image, config }) => {
+  handle: ({ clusterId }, { image, initialLevel: level }) => {
     if (clusterId === '') return failure('INVALID_REQUEST', 'The cluster ID is empty.');
     if (image.clusterId === clusterId) {
       return commandResult({ clusterId, metadataVersion: image.metadataVersion });
@@ -27,7 +27,6 @@ export const registerCluster = defineCommand({
         `The metadata belongs to cluster ${image.clusterId}, not ${clusterId}. Use the data directory of the right cluster, or an empty one.`,
       );
     }
-    const level = config.get('metadata.version.initial');
     return commandResult({ clusterId, metadataVersion: level }, [
       { type: 'cluster', clusterId },
       { type: 'featureLevel', feature: METADATA_VERSION, level },

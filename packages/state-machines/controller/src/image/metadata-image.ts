@@ -73,7 +73,7 @@ export interface BrokerImage {
   readonly rack: string;
   /** `host.id`, if the broker has one. */
   readonly hostId?: string | undefined;
-  /** The broker's `state.max.bytes` without `producer.ids.max.bytes`. Undefined means no limit. */
+  /** The broker's `state.max.bytes` without the part for producers. Undefined means no limit. */
   readonly stateCapacityBytes?: number | undefined;
   /** See `MetadataImage.impairments`. */
   readonly impairments?: readonly Impairment[] | undefined;

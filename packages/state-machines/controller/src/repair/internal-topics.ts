@@ -30,7 +30,7 @@ const SETTINGS = [
     factor: 'share.coordinator.state.topic.replication.factor',
     minInSync: 'share.coordinator.state.topic.min.isr',
   },
-  { name: SCHEDULES_TOPIC, factor: 'schedules.topic.replication.factor', minInSync: SCHEDULES_MIN_IN_SYNC },
+  { name: SCHEDULES_TOPIC, factor: 'offsets.topic.replication.factor', minInSync: SCHEDULES_MIN_IN_SYNC },
 ] as const;
 type Setting = Extract<(typeof SETTINGS)[number]['factor' | 'minInSync'], string>;
 

@@ -9,6 +9,7 @@ import type { LogConfig } from '@tidemark/log';
 import { metadataLogConfig } from '@tidemark/quorum';
 import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
 import type { ReplicationSettings, TopicSettings } from '@tidemark/replica';
+import type { NodeConstants } from '@tidemark/node';
 import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
 import type { TieringLoadOptions } from '../../tiering/tiering-options.ts';
@@ -62,6 +63,7 @@ export interface ClusterVariant {
   readonly backupSecret?: string | undefined;
   /** Further settings of the brokers, each as `name=value`. */
   readonly brokerSettings?: readonly string[] | undefined;
+  readonly constants?: NodeConstants | undefined;
   /** Topic settings by their overrides as JSON. */
   readonly settings: Map<string, TopicSettings>;
   /** The configuration of each node. */

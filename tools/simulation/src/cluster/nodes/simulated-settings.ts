@@ -12,7 +12,7 @@ import {
 } from '@tidemark/config';
 import { isInternalTopic } from '@tidemark/core';
 import type { LogConfig } from '@tidemark/log';
-import { nodeSettings, type NodeSettings } from '@tidemark/node';
+import { nodeSettings, withConstants, type NodeSettings } from '@tidemark/node';
 import { topicSettings, type TopicSettings } from '@tidemark/replica';
 import { STUCK_JOB_GROUP, STUCK_JOB_LIMITS } from '../../clients/stuck-job-group.ts';
 import { TIERED_TOPIC, tieringIntervals } from '../../tiering/tiering-options.ts';
@@ -33,7 +33,11 @@ const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
 
 export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSettings {
-  const usual = withSmallReserve(nodeSettings(configOf(env, variant)));
+  const maxWaitingRecords = variant.later?.maxWaiting;
+  const usual = withConstants(withSmallReserve(nodeSettings(configOf(env, variant))), {
+    ...(maxWaitingRecords !== undefined && { schedules: { maxWaitingRecords } }),
+    ...variant.constants,
+  });
   if (variant.hasDefaultTimeouts === true) return usual;
   const expiry = variant.hasOutages ? outageExpiry : undefined;
   return {
@@ -117,6 +121,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
       },
     },
     schedules: {
+      ...usual.schedules,
       settings: { ...usual.schedules.settings, maxDeliveryRecords: 5 },
       limits: { ...usual.schedules.limits, loadChunkBytes: 512, retryMs: 50 },
       commitTimeout: { ...usual.schedules.commitTimeout, ms: 400 },
@@ -135,15 +140,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
 function configOf(
   { self, initialVoters }: NodeEnv,
-  {
-    unreachableMs,
-    configs,
-    later,
-    hasDefaultTimeouts,
-    hasRacks,
-    tiering,
-    brokerSettings = [],
-  }: ClusterVariant,
+  { unreachableMs, configs, hasDefaultTimeouts, hasRacks, tiering, brokerSettings = [] }: ClusterVariant,
 ): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
@@ -159,12 +156,10 @@ function configOf(
     'offsets.topic.num.partitions=2',
     'transaction.state.log.num.partitions=2',
     'share.coordinator.state.topic.num.partitions=2',
-    'schedules.topic.num.partitions=2',
     // Faults set the clock of a leader back by a day, and it would reject all records from then on.
     `log.message.timestamp.after.max.ms=${365 * 86_400_000}`,
     ...(hasRacks ? [`broker.rack=${rackOfNode(self.nodeId)}`] : []),
     ...(tiering === undefined ? [] : ['remote.log.storage.url=s3://simulated']),
-    ...(later?.maxWaiting === undefined ? [] : [`schedules.max.records.per.partition=${later.maxWaiting}`]),
     ...brokerSettings,
   ].join('\n');
   const resolved = resolveConfig(brokerConfigs, { file });

@@ -82,7 +82,7 @@ export const createTopics = defineRequest({
  */
 const createdWith: ReadonlyMap<string, readonly [string, string]> = new Map([
   [OFFSETS_TOPIC, ['consumer group', 'offsets.topic']],
-  [SCHEDULES_TOPIC, ['scheduled record', 'schedules.topic']],
+  [SCHEDULES_TOPIC, ['scheduled record', 'offsets.topic']],
   [SHARE_STATE_TOPIC, ['share group', 'share.coordinator.state.topic']],
   [TRANSACTIONS_TOPIC, ['transactional producer', 'transaction.state.log']],
 ]);

@@ -1,4 +1,4 @@
-// A producer that the partition does not know needs memory for its state (`producer.ids.max.bytes`).
+// A producer that the partition does not know needs memory for its state.
 
 import type { AppendCheck } from '../pending-append.ts';
 
