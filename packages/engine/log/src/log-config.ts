@@ -62,8 +62,6 @@ export interface LogConfig {
   readonly maxCompactionLagMs?: number | undefined;
   /** `message.timestamp.type`. Default: `CreateTime`. */
   readonly messageTimestampType?: 'CreateTime' | 'LogAppendTime' | undefined;
-  /** `search.index.enable`: whether searches create and use indexes. Default: true. */
-  readonly searchIndex?: boolean | undefined;
 }
 
 export type CleanupPolicy = 'delete' | 'compact' | 'compact,delete';

@@ -179,14 +179,6 @@ describe('a search index', () => {
     }
   });
 
-  it('is not used or created if the topic disables it', async () => {
-    const { world, log } = await filled();
-    await indexAll(world, log);
-    log.updateConfig({ ...smallSegments, searchIndex: false });
-    expect(await plan(log, 0, keyTerm('k999'))).deep.equal({ isIndexed: false, indexable: undefined });
-    await world.logManager.close();
-  });
-
   it('is only in memory if the disk is full, and the log continues', async () => {
     const { world, log } = await filled();
     world.disk.inject({
@@ -256,23 +248,16 @@ describe('the search index of a segment that changes', () => {
     await world.logManager.close();
   });
 
-  it('is not created if the log is closed or the topic disables indexes in the meantime', async () => {
+  it('is not created if the log is closed in the meantime', async () => {
     const { world, log } = await filled();
-    const interrupted = async (interrupt: () => unknown): Promise<void> => {
-      let steps = 0;
-      const keep = async (): Promise<void> => {
-        steps += 1;
-        if (steps === 1) await interrupt();
-      };
-      await log.search.index(at(0), { ...indexingOptions, pace: { begin: () => undefined, keep } });
-      expect(steps).above(0);
-      expect(indexesOn(world.disk)).deep.equal([]);
+    let steps = 0;
+    const keep = async (): Promise<void> => {
+      steps += 1;
+      if (steps === 1) await world.logManager.close();
     };
-    await interrupted(() => {
-      log.updateConfig({ ...smallSegments, searchIndex: false });
-    });
-    log.updateConfig(smallSegments);
-    await interrupted(() => world.logManager.close());
+    await log.search.index(at(0), { ...indexingOptions, pace: { begin: () => undefined, keep } });
+    expect(steps).above(0);
+    expect(indexesOn(world.disk)).deep.equal([]);
     expect(world.offline).deep.equal([]);
   });
 

@@ -135,7 +135,6 @@ function untieredSettings(
       recordIdWindowMs: config.get('record.id.window.ms'),
       maxCompactionLagMs: config.get('max.compaction.lag.ms'),
       messageTimestampType: config.get('message.timestamp.type'),
-      searchIndex: config.get('search.index.enable'),
     },
     isRemoteDeleted: !config.get('remote.storage.enable') && config.get('remote.log.delete.on.disable'),
     accessMode: config.get('access.mode'),

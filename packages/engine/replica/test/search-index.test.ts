@@ -121,10 +121,6 @@ describe('a search with indexes', () => {
     return found;
   }
 
-  function enableIndexes(isEnabled: boolean): void {
-    node.change({ type: 'topicConfig', topicId, name: 'search.index.enable', value: String(isEnabled) });
-  }
-
   /** Lets the indexes that the last searches have requested be built. */
   const indexed = (): Promise<void> => node.clock.advance(60_000);
 
@@ -143,17 +139,12 @@ describe('a search with indexes', () => {
     expect((await find("JMSXGroupID > 'k7'")).skippedBytes, 'no known term').equal(0);
   });
 
-  it('build no indexes for conditions without terms, and none if the topic disables them @extended', async () => {
+  it('build no indexes for conditions without terms @extended', async () => {
     for (let number = 0; number < 250; number++) await write([{ key: `k${number}` }]);
     const files = (): string[] => [...node.disk.contents().keys()].filter((path) => path.includes('search'));
     await find("JMSXGroupID > 'k7'");
     await indexed();
     expect(files()).deep.equal([]);
-    enableIndexes(false);
-    await find("JMSXGroupID = 'k7'");
-    await indexed();
-    expect(files()).deep.equal([]);
-    enableIndexes(true);
     await find("JMSXGroupID = 'k7'");
     await indexed();
     expect(files()).lengthOf(2);
@@ -237,17 +228,16 @@ describe('a search with indexes', () => {
       const isolationLevel = pick(['read_committed', 'read_uncommitted'] as const);
       return { selector: condition(2), isolationLevel, range: { from, end, max: 1 + prng.below(20) } };
     });
-    const results = async (): Promise<Found[]> => {
+    const results = async (rewrite = (selector: string) => selector): Promise<Found[]> => {
       const all: Found[] = [];
       for (const { selector, isolationLevel, range } of searches)
-        all.push(await find(selector, isolationLevel, range));
+        all.push(await find(rewrite(selector), isolationLevel, range));
       return all;
     };
-    enableIndexes(false);
-    const without = await results();
+    // The added condition is never true, and no index can rule it out.
+    const without = await results((selector) => `(${selector}) OR absent IS NOT NULL`);
     expect(without).not.to.have.length(0);
     expect(without.every(({ skippedBytes }) => skippedBytes === 0)).equal(true);
-    enableIndexes(true);
     await find("JMSXGroupID = 'x'");
     await indexed();
     const withIndexes = await results();

@@ -78,7 +78,7 @@ export class LogSearch {
     const isWanted = (): boolean => {
       // An interruption is permanent, even if its cause goes away, as when a truncation fails before it
       // changes anything. Otherwise the aborted build would be mistaken for an unreadable segment.
-      isInterrupted ||= !isCurrent() || this.#host.isClosed() || this.#state.config.searchIndex === false;
+      isInterrupted ||= !isCurrent() || this.#host.isClosed();
       return !isInterrupted;
     };
     const index = await this.#build(closed, options, isWanted);
@@ -97,12 +97,12 @@ export class LogSearch {
   }
 
   /**
-   * Returns the segment that contains `offset`, if it can have a search index. Returns undefined if indexing
-   * is disabled, or if the segment is empty or may still change.
+   * Returns the segment that contains `offset`, if it can have a search index. Returns undefined if the
+   * segment is empty or may still change.
    */
   #closedAt(offset: number): ClosedSegment | undefined {
-    const { segments, config, nextOffset, flushedOffset, truncation, isReleased } = this.#state;
-    if (config.searchIndex === false || isReleased || truncation !== undefined) return undefined;
+    const { segments, nextOffset, flushedOffset, truncation, isReleased } = this.#state;
+    if (isReleased || truncation !== undefined) return undefined;
     const index = segments.floorIndex(offset);
     const segment = segments.at(index);
     if (segment === undefined || segment === segments.active || segment.sizeBytes === 0) return undefined;

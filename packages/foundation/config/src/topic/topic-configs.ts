@@ -6,7 +6,7 @@ import { encodeUtf8, isInternalTopic } from '@tidemark/core';
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from '../broker/broker-configs.ts';
 import { brokerConfigs } from '../broker/broker-rules.ts';
 import { Config, configTable, specOf, type ConfigSetting } from '../config.ts';
-import { boolean, list, long, type ConfigName, type ConfigSpec, type ConfigValue } from '../descriptor.ts';
+import { list, long, type ConfigName, type ConfigSpec, type ConfigValue } from '../descriptor.ts';
 import { kafkaTopicSpecs } from '../kafka/kafka-overrides.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 import { checkOverrides, type ConfigOverrides } from '../overrides.ts';
@@ -97,12 +97,6 @@ const topicOnlySpecs = {
   ...throttledReplicaSpecs,
   ...remoteStorageSpecs,
   ...kafkaTopicSpecs,
-  'search.index.enable': boolean(true, {
-    own: true,
-    scope: 'topic',
-    dynamic: true,
-    doc: 'Whether brokers create and use search indexes for this topic. They make repeated searches for a key or a header faster (`tidemark message find`), and need about 1 % of the size of the log on disk, or up to 8 % if records are small or compressed. The first search of a closed segment creates its index in the background. If disabled, existing indexes are ignored, and removed with their segments.',
-  }),
   'share.record.ttl.ms': long(NO_LIMIT, {
     own: true,
     scope: 'topic',

@@ -327,12 +327,12 @@ const administration: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: 'Topics also have the settings `access.mode`, `backup.enable`, `flush.policy`, `record.id.window.ms`, `remote.upload.interval.ms`, `search.index.enable`, `share.record.ttl.ms`, `share.retention.groups` and `unroutable.*`. `min.insync.replicas` has a plain default instead of a dynamic one, and `log.retention.ms` is listed as a synonym even if it is not set.',
+    text: 'Topics also have the settings `access.mode`, `backup.enable`, `flush.policy`, `record.id.window.ms`, `remote.upload.interval.ms`, `share.record.ttl.ms`, `share.retention.groups` and `unroutable.*`. `min.insync.replicas` has a plain default instead of a dynamic one, and `log.retention.ms` is listed as a synonym even if it is not set.',
     matches: [
       match(
         CONFIGS,
         'missing',
-        /access.mode|backup.enable|unroutable.policy|unroutable.topic.name|flush.policy|record.id.window.ms|remote.upload.interval.ms|search.index.enable|share.record.ttl.ms|share.retention.groups/,
+        /access.mode|backup.enable|unroutable.policy|unroutable.topic.name|flush.policy|record.id.window.ms|remote.upload.interval.ms|share.record.ttl.ms|share.retention.groups/,
         /^(CreateTopics|DescribeConfigs)/,
       ),
       match(
