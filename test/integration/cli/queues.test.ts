@@ -101,14 +101,15 @@ topics:
   - { name: events, configs: { unroutable.topic.name: plain } }
   - { name: mails, configs: { retention.ms: 1d } }
   - { name: mails-dead, partitions: 2, configs: { retention.ms: 30d } }
-groups: [{ name: mails, configs: { share.order: none, share.retry.backoff.multiplier: 3 } }]
+groups: [{ name: mails, configs: { share.order: none, share.retry.backoff.max.ms: 7200000 } }]
 bindings: [{ group: mails, topic: events, fanout: true }]
 cron: [{ topic: plain, name: daily, cron: '@daily', value: x }]`);
     const exported = await run('topic export');
     expect(exported)
-      .to.include('multiplier')
+      .to.include('7200000')
       .and.include('2592000000')
-      .and.not.match(/cleanup|plain-dead|count\.limit|backoff\.ma?[xs]|isolation|priority|deduplication/);
+      .and.not.match(/cleanup|plain-dead|count\.limit|backoff\.ms|isolation|priority|deduplication/);
+    expect(exported.match(/backoff\.max/g), 'only the maximum that was set').to.have.length(1);
     await server.dispose();
     server = await startServer();
     await apply(exported);

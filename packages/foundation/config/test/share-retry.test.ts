@@ -47,10 +47,10 @@ describe('the retry delays of a share group', () => {
   });
 
   it('can grow up to a maximum', () => {
-    const settings = { 'backoff.ms': '1s', 'backoff.multiplier': '3', 'backoff.max.ms': '20s' };
-    expect(delaysMs(settings, [1, 2, 3, 4, 5_000])).to.deep.equal([1_000, 3_000, 9_000, 20_000, 20_000]);
+    const settings = { 'backoff.ms': '1s', 'backoff.max.ms': '20s' };
+    expect(delaysMs(settings, [1, 2, 5, 6, 5_000])).to.deep.equal([1_000, 2_000, 16_000, 20_000, 20_000]);
     expect(delaysMs({ 'backoff.ms': '1s' }, [1, 2, 13])).to.deep.equal([1_000, 2_000, 3_600_000]);
-    expect(delaysMs({ 'backoff.ms': '5', 'backoff.multiplier': '1' }, [1, 9])).to.deep.equal([5, 5]);
+    expect(delaysMs({ 'backoff.ms': '5', 'backoff.max.ms': '5' }, [1, 9])).to.deep.equal([5, 5]);
   });
 
   const wrong: readonly (readonly [settings: Record<string, string>, reason: string])[] = [
@@ -64,7 +64,6 @@ describe('the retry delays of a share group', () => {
     [{ delays: '10s', 'backoff.ms': '5s' }, 'has no effect with share.retry.delays'],
     [{ 'backoff.ms': '2h' }, 'is above share.retry.backoff.max.ms (3600000)'],
     [{ 'backoff.ms': '-1' }, 'below the minimum of 0'],
-    [{ 'backoff.multiplier': '0.5' }, 'below the minimum of 1'],
     [{ 'backoff.max.ms': '8d' }, 'above the maximum of 604800000'],
   ];
   for (const [settings, reason] of wrong) {

@@ -159,7 +159,6 @@ export const groupOnlySpecs = {
   ...shareBacklogSpecs,
   'share.retry.delays': { ...shareRetrySpecs['share.retry.delays'], ...ofGroup },
   'share.retry.backoff.ms': { ...shareRetrySpecs['share.retry.backoff.ms'], ...ofGroup },
-  'share.retry.backoff.multiplier': { ...shareRetrySpecs['share.retry.backoff.multiplier'], ...ofGroup },
   'share.retry.backoff.max.ms': { ...shareRetrySpecs['share.retry.backoff.max.ms'], ...ofGroup },
   'share.retry.jitter': { ...shareRetrySpecs['share.retry.jitter'], ...ofGroup },
   ...kafkaGroupSpecs,

@@ -64,12 +64,7 @@ const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOp
     read: (config) => config.get('share.delivery.count.limit'),
   },
   backoff: {
-    settings: [
-      'share.retry.delays',
-      'share.retry.backoff.ms',
-      'share.retry.backoff.max.ms',
-      'share.retry.backoff.multiplier',
-    ],
+    settings: ['share.retry.delays', 'share.retry.backoff.ms', 'share.retry.backoff.max.ms'],
     write: ({ initialMs, delaysMs }) =>
       delaysMs.length > 0
         ? [delaysMs.map((ms) => `${ms}ms`).join(',')]

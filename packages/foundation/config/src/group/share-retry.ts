@@ -34,14 +34,7 @@ export const shareRetrySpecs = {
     dynamic: true,
     max: MAX_DELAY_MS,
     unit: 'ms',
-    doc: 'The delay before a record is delivered again after its first failure. 0 delivers it immediately, also after further failures.',
-  }),
-  'share.retry.backoff.multiplier': double(2, {
-    own: true,
-    dynamic: true,
-    min: 1,
-    max: 10,
-    doc: 'The factor by which the delay grows with each further failure of a record. 1 keeps it constant.',
+    doc: 'The delay before a record is delivered again after its first failure. It doubles with each further one. 0 delivers it immediately, also after further failures.',
   }),
   'share.retry.backoff.max.ms': int(HOUR_MS, {
     own: true,
@@ -65,7 +58,6 @@ type RetrySetting = keyof typeof shareRetrySpecs;
 export interface ShareRetryConfig {
   getString(name: 'share.retry.delays'): string;
   getInt(name: 'share.retry.backoff.ms' | 'share.retry.backoff.max.ms'): number;
-  getDouble(name: 'share.retry.backoff.multiplier'): number;
   isSet(name: RetrySetting): boolean;
   problem(name: RetrySetting, cause: string, remedy: string): ConfigProblem;
 }
@@ -75,7 +67,6 @@ export type RetryPolicy =
   | {
       readonly kind: 'backoff';
       readonly firstMs: number;
-      readonly multiplier: number;
       readonly maxMs: number;
     };
 
@@ -86,7 +77,6 @@ export function shareRetryPolicy(config: ShareRetryConfig): RetryPolicy {
   return {
     kind: 'backoff',
     firstMs: config.getInt('share.retry.backoff.ms'),
-    multiplier: config.getDouble('share.retry.backoff.multiplier'),
     maxMs: config.getInt('share.retry.backoff.max.ms'),
   };
 }
@@ -95,7 +85,6 @@ export function shareRetryPolicy(config: ShareRetryConfig): RetryPolicy {
 export const doublingRetryPolicy = (firstMs: number): RetryPolicy => ({
   kind: 'backoff',
   firstMs,
-  multiplier: 2,
   maxMs: Math.max(firstMs, HOUR_MS),
 });
 
@@ -104,9 +93,9 @@ export const doublingRetryPolicy = (firstMs: number): RetryPolicy => ({
  */
 export function retryDelayMs(policy: RetryPolicy, failures: number): number {
   if (policy.kind === 'list') return policy.delaysMs[Math.min(failures, policy.delaysMs.length) - 1]!;
-  const { firstMs, multiplier, maxMs } = policy;
+  const { firstMs, maxMs } = policy;
   // 0 multiplied by a power that is infinite would be NaN.
-  return firstMs === 0 ? 0 : Math.min(maxMs, Math.round(firstMs * multiplier ** (failures - 1)));
+  return firstMs === 0 ? 0 : Math.min(maxMs, Math.round(firstMs * 2 ** (failures - 1)));
 }
 
 /** The rules that involve several of the settings. */
@@ -114,9 +103,9 @@ export function checkShareRetry(config: ShareRetryConfig): readonly ConfigProble
   const firstMs = config.getInt('share.retry.backoff.ms');
   const maxMs = config.getInt('share.retry.backoff.max.ms');
   if (config.getString('share.retry.delays') !== '') {
-    const ignored = (
-      ['share.retry.backoff.ms', 'share.retry.backoff.multiplier', 'share.retry.backoff.max.ms'] as const
-    ).filter((name) => config.isSet(name));
+    const ignored = (['share.retry.backoff.ms', 'share.retry.backoff.max.ms'] as const).filter((name) =>
+      config.isSet(name),
+    );
     // Both are reported, because the request may have changed either of them.
     return ignored.flatMap((name) => [
       config.problem(name, 'has no effect with share.retry.delays', 'Remove one of the two settings.'),

@@ -23,9 +23,8 @@ import type { GroupManifest, Manifest, QueueManifest, TopicManifest } from './ma
 
 type Configs = Readonly<Record<string, string>>;
 
+/** The option `backoff` resets this setting, but cannot express it. */
 const BACKOFF_MAX_CONFIG = 'share.retry.backoff.max.ms';
-/** The option `backoff` resets these settings, but cannot express them. */
-const BACKOFF_DETAILS = [BACKOFF_MAX_CONFIG, 'share.retry.backoff.multiplier'];
 const HOUR_MS = 3_600_000;
 
 const byName = <T extends { readonly name: string }>(entries: readonly T[] = []): Map<string, T> =>
@@ -135,7 +134,7 @@ function groupConflicts({ name, configs = {} }: GroupManifest, queue: QueueManif
     if ((fixed.get(setting) ?? value) !== value)
       return [`${setting} of the queue ${name} is always ${fixed.get(setting)!}`];
     const option = optionOf(setting);
-    if (option === undefined || queue?.[option] === undefined || BACKOFF_DETAILS.includes(setting)) return [];
+    if (option === undefined || queue?.[option] === undefined || setting === BACKOFF_MAX_CONFIG) return [];
     return [`queue ${name} has ${option}, so remove ${setting} from its group`];
   });
 }
@@ -281,9 +280,7 @@ export function withoutQueueParts(
     if (queue === undefined) return [group];
     const impliedMax = typeof queue.backoff === 'number' ? `${Math.max(queue.backoff, HOUR_MS)}` : undefined;
     const configs = filtered(group.configs, (setting, value) =>
-      setting === BACKOFF_MAX_CONFIG
-        ? value !== impliedMax
-        : optionOf(setting) === undefined || BACKOFF_DETAILS.includes(setting),
+      setting === BACKOFF_MAX_CONFIG ? value !== impliedMax : optionOf(setting) === undefined,
     );
     return Object.keys(configs).length === 0 ? [] : [{ name: group.name, configs }];
   };
