@@ -13,18 +13,22 @@ class Fixture {
   readonly clock = new ManualClock();
   readonly listening = new ListeningClock(this.clock);
   readonly deaf = new Set<number>();
+  readonly probed: number[] = [];
+  urgent: number | undefined;
   returns = 0;
   readonly trips = new FailureDetector({
     clock: this.clock,
     listening: this.listening,
     channel: {
       sendPrefixed: (to) => {
+        this.probed.push(to);
         const respond = (): void => this.trips.onResponse(to);
         if (!this.deaf.has(to)) this.clock.setTimer(1, respond);
         return true;
       },
     },
     timeoutMs: TIMEOUT_MS,
+    isUrgent: (id) => id === this.urgent,
     onRound: () => undefined,
     onReturn: () => (this.returns += 1),
   });
@@ -74,6 +78,16 @@ describe('round-trip probes', () => {
     await fixture.clock.advance(TIMEOUT_MS + 1);
     expect(fixture.trips.silent).to.deep.equal([2]);
     expect(fixture.trips.isLost(node(2))).to.equal(true);
+  });
+
+  it('become rare for a node that stays silent, unless it is urgent', async () => {
+    const fixture = new Fixture();
+    fixture.deaf.add(2).add(3);
+    fixture.urgent = 3;
+    await fixture.clock.advance(5_100);
+    fixture.probed.length = 0;
+    await fixture.clock.advance(TIMEOUT_MS);
+    expect([2, 3].map((id) => fixture.probed.filter((to) => to === id).length)).to.deep.equal([1, 6]);
   });
 
   it('start anew after a broker restart', async () => {

@@ -132,20 +132,23 @@ describe('the metadata quorum', () => {
     expect(leader.image.broker(7)!.fenced).to.equal(true);
   });
 
-  it('fences a broker that died together with the active controller', async () => {
-    const group = await QuorumGroup.withBroker({ voters: 3 });
-    const before = await group.leader();
-    const followers = await group.followers();
-    await group.clock.settle(group.start(7));
-    for (const id of [...followers, 7]) await group.register(id, 2);
-    await group.clock.advance(3_000);
-    const killedMs = group.clock.monotonicMs();
-    group.kill(before.self.nodeId);
-    group.kill(7);
-    await group.until(() => group.running.some((node) => node.image.broker(7)?.fenced === true));
-    expect(group.clock.monotonicMs() - killedMs).to.be.below(6_000);
-    expect(group.fatal).to.deep.equal([]);
-  });
+  for (const file of ['', 'broker.unreachable.timeout.ms=60000'])
+    it(`fences a broker that died together with the active controller, with ${file || 'the defaults'}`, async () => {
+      const resolved = resolveConfig(brokerConfigs, { file });
+      if (!resolved.ok) throw new RangeError('not a configuration');
+      const group = await QuorumGroup.withBroker({ voters: 3, nodeConfig: resolved.config });
+      const before = await group.leader();
+      const followers = await group.followers();
+      await group.clock.settle(group.start(7));
+      for (const id of [...followers, 7]) await group.register(id, 2);
+      await group.clock.advance(3_000);
+      const killedMs = group.clock.monotonicMs();
+      group.kill(before.self.nodeId);
+      group.kill(7);
+      await group.until(() => group.running.some((node) => node.image.broker(7)?.fenced === true));
+      expect(group.clock.monotonicMs() - killedMs).to.be.below(6_000);
+      expect(group.fatal).to.deep.equal([]);
+    });
 
   it('sends a snapshot in pieces to a node that needs removed log entries @extended', async () => {
     const group = await QuorumGroup.withBroker({ voters: 3, keptLogBytes: 4096 });

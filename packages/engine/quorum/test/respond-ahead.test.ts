@@ -22,6 +22,7 @@ describe('a node in a long turn of its event loop', () => {
     const options = { clock, listening: new ListeningClock(clock), channel, timeoutMs: TIMEOUT_MS };
     const reachability = new Reachability({
       ...options,
+      refusedTimeoutMs: 500,
       sessionTimeoutMs: 9_000,
     } as unknown as ReachabilityOptions);
     const probeFrom = (id: number): void =>

@@ -78,17 +78,6 @@ describe('broker sessions', () => {
     expect(sessions.onConnectionRefused(b(3), 2800), 'unknown broker').to.equal(false);
   });
 
-  it('list silent brokers: no recent heartbeat, or none to this controller yet', () => {
-    const cluster = TestCluster.withBrokers(3);
-    const sessions = new BrokerSessions(9000, 500);
-    sessions.reset(cluster.image, 0);
-    expect(sessions.silent(0, 3000), 'no heartbeats yet').to.deep.equal([1, 2, 3]);
-    for (const id of [1, 2]) sessions.touch(b(id), cluster.image.broker(id)!.epoch, 1000 * id);
-    expect(sessions.silent(3999, 3000)).to.deep.equal([3]);
-    expect(sessions.silent(4000, 3000)).to.deep.equal([1, 3]);
-    expect(sessions.silent(9000, 3000), 'the session of broker 3 has expired').to.deep.equal([1, 2]);
-  });
-
   it('do not delay the next incarnation if the previous one refused a connection', () => {
     const cluster = TestCluster.withBrokers(2);
     const { sessions, nowMs } = cluster;

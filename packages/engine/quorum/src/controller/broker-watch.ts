@@ -5,8 +5,7 @@ import type { ListeningClock } from '@tidemark/async';
 import { dueTasks, type LinkSurvey, type RepairStatus } from '@tidemark/controller';
 import type { BrokerId, NodeId } from '@tidemark/core';
 import type { MetadataNodeOptions } from '../metadata-node-options.ts';
-import { BrokerProbe } from '../peer/broker-probe.ts';
-import { peerChannels, type PeerChannel, type PeerRouter } from '../peer/peer-router.ts';
+import { peerChannels, type PeerRouter } from '../peer/peer-router.ts';
 import { Reachability } from '../peer/reachability.ts';
 import type { MetadataState } from '../raft/metadata-state.ts';
 import type { RaftQuorum } from '../raft/raft-quorum.ts';
@@ -27,7 +26,6 @@ export class BrokerWatch {
   readonly #active: ActiveController;
   readonly #listening: ListeningClock;
   readonly #periodicTasks: PeriodicTasks;
-  readonly #probe: BrokerProbe;
 
   constructor(options: MetadataNodeOptions, { active, quorum, state, router, listening }: NodeParts) {
     const { config, clock, prng, sessionTimeoutMs, broker, onTaskDone, onTaskFailed } = options;
@@ -47,16 +45,12 @@ export class BrokerWatch {
       onFailure: (command, cause) => onTaskFailed?.(command, cause),
       onFatal: (cause) => quorum.fail(cause),
     });
-    this.#probe = brokerProbeOf(
-      { ...options, clock: listening },
-      router.channel(peerChannels.brokerProbe),
-      active.sessions,
-    );
     this.reachability = new Reachability({
       clock,
       listening,
       channel: router.channel(peerChannels.roundTrip),
       timeoutMs: config.get('broker.unreachable.timeout.ms'),
+      refusedTimeoutMs: refusedTimeoutMs(config),
       sessionTimeoutMs,
       broker,
       image: () => state.image,
@@ -78,12 +72,10 @@ export class BrokerWatch {
   /** Called when this node has become the active controller. */
   activate(): void {
     this.#periodicTasks.activate(this.#listening.monotonicMs());
-    this.#probe.begin();
   }
 
   deactivate(): void {
     this.#periodicTasks.deactivate();
-    this.#probe.end();
   }
 
   /** See `MetadataNode.brokerWithdrew`. */
@@ -143,22 +135,3 @@ const MAX_REFUSED_TIMEOUT_MS = 500;
  */
 export const refusedTimeoutMs = (config: MetadataNodeOptions['config']): number =>
   Math.min(MAX_REFUSED_TIMEOUT_MS, config.get('controller.quorum.election.timeout.ms') / 2);
-
-/**
- * Probes twice per `refusedTimeoutMs`, at brokers whose heartbeat is late by half an interval.
- * Disabled if the network does not report refused connections.
- */
-function brokerProbeOf(
-  { config, clock, network }: MetadataNodeOptions,
-  channel: PeerChannel,
-  sessions: ActiveController['sessions'],
-): BrokerProbe {
-  const refusedMs = refusedTimeoutMs(config);
-  const silentMs = config.get('broker.heartbeat.interval.ms') * 1.5;
-  return new BrokerProbe({
-    clock,
-    channel,
-    intervalMs: network.onRefused === undefined ? Infinity : Math.max(1, refusedMs / 2),
-    silent: (nowMs) => sessions.silent(nowMs, silentMs),
-  });
-}

@@ -13,6 +13,10 @@ export interface FailureDetectorOptions {
   readonly channel: Pick<PeerChannel, 'sendPrefixed'>;
   /** A node is lost after this time without a response, in ms. */
   readonly timeoutMs: number;
+  /** Limits the time between two rounds of probes, in ms, which is otherwise a sixth of the timeout. */
+  readonly maxIntervalMs?: number;
+  /** Whether a node gets a probe in every round, however long it has been silent. */
+  readonly isUrgent?: (node: NodeId) => boolean;
   /** Called after every round of probes. */
   readonly onRound?: () => void;
   /** Called when this node gets responses again after it got none from any node for the whole timeout. */
@@ -35,7 +39,7 @@ interface Peer {
 }
 
 const PROBES_PER_TIMEOUT = 6;
-/** After this many timeouts without a response, a node is probed only once per timeout. */
+/** After this many timeouts without a response, a node is probed only in every sixth round. */
 const SLOW_AFTER_TIMEOUTS = 2;
 /**
  * Minimum number of nodes that must have stopped responding at about the same time before this node considers
@@ -62,7 +66,8 @@ export class FailureDetector {
 
   constructor(options: FailureDetectorOptions) {
     this.#options = options;
-    this.#intervalMs = Math.max(1, options.timeoutMs / PROBES_PER_TIMEOUT);
+    const { timeoutMs, maxIntervalMs = Infinity } = options;
+    this.#intervalMs = Math.max(1, Math.min(timeoutMs / PROBES_PER_TIMEOUT, maxIntervalMs));
   }
 
   /** Whether no node is watched. No timer runs then. */
@@ -161,14 +166,14 @@ export class FailureDetector {
   }
 
   #round(): void {
-    const { listening, channel, timeoutMs, onRound } = this.#options;
+    const { listening, channel, timeoutMs, isUrgent, onRound } = this.#options;
     const nowMs = listening.monotonicMs();
     const countedMs = nowMs - this.#roundMs;
     this.#roundMs = nowMs;
     this.#rounds += 1;
     for (const [node, peer] of this.#peers) {
       this.#count(peer, countedMs);
-      const isSlow = peer.silentMs >= timeoutMs * SLOW_AFTER_TIMEOUTS;
+      const isSlow = peer.silentMs >= timeoutMs * SLOW_AFTER_TIMEOUTS && isUrgent?.(node) !== true;
       if (!isSlow || this.#rounds % PROBES_PER_TIMEOUT === 0) {
         channel.sendPrefixed(node, encodeReachabilityMessage({ type: 'probe' }));
       }

@@ -18,7 +18,6 @@ export const peerChannels = {
   response: 3,
   quorumBootstrap: 4,
   replica: 5,
-  brokerProbe: 6,
   roundTrip: 7,
   nodeClaims: 9,
   /** Requests and responses with `NODE_COMMANDS`, such as heartbeats. */

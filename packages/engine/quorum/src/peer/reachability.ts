@@ -24,6 +24,8 @@ export interface ReachabilityOptions {
   readonly channel: PeerChannel;
   /** `broker.unreachable.timeout.ms`. 0: brokers are fenced only when their session expires. */
   readonly timeoutMs: number;
+  /** A broker whose host refuses connections for this time is fenced, unless its session ends first. */
+  readonly refusedTimeoutMs: number;
   readonly sessionTimeoutMs: number;
   /** The broker in this process, if any. */
   readonly broker: BrokerId | undefined;
@@ -80,7 +82,7 @@ export class Reachability {
 
   constructor(options: ReachabilityOptions) {
     this.#options = options;
-    const { clock, listening, channel, sessionTimeoutMs } = options;
+    const { clock, listening, channel, refusedTimeoutMs, sessionTimeoutMs, isActive, image } = options;
     this.#timeoutMs = options.timeoutMs || Math.max(1, sessionTimeoutMs * PART_OF_SESSION);
     this.#unreachable = new UnreachableBrokers(this.#timeoutMs, sessionTimeoutMs);
     this.#failureDetector = new FailureDetector({
@@ -88,6 +90,10 @@ export class Reachability {
       listening,
       channel,
       timeoutMs: this.#timeoutMs,
+      // A probe to a dead process is also the connection attempt that its host refuses. There may be no
+      // other, because Raft sends to an observer only after it has contacted the current leader.
+      maxIntervalMs: refusedTimeoutMs < sessionTimeoutMs ? refusedTimeoutMs / 2 : Infinity,
+      isUrgent: (node) => isActive() && image().broker(node)?.fenced === false,
       onRound: () => this.#round(),
       onReturn: () => {
         for (const listener of [...this.#returnListeners]) listener();

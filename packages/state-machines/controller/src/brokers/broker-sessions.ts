@@ -240,16 +240,6 @@ export class BrokerSessions implements SessionsView {
       .sort((a, b) => a - b);
   }
 
-  /**
-   * Brokers with a valid session that were not heard from for `silentMs`, or not at all since the last
-   * `reset`.
-   */
-  silent(nowMs: number, silentMs: number): readonly BrokerId[] {
-    return [...this.#sessions]
-      .filter(([, { heardMs, deadlineMs }]) => deadlineMs > nowMs && nowMs - heardMs >= silentMs)
-      .map(([id]) => id);
-  }
-
   /** The next session expiry after `nowMs`. Undefined if there is none. */
   nextDeadlineMs(nowMs: number): number | undefined {
     const coming = [...this.#sessions.values()]
