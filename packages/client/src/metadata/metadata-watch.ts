@@ -1,10 +1,11 @@
 // A WatchMetadata stream to one broker while leaders are in doubt or topics are watched. It delivers changes
 // as soon as that broker knows them. It only supplements the polling by `ClusterMetadata`, because a broker
 // that is cut off from the controllers sends nothing until its session expires.
-import { backoffMs } from '@tidemark/async';
+import { backoffMs, SilenceTimer } from '@tidemark/async';
 import type { Clock, Timer } from '@tidemark/core';
 import { clusterService, type CallDefinition, type RequestOf, type ResponseOf } from '@tidemark/grpc';
-import { setResponseTimer, watchDownload } from '../connection/download-watch.ts';
+import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
+import { watchDownload } from '../connection/download-watch.ts';
 import type { CallStream } from '../connection/transport.ts';
 
 type WatchRequest = RequestOf<typeof clusterService.WatchMetadata>;
@@ -39,8 +40,6 @@ export interface MetadataWatchOptions {
  * doubts more often than that.
  */
 const LASTS_MS = 10_000;
-/** The broker sends its current metadata at once. If nothing arrives within this time, it is unavailable. */
-const FIRST_RESPONSE_MS = 1_500;
 const BACKOFF = { firstMs: 50, maxMs: 1_000 };
 /** Backoff while no leader is in doubt and the watch is less urgent. */
 const HELD_BACKOFF = { firstMs: 50, maxMs: 10_000 };
@@ -177,7 +176,9 @@ export class MetadataWatch {
       onMetadata(metadata, !all ? 'tracked' : onlyChanges ? 'changed' : 'all');
     });
     stream.write(all ? { allTopics: true } : { topics: topics().map((name) => ({ name })) });
-    this.#timer = setResponseTimer(clock, FIRST_RESPONSE_MS, watchDownload(stream), ended);
+    // A working broker sends its current metadata at once.
+    const hasProgressed = watchDownload(stream);
+    this.#timer = new SilenceTimer({ clock, intervalMs: SLOW_RESPONSE_MS, hasProgressed, onLost: ended });
   }
 
   /** Tries the next address at once. Backs off when all addresses have failed. */

@@ -4,6 +4,7 @@
 // Every call settles. If a call times out, the stream is closed, so that the broker locks no records for the
 // abandoned call. The other calls on that stream then fail with NETWORK_EXCEPTION, and their outcome is
 // unknown.
+import { SilenceTimer } from '@tidemark/async';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { errorFromStatus, logService } from '@tidemark/grpc';
 import type {
@@ -18,7 +19,7 @@ import type {
   ShareStreamResponseOutput,
 } from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';
-import { setResponseTimer, watchDownload } from '../connection/download-watch.ts';
+import { watchDownload } from '../connection/download-watch.ts';
 import type { CallStream } from '../connection/transport.ts';
 
 type Stream = CallStream<ShareStreamRequest, ShareStreamResponseOutput>;
@@ -142,17 +143,18 @@ export class ShareCalls {
     return new Promise((resolve, reject) => {
       const open = this.#streams.get(address) ?? this.#open(address);
       const correlationId = ++this.#lastId;
-      const hasProgressed = watchDownload(open.stream);
+      const isDownloading = watchDownload(open.stream);
       // Extend the timeout while one large response is still downloading. If other messages have completed
       // recently, incoming bytes do not show that this call's response is arriving.
-      const isArriving = (): boolean =>
-        hasProgressed() && this.#clock.monotonicMs() - (open.heardMs ?? -Infinity) > timeoutMs / 2;
-      const timer = setResponseTimer(this.#clock, timeoutMs, isArriving, () => {
+      const hasProgressed = (): boolean =>
+        isDownloading() && this.#clock.monotonicMs() - (open.heardMs ?? -Infinity) > timeoutMs / 2;
+      const onLost = (): void => {
         open.pending.delete(correlationId);
         const text = `${address} did not respond within ${timeoutMs} ms`;
         reject(new TidemarkError('REQUEST_TIMED_OUT', text));
         this.#end(open, new TidemarkError('NETWORK_EXCEPTION', `${text} to another request`));
-      });
+      };
+      const timer = new SilenceTimer({ clock: this.#clock, intervalMs: timeoutMs, hasProgressed, onLost });
       open.pending.set(correlationId, { timer, resolve, reject });
       this.#nextMessage(open).calls.push({ correlationId, ...request });
     });

@@ -15,6 +15,7 @@ export * from './request-memory.ts';
 export * from './retry.ts';
 export * from './scheduled-clock.ts';
 export * from './semaphore.ts';
+export * from './silence-timer.ts';
 export * from './sleeper.ts';
 export * from './token-bucket.ts';
 export * from './work-scheduler.ts';

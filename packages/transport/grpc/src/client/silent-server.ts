@@ -3,22 +3,29 @@
 // the response can be stuck behind large messages.
 
 import type { Socket } from 'node:net';
+import { SilenceTimer } from '@tidemark/async';
+import type { Timer } from '@tidemark/core';
+import { watchReads } from '../socket-reads.ts';
 
-/**
- * Number of checks per `silenceMs`. Silence is measured in checks instead of elapsed time, so that a pause of
- * this process does not make the server look silent.
- */
-const CHECKS = 15;
+const CHECKS_PER_TIMEOUT = 15;
+
+/** An idle connection must not keep the process running. */
+function setBackgroundTimer(delayMs: number, callback: () => void): Timer {
+  const timer = setTimeout(callback, delayMs).unref();
+  return { cancel: () => clearTimeout(timer) };
+}
 
 /** The channel must send pings, so that a healthy server is never silent for `silenceMs`. */
 export function closeWhenSilent(socket: Socket, silenceMs: number): void {
-  let bytesRead = 0;
-  let silentChecks = 0;
-  const timer = setInterval(() => {
+  const timer = new SilenceTimer({
+    clock: { setTimer: setBackgroundTimer },
+    intervalMs: silenceMs / CHECKS_PER_TIMEOUT,
+    hasProgressed: watchReads(socket),
     // Until the first byte, the channel's timeout for connecting applies.
-    silentChecks = bytesRead > 0 && socket.bytesRead === bytesRead ? silentChecks + 1 : 1;
-    ({ bytesRead } = socket);
-    if (silentChecks >= CHECKS) socket.destroy();
-    if (socket.destroyed) clearInterval(timer);
-  }, silenceMs / CHECKS).unref();
+    isLost: (silentIntervals) => socket.bytesRead > 0 && silentIntervals >= CHECKS_PER_TIMEOUT - 1,
+    onCheck: () => {
+      if (socket.destroyed) timer.cancel();
+    },
+    onLost: () => socket.destroy(),
+  });
 }

@@ -2,7 +2,9 @@
 // accepts only the response to its ping, which waits behind all the data that a slow reader has not taken
 // yet.
 
-import type { Clock, Timer } from '@tidemark/core';
+import { SilenceTimer } from '@tidemark/async';
+import type { Clock } from '@tidemark/core';
+import { watchReads } from '../socket-reads.ts';
 
 export interface KeepaliveLimits {
   /** The time between two pings, in ms. */
@@ -50,10 +52,6 @@ export function keepAlive(
   socket: ByteCounts,
 ): void {
   const { keepaliveMs, keepaliveTimeoutMs, maxIdleMs } = limits;
-  let { bytesRead } = socket;
-  // Silence is measured in checks instead of elapsed time, so that a pause of this process does not make the
-  // peer look silent.
-  let silentMs = 0;
   let sincePingMs = 0;
   let isPingPending = false;
   /**
@@ -72,30 +70,32 @@ export function keepAlive(
       confirmedBytes = bytesWritten;
     });
   };
-  const isLost = (): boolean => {
+  const isLost = (silentIntervals: number): boolean => {
+    const silentMs = silentIntervals * keepaliveTimeoutMs;
     if (!isPingPending || silentMs < keepaliveMs) return false;
     const mayBeBehind =
       session.remoteSettings.initialWindowSize === UNLIMITED_WINDOW_BYTES &&
       socket.bytesWritten - confirmedBytes > MIN_BACKLOG_BYTES;
     return !mayBeBehind || silentMs >= maxIdleMs;
   };
-  const checkLater = (): Timer => {
+  const intervalMs = (): number => {
     const stepMs = Math.ceil(keepaliveTimeoutMs / STEPS_PER_TIMEOUT);
     const nowMs = clock.monotonicMs();
-    return clock.setTimer(Math.ceil((nowMs + keepaliveTimeoutMs) / stepMs) * stepMs - nowMs, check);
+    return Math.ceil((nowMs + keepaliveTimeoutMs) / stepMs) * stepMs - nowMs;
   };
-  const check = (): void => {
-    if (session.destroyed) return;
-    silentMs = socket.bytesRead === bytesRead ? silentMs + keepaliveTimeoutMs : 0;
-    sincePingMs += keepaliveTimeoutMs;
-    ({ bytesRead } = socket);
-    if (isLost()) {
-      session.destroy();
-      return;
-    }
-    if (!isPingPending && sincePingMs >= keepaliveMs) ping();
-    timer = checkLater();
-  };
-  let timer = checkLater();
+  const hasRead = watchReads(socket);
+  const timer = new SilenceTimer({
+    clock,
+    intervalMs,
+    // The socket of a destroyed session throws when it is accessed.
+    hasProgressed: () => session.destroyed || hasRead(),
+    isLost,
+    onCheck: () => {
+      sincePingMs += keepaliveTimeoutMs;
+      if (session.destroyed) timer.cancel();
+      else if (!isPingPending && sincePingMs >= keepaliveMs) ping();
+    },
+    onLost: () => session.destroy(),
+  });
   session.once('close', () => timer.cancel());
 }

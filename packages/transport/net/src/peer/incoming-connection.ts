@@ -2,6 +2,7 @@
 // received after `close`.
 
 import type { Socket } from 'node:net';
+import type { SilenceTimer } from '@tidemark/async';
 import type { Clock, NodeId, Timer } from '@tidemark/core';
 import { normalizeIpAddress } from '../connection-acceptor.ts';
 import type { ReceiveAllocation, ReceiveMemory } from '../receive-memory.ts';
@@ -14,7 +15,7 @@ import {
   HandshakeReader,
   PROTOCOL_VERSION,
 } from './handshake.ts';
-import { PeerHeartbeat } from './heartbeat.ts';
+import { startHeartbeat } from './heartbeat.ts';
 
 /** Time limit for the handshake, in ms. Nodes give up earlier and try again. */
 export const HANDSHAKE_TIMEOUT_MS = 5_000;
@@ -53,7 +54,7 @@ export class IncomingConnection implements ReceiveAllocation {
   readonly #hello = new HandshakeReader();
   readonly #deadline: Timer;
   #frames: FrameReader | undefined;
-  #heartbeat: PeerHeartbeat | undefined;
+  #heartbeat: SilenceTimer | undefined;
   #isClosed = false;
 
   constructor(options: IncomingConnectionOptions) {
@@ -73,7 +74,7 @@ export class IncomingConnection implements ReceiveAllocation {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#deadline.cancel();
-    this.#heartbeat?.stop();
+    this.#heartbeat?.cancel();
     this.#frames?.stop();
     this.#options.received.end(this);
     this.#options.socket.destroy();
@@ -120,7 +121,7 @@ export class IncomingConnection implements ReceiveAllocation {
       return;
     }
     this.#deadline.cancel();
-    this.#heartbeat = new PeerHeartbeat({
+    this.#heartbeat = startHeartbeat({
       clock,
       silenceMs,
       beat: () => socket.write(beat),

@@ -3,12 +3,13 @@
 // `close`.
 
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
+import type { SilenceTimer } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
 import type { Clock, NodeId, Timer, PeerEndpoint } from '@tidemark/core';
 import { LENGTH_PREFIX_BYTES } from '../frame-assembler.ts';
 import { HEARTBEAT_FRAME_LENGTH } from './frame-reader.ts';
 import { encodeHandshake, validateHandshake, HandshakeReader, PROTOCOL_VERSION } from './handshake.ts';
-import { PeerHeartbeat } from './heartbeat.ts';
+import { startHeartbeat } from './heartbeat.ts';
 import type { HostResolver } from './host-resolver.ts';
 
 /** An attempt is slow after this time, in ms. Nodes normally respond within milliseconds. */
@@ -61,7 +62,7 @@ export class OutgoingConnection {
   #deadline: Timer | undefined;
   /** The TCP connection, and after the TLS handshake the encrypted one. */
   #socket: Socket;
-  #heartbeat: PeerHeartbeat | undefined;
+  #heartbeat: SilenceTimer | undefined;
   #isWriting = false;
   #isClosed = false;
 
@@ -146,7 +147,7 @@ export class OutgoingConnection {
   #stopTimers(): void {
     this.#slow.cancel();
     this.#deadline?.cancel();
-    this.#heartbeat?.stop();
+    this.#heartbeat?.cancel();
   }
 
   #closed(error: Error | undefined): void {
@@ -210,7 +211,7 @@ export class OutgoingConnection {
     }
     if (hello === undefined) return;
     this.#stopTimers();
-    this.#heartbeat = new PeerHeartbeat({
+    this.#heartbeat = startHeartbeat({
       clock,
       silenceMs,
       beat: () => {

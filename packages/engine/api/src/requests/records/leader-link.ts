@@ -1,5 +1,6 @@
 // The stream on which this broker forwards the batches of all its clients to one other broker.
 
+import { SilenceTimer } from '@tidemark/async';
 import {
   failure,
   releaseBytes,
@@ -8,7 +9,6 @@ import {
   unpoolBytes,
   type Clock,
   type Failure,
-  type Timer,
 } from '@tidemark/core';
 import {
   failureDetail,
@@ -64,8 +64,7 @@ export class LeaderLink {
   >();
   #unsent: ForwardedBatchOutput[] = [];
   #unsentBytes = 0;
-  #watchdog: Timer | undefined;
-  #hasHeard = false;
+  #watchdog: SilenceTimer | undefined;
   #isClosed = false;
 
   constructor(clock: Clock, address: string, stream: ForwardStream, maxRequestBytes: number) {
@@ -74,7 +73,7 @@ export class LeaderLink {
     this.#clock = clock;
     this.#stream = stream;
     stream.on('data', ({ results = [] }) => {
-      this.#hasHeard = true;
+      this.#watchdog?.heard();
       for (const result of results) this.#settle(result.correlationId!, result);
     });
     stream.on('error', (cause) =>
@@ -105,7 +104,7 @@ export class LeaderLink {
     const batches = this.#unsent;
     this.#unsent = [];
     this.#unsentBytes = 0;
-    if (this.#watchdog === undefined) this.#watch();
+    this.#watchdog ??= this.#watch();
     this.#stream.write({ batches });
   }
 
@@ -146,13 +145,16 @@ export class LeaderLink {
     return bytes;
   }
 
-  #watch(): void {
-    this.#hasHeard = false;
-    const silenceMs = Math.max(SILENCE_MS, Math.ceil(this.#oldestMessageBytes() / SLOW_LINK_BYTES_PER_MS));
-    this.#watchdog = this.#clock.setTimer(silenceMs, () => {
-      this.#watchdog = undefined;
-      if (!this.#hasHeard) this.close(`it was silent for ${silenceMs} ms`);
-      else if (this.#pending.size > 0) this.#watch();
+  #watch(): SilenceTimer {
+    return new SilenceTimer({
+      clock: this.#clock,
+      intervalMs: () => Math.max(SILENCE_MS, Math.ceil(this.#oldestMessageBytes() / SLOW_LINK_BYTES_PER_MS)),
+      onCheck: () => {
+        if (this.#pending.size > 0) return;
+        this.#watchdog?.cancel();
+        this.#watchdog = undefined;
+      },
+      onLost: () => this.close(`it was silent for at least ${SILENCE_MS} ms`),
     });
   }
 }
