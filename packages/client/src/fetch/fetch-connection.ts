@@ -2,7 +2,7 @@
 // bytes. Changes made in the same task are sent as one message, and credit is returned in larger portions to
 // save messages. A broker without new records is silent, as is a frozen or disconnected one, so it is probed
 // after a period of silence.
-import { partitionName, TidemarkError, type Clock, type IsolationLevel, type Timer } from '@tidemark/core';
+import { partitionName, TidemarkError, type Clock, type IsolationLevel } from '@tidemark/core';
 import { errorFromStatus, logService } from '@tidemark/grpc';
 import type {
   FetchPartition,
@@ -10,7 +10,7 @@ import type {
   FetchStreamRequest,
   FetchStreamResponseOutput,
 } from '@tidemark/messages';
-import { watchDownload } from '../connection/download-watch.ts';
+import { StreamProbe } from '../connection/stream-probe.ts';
 import type { CallStream, Connection } from '../connection/transport.ts';
 import { wireIsolationLevel } from '../metadata/offset-lookup.ts';
 
@@ -48,11 +48,6 @@ export interface FetchConnectionOptions {
   readonly watchLeaders: () => () => void;
 }
 
-/** After this period of silence, the broker is probed. */
-const SILENT_MS = 1_500;
-/** How long the broker may take to respond to a probe. */
-const PROBE_RESPONSE_MS = 500;
-
 interface Reference {
   readonly topic: string;
   readonly partition: number;
@@ -65,9 +60,7 @@ export class FetchConnection {
   #add = new Map<string, FetchPartition>();
   #remove = new Map<string, Reference>();
   #owedBytes: number;
-  #heardMs = -Infinity;
-  #probedMs = -Infinity;
-  #timer: Timer | undefined;
+  #probe: StreamProbe | undefined;
   #stopWatching: (() => void) | undefined;
   #scheduled = false;
   #closed = false;
@@ -101,7 +94,7 @@ export class FetchConnection {
 
   close(): void {
     this.#closed = true;
-    this.#timer?.cancel();
+    this.#probe?.cancel();
     this.#stopWatching?.();
     const stream = this.#stream;
     this.#stream = undefined;
@@ -139,11 +132,11 @@ export class FetchConnection {
   }
 
   #open(): CallStream<FetchStreamRequest, FetchStreamResponseOutput> {
-    const { channel, clock, onResult, onHeard, onBroken } = this.#options;
+    const { channel, clock, onResult, onHeard, onSilent, onBroken } = this.#options;
     const stream = channel.stream(logService.FetchStream);
-    this.#heardMs = clock.monotonicMs();
     if (channel.isMonitored === true) this.#stopWatching = this.#options.watchLeaders();
-    else this.#listen();
+    else
+      this.#probe = new StreamProbe({ clock, stream, probe: () => stream.write({ probe: true }), onSilent });
     const broken = (error: TidemarkError): void => {
       if (this.#closed) return;
       this.close();
@@ -151,7 +144,7 @@ export class FetchConnection {
     };
     stream.on('data', (message: FetchStreamResponseOutput) => {
       if (this.#closed) return;
-      this.#heardMs = clock.monotonicMs();
+      this.#probe?.heard();
       for (const result of message.results) onResult(result);
       onHeard();
     });
@@ -162,31 +155,5 @@ export class FetchConnection {
       broken(new TidemarkError('NETWORK_EXCEPTION', `${channel.address} closed the fetch stream`));
     });
     return stream;
-  }
-
-  /** Sets the timer that probes the broker after `SILENT_MS` without a message. */
-  #listen(): void {
-    const { clock } = this.#options;
-    const quietMs = clock.monotonicMs() - this.#heardMs;
-    this.#timer = clock.setTimer(Math.max(1, Math.ceil(SILENT_MS - quietMs)), () => {
-      if (clock.monotonicMs() - this.#heardMs < SILENT_MS) this.#listen();
-      else this.#probe();
-    });
-  }
-
-  #probe(): void {
-    const { clock, onSilent } = this.#options;
-    // Do not send another probe while one is outstanding.
-    if (this.#probedMs <= this.#heardMs) this.#stream?.write({ probe: true });
-    this.#probedMs = clock.monotonicMs();
-    const isArriving = watchDownload(this.#stream);
-    this.#timer = clock.setTimer(PROBE_RESPONSE_MS, () => {
-      if (this.#heardMs >= this.#probedMs || isArriving()) {
-        this.#listen();
-        return;
-      }
-      this.#timer = clock.setTimer(SILENT_MS, () => this.#listen());
-      onSilent();
-    });
   }
 }

@@ -3,7 +3,7 @@
 //
 // Contract: a query settles when it has a result, is cancelled or cannot succeed. It has no timeout of its
 // own.
-import { Backoff } from '@tidemark/async';
+import { Backoff, SilenceTimer } from '@tidemark/async';
 import { jobEventsTopicName, TidemarkError, type Timer } from '@tidemark/core';
 import { errorFromDetail, errorFromStatus, logService } from '@tidemark/grpc';
 import type {
@@ -12,7 +12,7 @@ import type {
   JobEventStreamRequest,
   JobEventStreamResponseOutput,
 } from '@tidemark/messages';
-import { watchDownload } from '../connection/download-watch.ts';
+import { StreamProbe } from '../connection/stream-probe.ts';
 import type { CallStream } from '../connection/transport.ts';
 import type { AdminContext } from '../admin/admin-context.ts';
 
@@ -42,20 +42,14 @@ interface OpenStream {
   readonly leaderId: number;
   readonly unsent: Set<number>;
   readonly cancelled: number[];
-  readonly isArriving: () => boolean;
   hasSent: boolean;
   hasResponded: boolean;
-  /** Ticks since the last response. */
-  silentTicks: number;
 }
 
-const TICK_MS = 1_000;
-/**
- * Thresholds, in ticks. A silent broker is sent an empty message after `probe`, is reported to
- * `metadata.doubt` after `doubt`, and has its stream replaced after `reconnect`. A reader without queries
- * closes after `idle`.
- */
-const TICKS = { probe: 2, doubt: 3, reconnect: 10, idle: 30 };
+/** The stream to a silent broker is replaced after this time. */
+const RECONNECT_MS = 10_000;
+/** A reader without queries closes after this time. */
+const IDLE_SECONDS = 30;
 const MAX_MESSAGE_QUERIES = 1_000;
 
 export class JobEventReader {
@@ -78,14 +72,14 @@ export class JobEventReader {
   #stopWatching: (() => void) | undefined;
   #topicId = '';
   #lastId = 0;
-  #idleTicks = 0;
   #open: OpenStream | undefined;
   /**
    * The broker whose stream failed last. The reader reconnects to this broker only after the backoff, but to
    * a new leader at once.
    */
   #failedLeaderId: number | undefined;
-  #tickTimer: Timer;
+  #probe: StreamProbe | undefined;
+  readonly #idleTimer: SilenceTimer;
   #sendTimer: Timer | undefined;
   #retryTimer: Timer | undefined;
 
@@ -102,7 +96,13 @@ export class JobEventReader {
     this.#backoff = new Backoff(context.settings.retryBackoff, random);
     metadata.use(this.#topic);
     this.#stops = [metadata.keepTopics(() => [this.#topic]), metadata.onChange(() => this.#followLeader())];
-    this.#tickTimer = clock.setTimer(TICK_MS, () => this.#tick());
+    this.#idleTimer = new SilenceTimer({
+      clock,
+      intervalMs: 1_000,
+      hasProgressed: () => this.#pending.size > 0,
+      isLost: (seconds) => seconds >= IDLE_SECONDS,
+      onLost: () => this.close(new TidemarkError('NETWORK_EXCEPTION', 'the reader is idle')),
+    });
     this.#retryLater();
     this.#followLeader();
   }
@@ -112,7 +112,7 @@ export class JobEventReader {
     const page = new Promise<EventPage>((resolve, reject) => {
       this.#pending.set(correlationId, { query: { correlationId, ...query }, resolve, reject });
     });
-    this.#idleTicks = 0;
+    this.#idleTimer.heard();
     this.#open?.unsent.add(correlationId);
     this.#sendSoon();
     const cancel = (reason: unknown): void => {
@@ -128,7 +128,7 @@ export class JobEventReader {
 
   close(error: TidemarkError): void {
     this.#disconnect();
-    for (const timer of [this.#tickTimer, this.#retryTimer]) timer?.cancel();
+    for (const timer of [this.#idleTimer, this.#retryTimer]) timer?.cancel();
     for (const stop of this.#stops) stop();
     this.#stopWatching?.();
     this.#onClosed();
@@ -144,7 +144,7 @@ export class JobEventReader {
   }
 
   #connect(): void {
-    const { metadata, connections } = this.#context.wiring;
+    const { metadata, connections, clock } = this.#context.wiring;
     this.#disconnect();
     this.#retryTimer?.cancel();
     this.#failedLeaderId = undefined;
@@ -156,17 +156,12 @@ export class JobEventReader {
     if (channel.isMonitored === true) this.#stopWatching ??= metadata.watchTopics('tracked');
     const stream: OpenStream['stream'] = channel.stream(logService.JobEventStream);
     const unsent = new Set(this.#pending.keys());
-    const open = {
-      stream,
-      leaderId,
-      unsent,
-      cancelled: [],
-      isArriving: watchDownload(stream),
-      hasSent: false,
-      hasResponded: false,
-      silentTicks: 0,
-    };
+    const open = { stream, leaderId, unsent, cancelled: [], hasSent: false, hasResponded: false };
     this.#open = open;
+    if (channel.isMonitored !== true) {
+      const onSilent = (silentMs: number): void => this.#onSilent(silentMs);
+      this.#probe = new StreamProbe({ clock, stream, probe: () => this.#sendSoon(), onSilent });
+    }
     stream.on('data', (response) => this.#receive(open, response));
     stream.on('error', (cause) => this.#failed(open, errorFromStatus(cause, address)));
     stream.on('end', () =>
@@ -181,6 +176,7 @@ export class JobEventReader {
     this.endOffset = undefined;
     this.#sendTimer?.cancel();
     this.#sendTimer = undefined;
+    this.#probe?.cancel();
     open?.stream.cancel();
   }
 
@@ -214,7 +210,7 @@ export class JobEventReader {
       return;
     }
     open.hasResponded = true;
-    open.silentTicks = 0;
+    this.#probe?.heard();
     this.lastError = undefined;
     if (topicId !== '') {
       this.#topicId = topicId;
@@ -252,25 +248,15 @@ export class JobEventReader {
     this.#retryTimer = this.#context.wiring.clock.setTimer(this.#backoff.next(), () => this.#connect());
   }
 
-  #tick(): void {
-    const { clock, metadata } = this.#context.wiring;
-    this.#tickTimer = clock.setTimer(TICK_MS, () => this.#tick());
-    const open = this.#open;
-    if (this.#pending.size === 0) {
-      if (++this.#idleTicks >= TICKS.idle)
-        this.close(new TidemarkError('NETWORK_EXCEPTION', 'the reader is idle'));
-      return;
-    }
-    if (open === undefined || this.#stopWatching !== undefined) return;
-    if (open.silentTicks >= TICKS.probe && open.isArriving()) return;
-    open.silentTicks += 1;
-    if (open.silentTicks === TICKS.probe) this.#sendSoon();
-    else if (open.silentTicks >= TICKS.reconnect) {
-      const text = `the leader of ${this.#topic} did not respond for ${open.silentTicks * TICK_MS} ms`;
-      this.#failed(open, new TidemarkError('REQUEST_TIMED_OUT', text));
-    } else if (open.silentTicks >= TICKS.doubt) {
-      metadata.doubt(open.leaderId);
+  #onSilent(silentMs: number): void {
+    const open = this.#open!;
+    if (silentMs < RECONNECT_MS) {
+      this.#context.wiring.metadata.doubt(open.leaderId);
+      // The broker does not respond to a probe that has shared its message with a query.
       this.#sendSoon();
+    } else {
+      const text = `the leader of ${this.#topic} did not respond for ${silentMs} ms`;
+      this.#failed(open, new TidemarkError('REQUEST_TIMED_OUT', text));
     }
   }
 }
