@@ -47,13 +47,17 @@ export function askAnyBroker<T>(
   let open = 0;
   let late: Timer | undefined;
   return new Promise((resolve) => {
+    const askNext = (): void => {
+      const next = [brokers.anyAddress(), ...fallbacks].find((each) => !requested.has(each));
+      if (next !== undefined) ask(next);
+    };
     const ask = (address: string): void => {
       requested.add(address);
       open += 1;
+      late?.cancel();
       late = clock.setTimer(SLOW_RESPONSE_MS, () => {
         brokers.avoid(address);
-        const next = [brokers.anyAddress(), ...fallbacks].find((each) => !requested.has(each));
-        if (next !== undefined) ask(next);
+        askNext();
       });
       const sent = send(address, ended);
       const settled = (isDecisive: boolean): void => {
@@ -65,7 +69,11 @@ export function askAnyBroker<T>(
       };
       sent.then(
         (response) => settled(isFinal(response)),
-        () => settled(false),
+        () => {
+          // A slow broker keeps the call open, so the caller cannot turn to the next address itself.
+          if (open > 1 && !ended.aborted) askNext();
+          settled(false);
+        },
       );
     };
     ask(first);

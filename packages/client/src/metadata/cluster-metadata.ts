@@ -6,7 +6,8 @@
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { type Clock, partitionName, TidemarkError, type Timer, withNamespaceFlag } from '@tidemark/core';
 import { clusterService, type RequestOf, type ResponseOf } from '@tidemark/grpc';
-import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
+import type { Connections } from '../connection/connections.ts';
+import { askAnyBroker } from './ask-any-broker.ts';
 import { BrokerAddresses, type SharedAddresses } from './broker-addresses.ts';
 import { BrokerMonitor } from './broker-monitor.ts';
 import {
@@ -476,50 +477,25 @@ export class ClusterMetadata {
    * Queries one address after another until a broker responds. The request to a slow broker stays in flight
    * while the next broker is queried. Resolves with undefined if all requests fail.
    */
-  #send(request: RequestOf<typeof clusterService.GetMetadata>): Promise<MetadataResponse | undefined> {
-    const { connections, clock, requestTimeoutMs } = this.#options;
+  async #send(request: RequestOf<typeof clusterService.GetMetadata>): Promise<MetadataResponse | undefined> {
+    const { connections, clock, requestTimeoutMs: timeoutMs } = this.#options;
     const addresses = this.#addressesToQuery();
-    const rest = new AbortController();
-    return new Promise((resolve) => {
-      let open = 0;
-      let late: Timer | undefined;
-      const done = (response: MetadataResponse | undefined): void => {
-        late?.cancel();
-        resolve(response);
-        rest.abort();
-      };
-      const next = (): void => {
-        late?.cancel();
-        if (rest.signal.aborted) return;
-        const address = this.#closed ? undefined : addresses.shift();
-        if (address === undefined) {
-          if (open === 0) done(undefined);
-          return;
-        }
-        open += 1;
-        if (addresses.length > 0) {
-          late = clock.setTimer(SLOW_RESPONSE_MS, () => {
-            this.avoid(address);
-            next();
-          });
-        }
-        connections
-          .ask(address, clusterService.GetMetadata, request, {
-            timeoutMs: requestTimeoutMs,
-            signal: rest.signal,
-          })
-          .then(done, (error: unknown) => {
-            open -= 1;
-            // Kept as the cause of a later timeout error.
-            if (!rest.signal.aborted) {
-              this.#lastError =
-                error instanceof TidemarkError ? error : new TidemarkError('UNKNOWN_SERVER_ERROR');
-            }
-            next();
-          });
-      };
-      next();
-    });
+    let last: string;
+    const brokers = {
+      anyAddress: () => (last = addresses.shift() ?? last),
+      avoid: (address: string) => this.avoid(address),
+    };
+    while (addresses.length > 0 && !this.#closed) {
+      try {
+        return await askAnyBroker({ clock, brokers }, (address, signal) =>
+          connections.ask(address, clusterService.GetMetadata, request, { timeoutMs, signal }),
+        );
+      } catch (error) {
+        // The error is kept as the cause of a later timeout.
+        this.#lastError = error instanceof TidemarkError ? error : new TidemarkError('UNKNOWN_SERVER_ERROR');
+      }
+    }
+    return undefined;
   }
 
   /**
