@@ -34,9 +34,12 @@ export {
 export { NO_LEADER, type Endpoint, type LeaderId, type LeaderRecoveryState } from './field-codecs.ts';
 export type { DamagedReplica, DiskSpace, OfflineReplica } from './field-codecs.ts';
 export {
+  awaitedReplicas,
   establishedReplicaCount,
   hasLostLastCopy,
   lostCandidates,
+  originalReplicas,
+  targetReplicas,
   type PartitionImage,
 } from './image/partition-image.ts';
 export { recoveredImage } from './image/recovered-image.ts';
@@ -65,6 +68,7 @@ export { type Namespace, namespaceLimitNames, type NamespaceLimits } from './nam
 export { PersistentMap } from './image/persistent-map.ts';
 export {
   changePartition,
+  preferredLeader,
   type PartitionRules,
   type RequestedPartitionChange,
 } from './partitions/partition-change.ts';

@@ -1,6 +1,6 @@
 // Plans that balance leaders between brokers without copying data. Pure and deterministic, so that the
 // displayed plan is the one that is applied.
-import { planWithQueuePairs, type WeightedPartition } from '@tidemark/controller';
+import { planWithQueuePairs, preferredLeader, type WeightedPartition } from '@tidemark/controller';
 import { formatPartition } from '../partitions/partition-names.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
@@ -30,8 +30,8 @@ export interface LeaderChange {
 const ALL_UP: BrokerStates = { isDrained: () => false, isFenced: () => false, leaderRank: () => 0 };
 
 /** The first replica that is not drained. Impairments pass, so they do not affect the order of replicas. */
-const preferredLeader = (replicas: readonly number[], { isDrained }: BrokerStates): number =>
-  replicas.find((id) => !isDrained(id)) ?? replicas[0]!;
+const plannedLeader = (replicas: readonly number[], { isDrained }: BrokerStates): number =>
+  preferredLeader(replicas, (id) => Number(isDrained(id)));
 
 /**
  * Balances the number of preferred leaders by reordering replicas. The leadership of a partition goes to the
@@ -53,7 +53,7 @@ function balanceLeaders(
   const leads = new Map<number, number>();
   const leadsOf = (id: number): number => leads.get(id) ?? 0;
   for (const { replicas, weight } of partitions) {
-    const first = preferredLeader(replicas, states);
+    const first = plannedLeader(replicas, states);
     leads.set(first, leadsOf(first) + weight);
   }
   const changed = new Map<PlannedPartition, readonly number[]>();
@@ -62,7 +62,7 @@ function balanceLeaders(
     isMoving = false;
     for (const partition of partitions) {
       const replicas = changed.get(partition) ?? partition.replicas;
-      const first = preferredLeader(replicas, states);
+      const first = plannedLeader(replicas, states);
       const next = replicas
         .filter((id) => !states.isDrained(id) && !states.isFenced(id))
         .reduce((least, id) => (leadsOf(id) < leadsOf(least) ? id : least), first);
@@ -74,7 +74,7 @@ function balanceLeaders(
     }
   }
   return [...changed]
-    .filter(([{ replicas }, after]) => preferredLeader(replicas, states) !== preferredLeader(after, states))
+    .filter(([{ replicas }, after]) => plannedLeader(replicas, states) !== plannedLeader(after, states))
     .map(([{ topic, partition }, replicas]) => ({ topic, partition, replicas }));
 }
 
@@ -91,7 +91,7 @@ export function leaderChanges(
   const planned = new Map(plan.map((each) => [formatPartition(each), each.replicas]));
   return partitions.flatMap(({ topic, partition, leaderId, replicas: from }) => {
     const to = planned.get(formatPartition({ topic, partition })) ?? from;
-    const preferred = to.reduce((best, id) => (states.leaderRank(id) < states.leaderRank(best) ? id : best));
+    const preferred = preferredLeader(to, states.leaderRank);
     const newLeaderId = states.isFenced(preferred) ? leaderId : preferred;
     if (to === from && newLeaderId === leaderId) return [];
     return [{ topic, partition, leaderId, newLeaderId, from, to }];

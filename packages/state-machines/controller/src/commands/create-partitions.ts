@@ -8,7 +8,7 @@ import { resultCodec, signedVarint } from '../field-codecs.ts';
 import type { TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { PartitionQuota } from '../partitions/partition-quota.ts';
-import { originalReplicas } from '../partitions/reassignment.ts';
+import { originalReplicas } from '../image/partition-image.ts';
 import {
   automaticPlacement,
   manualPlacement,

@@ -31,7 +31,7 @@ import { int64, signedVarint } from '../field-codecs.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
-import { originalReplicas } from '../partitions/reassignment.ts';
+import { originalReplicas } from '../image/partition-image.ts';
 import { alteredQueue, configChange, declaredQueue } from '../queues/queue-changes.ts';
 import { adoptionRequired, eventLogSettings, queueRecords } from '../queues/queue-parts.ts';
 import type { QueueImage } from '../queues/queue-table.ts';

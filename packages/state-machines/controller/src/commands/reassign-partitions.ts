@@ -5,11 +5,10 @@ import { flag, listOf, optional, struct, type CodecValue } from '@tidemark/codec
 import { failure, type BrokerId, type Failure } from '@tidemark/core';
 import { signedVarint } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
-import { lostCandidates, type PartitionImage } from '../image/partition-image.ts';
+import { originalReplicas, lostCandidates, type PartitionImage } from '../image/partition-image.ts';
 import { isReassigning } from '../image/replica-index.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition, type RequestedPartitionChange } from '../partitions/partition-change.ts';
-import { originalReplicas } from '../partitions/reassignment.ts';
 import { checkDistinctHosts } from '../partitions/replica-assignment.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';

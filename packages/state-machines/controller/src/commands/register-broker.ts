@@ -12,7 +12,7 @@ import type { OptionalFields } from '../frame.ts';
 import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { reconcilePartitions, type BrokerDataLoss } from '../partitions/partition-reconciliation.ts';
-import { originalReplicas, targetReplicas } from '../partitions/reassignment.ts';
+import { originalReplicas, targetReplicas } from '../image/partition-image.ts';
 import { brokerFlushPolicy } from '../partitions/topic-rules.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
 

@@ -50,3 +50,26 @@ export const establishedReplicaCount = ({
   replicas,
   addingReplicas,
 }: Pick<PartitionImage, 'replicas' | 'addingReplicas'>): number => replicas.length - addingReplicas.length;
+
+type ReplicaSets = Pick<PartitionImage, 'replicas' | 'isr' | 'addingReplicas' | 'removingReplicas'>;
+
+/** The replicas before the ongoing reassignment, which cancelling it restores. */
+export function originalReplicas({ replicas, addingReplicas }: ReplicaSets): readonly BrokerId[] {
+  return addingReplicas.length === 0 ? replicas : replicas.filter((id) => !addingReplicas.includes(id));
+}
+
+/** The replicas after the ongoing reassignment. */
+export function targetReplicas({ replicas, removingReplicas }: ReplicaSets): readonly BrokerId[] {
+  return removingReplicas.length === 0 ? replicas : replicas.filter((id) => !removingReplicas.includes(id));
+}
+
+/**
+ * The replicas that must get in sync before the ongoing reassignment can complete. These are the added
+ * replicas. If the number of replicas decreases, they are all remaining ones, since the partition could
+ * otherwise be left with a single available replica.
+ */
+export function awaitedReplicas(partition: ReplicaSets): readonly BrokerId[] {
+  const { addingReplicas, removingReplicas, isr } = partition;
+  const needed = removingReplicas.length > addingReplicas.length ? targetReplicas(partition) : addingReplicas;
+  return needed.filter((id) => !isr.includes(id));
+}

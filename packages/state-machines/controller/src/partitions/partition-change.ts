@@ -8,7 +8,12 @@
 
 import type { BrokerId, TopicId } from '@tidemark/core';
 import { NO_LEADER, type LeaderId, type RepairCause } from '../field-codecs.ts';
-import { establishedReplicaCount, type PartitionImage } from '../image/partition-image.ts';
+import {
+  awaitedReplicas,
+  establishedReplicaCount,
+  targetReplicas,
+  type PartitionImage,
+} from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 
 /** A broker that has registered with another log directory. `from` and `to` are directory IDs. */
@@ -142,17 +147,12 @@ function targetOf(
   };
 }
 
-/**
- * A reassignment is complete when all added replicas are in sync. If the number of replicas decreases, all
- * remaining ones must be in sync, since the partition could otherwise be left with a single available
- * replica.
- */
 function completeReassignment(target: Target): void {
   const { replicas, isr, adding, removing } = target;
   if (adding.length === 0 && removing.length === 0) return;
-  const remaining = replicas.filter((id) => !removing.includes(id));
-  const mustBeInSync = removing.length > adding.length ? remaining : adding;
-  if (!mustBeInSync.every((id) => isr.includes(id))) return;
+  const move = { replicas, isr, addingReplicas: adding, removingReplicas: removing };
+  if (awaitedReplicas(move).length > 0) return;
+  const remaining = targetReplicas(move);
   target.replicas = remaining;
   target.isr = isr.filter((id) => remaining.includes(id));
   target.adding = [];
@@ -177,10 +177,10 @@ function eligibleReplicas(
 }
 
 /** The first of the replicas with the lowest rank. `replicas` must not be empty. */
-export function preferredLeader(
-  replicas: readonly BrokerId[],
-  leaderRank: PartitionRules['leaderRank'],
-): BrokerId {
+export function preferredLeader<Id extends number>(
+  replicas: readonly Id[],
+  leaderRank: (id: Id) => number,
+): Id {
   return replicas.reduce((best, id) => (leaderRank(id) < leaderRank(best) ? id : best));
 }
 

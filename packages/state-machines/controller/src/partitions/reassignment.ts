@@ -20,16 +20,6 @@ export function listReassignments(image: MetadataImage): readonly OngoingReassig
   );
 }
 
-/** The replicas before the ongoing reassignment, which cancelling it restores. */
-export function originalReplicas({ replicas, addingReplicas }: PartitionImage): readonly BrokerId[] {
-  return addingReplicas.length === 0 ? replicas : replicas.filter((id) => !addingReplicas.includes(id));
-}
-
-/** The replicas after the ongoing reassignment. */
-export function targetReplicas({ replicas, removingReplicas }: PartitionImage): readonly BrokerId[] {
-  return removingReplicas.length === 0 ? replicas : replicas.filter((id) => !removingReplicas.includes(id));
-}
-
 /** Whether the controller itself is moving a partition. */
 export const isRepairing = (image: MetadataImage): boolean =>
   listReassignments(image).some(({ partition }) => partition.repairCause !== undefined);
@@ -37,10 +27,3 @@ export const isRepairing = (image: MetadataImage): boolean =>
 /** Whether the controller itself is adding this replica. Brokers throttle its copy. */
 export const isRepairTarget = ({ repairCause, addingReplicas }: PartitionImage, id: BrokerId): boolean =>
   repairCause !== undefined && addingReplicas.includes(id);
-
-/** The replicas that must get in sync before the ongoing reassignment can complete. */
-export function awaitedReplicas(partition: PartitionImage): readonly BrokerId[] {
-  const { addingReplicas, removingReplicas, isr } = partition;
-  const needed = removingReplicas.length > addingReplicas.length ? targetReplicas(partition) : addingReplicas;
-  return needed.filter((id) => !isr.includes(id));
-}

@@ -2,14 +2,14 @@
 // repaired, and commands from returning, for ever.
 
 import type { BrokerId } from '@tidemark/core';
-import type { PartitionImage } from '../image/partition-image.ts';
-import { MAX_RECONCILED_PARTITIONS } from '../partitions/partition-reconciliation.ts';
 import {
   awaitedReplicas,
-  listReassignments,
   originalReplicas,
   targetReplicas,
-} from '../partitions/reassignment.ts';
+  type PartitionImage,
+} from '../image/partition-image.ts';
+import { MAX_RECONCILED_PARTITIONS } from '../partitions/partition-reconciliation.ts';
+import { listReassignments } from '../partitions/reassignment.ts';
 import type { RepairRound } from './repair-round.ts';
 
 export function endAbandonedMoves(round: RepairRound, absent: readonly BrokerId[]): void {

@@ -16,8 +16,8 @@ import type { RepairMove } from '../commands/repair-replicas.ts';
 import { NO_LEADER, type RepairCause } from '../field-codecs.ts';
 import { REPLICA_BYTES, replicaBytes, type ImageSize } from '../image/image-size.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
-import type { PartitionImage } from '../image/partition-image.ts';
-import { listReassignments, targetReplicas } from '../partitions/reassignment.ts';
+import { targetReplicas, type PartitionImage } from '../image/partition-image.ts';
+import { listReassignments } from '../partitions/reassignment.ts';
 import type { BrokerLayout } from '../placement/replica-planner.ts';
 import { internalReplication, type InternalReplication } from './internal-topics.ts';
 
