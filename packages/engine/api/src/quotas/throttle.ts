@@ -54,18 +54,19 @@ const missesDeadline = (
 
 /**
  * Waits until the quota allows the call. Throws THROTTLING_QUOTA_EXCEEDED if the call ends first, or as soon
- * as the wait would outlast its deadline. That error invites a retry, so the call must have had no effect
+ * as the wait would outlast `deadlineMs`. That error invites a retry, so the call must have had no effect
  * yet.
  */
 export async function waitForQuota(
   context: Pick<NodeContext, 'clock' | 'quotas'>,
   name: QuotaName,
   call: WaitingCall,
+  deadlineMs = call.deadlineMs,
 ): Promise<CallerQuotas> {
   const quota = context.quotas.of(call.caller);
   if (quota.waitMs(name) === 0) return quota;
   // Other calls of the client can prolong the wait, so the deadline is checked repeatedly.
-  const isTooLate = (): boolean => missesDeadline(context, quota.waitMs(name), call.deadlineMs);
+  const isTooLate = (): boolean => missesDeadline(context, quota.waitMs(name), deadlineMs);
   await quota.ready(name, () => call.isClosed || isTooLate());
   // A client must not get past its quota by cancelling its calls.
   if (call.isClosed) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);

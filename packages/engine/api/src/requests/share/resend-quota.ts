@@ -1,9 +1,10 @@
 // A resend counts against `producer_byte_rate` of its client, as if it had produced the records again.
 // Otherwise a client that may only read could have brokers write the same dead letter any number of times.
 
-import { isFailure, TidemarkError } from '@tidemark/core';
+import { isFailure } from '@tidemark/core';
 import { sizeOfBatchesAt, type PartitionAddress } from '@tidemark/replica';
 import type { BrokerContext } from '../../node-context.ts';
+import { waitForQuota } from '../../quotas/throttle.ts';
 import type { ApiCall } from '../../request.ts';
 
 /**
@@ -16,16 +17,8 @@ export async function chargeResendQuota(
   records: readonly { readonly address: PartitionAddress; readonly offsets: readonly number[] }[],
 ): Promise<void> {
   if (context.quotas.isOff) return;
-  const quota = context.quotas.of(call.caller);
   // Other partitions may already have been resent, so the call can no longer be refused for its deadline.
-  const wait = async (): Promise<void> => {
-    await quota.ready('producer_byte_rate', () => call.isClosed);
-    if (call.isClosed)
-      throw new TidemarkError(
-        'THROTTLING_QUOTA_EXCEEDED',
-        'producer_byte_rate is used up: no record was sent again',
-      );
-  };
+  const wait = () => waitForQuota(context, 'producer_byte_rate', call, Infinity);
   await wait();
   let bytes = 0;
   for (const { address, offsets } of records) {
@@ -33,6 +26,6 @@ export async function chargeResendQuota(
     if (!isFailure(partition)) bytes += await sizeOfBatchesAt(partition, offsets);
   }
   // Other calls may have used up the quota in the meantime.
-  await wait();
+  const quota = await wait();
   quota.use('producer_byte_rate', bytes);
 }
