@@ -9,8 +9,6 @@ import { TidemarkError } from '@tidemark/core';
 export function fieldInRange(name: string, value: number, min: number, max: number): number | undefined {
   if (value === 0) return undefined;
   if (value >= min && value <= max) return value;
-  throw new TidemarkError(
-    'INVALID_REQUEST',
-    `${name} is ${value}; use ${min} to ${max}, or 0 for the default`,
-  );
+  const unset = min > 0 ? ', or 0 for the default' : '';
+  throw new TidemarkError('INVALID_REQUEST', `${name} is ${value}; use ${min} to ${max}${unset}`);
 }

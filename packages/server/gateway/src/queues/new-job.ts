@@ -1,5 +1,6 @@
 // Converts a job of a request into the options of the client library, and estimates its memory.
 
+import { fieldInRange } from '@tidemark/api';
 import type { MemoryBytes } from '@tidemark/async';
 import type { AddOptions } from '@tidemark/client';
 import { ownHeaders } from '@tidemark/client/internal';
@@ -63,17 +64,12 @@ function checkTimes(job: NewJobOutput): void {
     );
   if (debounceMs !== undefined && (job.id === '' || job.revision !== 0))
     throw invalidRequest('debounce_ms needs the id of the job to replace, and no revision');
-  checkTime('delay_ms', job.delayMs, MAX_DELAY_MS);
-  checkTime('debounce_ms', debounceMs, MAX_DELAY_MS);
-  checkTime('deliver_at_ms', job.deliverAtMs, MAX_DATE_MS);
-  checkTime('timeout_ms', job.timeoutMs, MAX_JOB_DURATION_MS);
-  checkTime('backoff_ms', backoffMs, MAX_JOB_DURATION_MS);
-  for (const ms of backoffDelaysMs) checkTime('an entry of backoff_delays_ms', ms, MAX_JOB_DURATION_MS);
-}
-
-function checkTime(field: string, ms: number | undefined, maxMs: number): void {
-  if (ms !== undefined && (ms < 0 || ms > maxMs))
-    throw invalidRequest(`${field} is ${ms}; use 0 to ${maxMs}`);
+  fieldInRange('delay_ms', job.delayMs ?? 0, 0, MAX_DELAY_MS);
+  fieldInRange('debounce_ms', debounceMs ?? 0, 0, MAX_DELAY_MS);
+  fieldInRange('deliver_at_ms', job.deliverAtMs ?? 0, 0, MAX_DATE_MS);
+  fieldInRange('timeout_ms', job.timeoutMs, 0, MAX_JOB_DURATION_MS);
+  fieldInRange('backoff_ms', backoffMs ?? 0, 0, MAX_JOB_DURATION_MS);
+  for (const ms of backoffDelaysMs) fieldInRange('an entry of backoff_delays_ms', ms, 0, MAX_JOB_DURATION_MS);
 }
 
 /**

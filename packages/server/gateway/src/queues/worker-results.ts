@@ -1,7 +1,7 @@
 // Translates the result messages of a gRPC worker into what the client library expects from a job handler: a
 // return value or a thrown error.
 
-import { callerError } from '@tidemark/api';
+import { fieldInRange, callerError } from '@tidemark/api';
 import {
   Postpone,
   RetryAfter,
@@ -44,9 +44,7 @@ class JobUnrecoverable extends UnrecoverableError {}
 function checkOutcome({ completed, failed, released }: JobOutcome): void {
   if ([completed, failed, released].filter(Boolean).length !== 1)
     throw invalidRequest('a result needs exactly one outcome; set completed, failed or released');
-  const delayMs = (failed ?? released)?.delayMs ?? 0;
-  if (delayMs < 0 || delayMs > MAX_DELAY_MS)
-    throw invalidRequest(`delay_ms is ${delayMs}; use 0 to ${MAX_DELAY_MS}`);
+  fieldInRange('delay_ms', (failed ?? released)?.delayMs ?? 0, 0, MAX_DELAY_MS);
   if (failed?.unrecoverable === true && failed.delayMs !== undefined)
     throw invalidRequest('both delay_ms and unrecoverable are set; set only one');
 }
