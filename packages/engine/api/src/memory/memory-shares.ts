@@ -2,7 +2,7 @@
 // the others. The shares only limit: all memory is still charged to the account of a call.
 
 import { MemoryShare, type MemoryAccount, type NodeMemory } from '@tidemark/async';
-import type { TidemarkError } from '@tidemark/core';
+import { invariant, type TidemarkError } from '@tidemark/core';
 import { ownerOf, type Caller } from '../access/caller.ts';
 
 /**
@@ -134,6 +134,7 @@ export class MemoryShares {
   }
 
   endWaitingFetch(): void {
+    invariant(this.#waitingFetchCount > 0, 'only an admitted fetch stops waiting');
     this.#waitingFetchCount -= 1;
   }
 

@@ -4,7 +4,7 @@
 // slows the producer down.
 
 import type { LongWork, MemoryAccount } from '@tidemark/async';
-import type { BufferLease } from '@tidemark/core';
+import { invariant, type BufferLease } from '@tidemark/core';
 import {
   MalformedRequest,
   THROTTLE_CORRELATION_ID,
@@ -316,6 +316,7 @@ class ProduceStream implements StreamHandler {
   }
 
   #maybeEnd(): void {
+    invariant(this.#inFlight >= 0, 'a request is completed once');
     if (this.#inFlight === 0) this.#onDrained?.();
     if (this.#ended && this.#inFlight === 0 && !this.#closed) this.#stream.end();
   }

@@ -4,7 +4,15 @@
 
 import { hostAndPort } from '@tidemark/config';
 import type { MetadataImage, PartitionImage } from '@tidemark/controller';
-import { failure, isFailure, type BrokerId, type Failure, type Timer, type TopicId } from '@tidemark/core';
+import {
+  failure,
+  invariant,
+  isFailure,
+  type BrokerId,
+  type Failure,
+  type Timer,
+  type TopicId,
+} from '@tidemark/core';
 import type { ForwardedBatchOutput } from '@tidemark/messages';
 import type { BrokerContext } from '../../node-context.ts';
 import { clientEndpoint } from '../cluster/metadata-responses.ts';
@@ -82,6 +90,7 @@ export class LeaderRouter {
    */
   addWritesInFlight(count: number): void {
     this.#writesInFlight += count;
+    invariant(this.#writesInFlight >= 0, 'a batch gets one result');
     if (this.#writesInFlight > 0 || this.#linger === undefined) return;
     this.#linger.cancel();
     this.#linger = undefined;

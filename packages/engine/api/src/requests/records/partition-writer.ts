@@ -7,7 +7,7 @@
 
 import { Backoff } from '@tidemark/async';
 import type { TopicImage } from '@tidemark/controller';
-import { failure, isFailure, outlastsDeadline, releaseBytes, type Failure } from '@tidemark/core';
+import { failure, invariant, isFailure, outlastsDeadline, releaseBytes, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { AcksOutput } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
@@ -136,6 +136,7 @@ export class PartitionWriter {
   }
 
   #advance(): void {
+    invariant(this.#flightCount === 0, 'a writer has only one batch in flight');
     const { topic, onIdle } = this.#options;
     this.#throttled = undefined;
     if (this.#stopped === NOT_ATTEMPTED) {
@@ -216,6 +217,7 @@ export class PartitionWriter {
   #apply(verdict: BatchVerdict, recordCount: number): void {
     switch (verdict.kind) {
       case 'stored':
+        invariant(verdict.count <= recordCount, 'only the records of the batch are confirmed');
         this.#producer!.nextSequence = addSequence(this.#producer!.nextSequence, verdict.count);
         this.#doubtCount = Math.max(0, this.#doubtCount - verdict.count);
         this.#maxRecords *= 2;
@@ -227,6 +229,7 @@ export class PartitionWriter {
         this.#throttle(verdict.waitMs);
         return;
       case 'split':
+        invariant(verdict.count > 0 && verdict.count < recordCount, 'a split makes the batch smaller');
         this.#maxRecords = verdict.count;
         this.#schedule();
         return;

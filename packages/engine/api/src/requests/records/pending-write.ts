@@ -1,6 +1,6 @@
 // Collects the receipts for the records of one request, which the writers of several partitions report.
 
-import { deadlineRefusal, type Failure, type ThrottledError } from '@tidemark/core';
+import { deadlineRefusal, invariant, type Failure, type ThrottledError } from '@tidemark/core';
 import { failureDetail, type RecordReceipt, type ResponseError } from '@tidemark/messages';
 import type { ClientConnection } from '../../connections/client-connection.ts';
 import type { WriteMemory } from './write-memory.ts';
@@ -64,6 +64,7 @@ export class PendingWrite {
   }
 
   settle(index: number, receipt: RecordReceipt): void {
+    invariant(this.#missing > 0 && this.receipts[index] === undefined, 'a record gets one receipt');
     this.receipts[index] = receipt;
     if (--this.#missing > 0) return;
     this.options.memory?.release();

@@ -6,7 +6,7 @@
 
 import { FieldReader, FieldWriter, MalformedRecord } from '@tidemark/codec';
 import type { TopicImage } from '@tidemark/controller';
-import { FIRST_INTERNAL_PRODUCER_ID, decodeUtf8, type TopicId } from '@tidemark/core';
+import { FIRST_INTERNAL_PRODUCER_ID, decodeUtf8, invariant, type TopicId } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
 import type { TopicRecordsOutput } from '@tidemark/messages';
 import { partitionRecords, spreadPartition, type PartitionRecords } from './new-records.ts';
@@ -37,6 +37,7 @@ export class ProducerSession {
   #hasRejectedRecord = false;
 
   constructor(producerId: number, topics: readonly TopicImage[]) {
+    invariant(topics.length <= MAX_SESSION_TOPICS, 'a session has no more topics than its token can hold');
     this.producerId = producerId;
     for (const { id, partitions } of topics) {
       this.topics.set(id, { partitionCount: partitions.length, sequences: new Map() });
@@ -123,8 +124,11 @@ export class ProducerSession {
   ): void {
     this.#writeCount = addSequence(this.#writeCount, 1);
     for (const { partition, indexes } of groups) {
-      const next = addSequence(topic.sequences.get(partition) ?? 0, indexes.length);
-      this.#setSequence(topic, partition, isStored(indexes.at(-1)!) ? next : REFUSED);
+      const sequence = topic.sequences.get(partition) ?? 0;
+      if (isStored(indexes.at(-1)!)) {
+        invariant(sequence !== REFUSED && isStored(indexes[0]!), 'no record overtakes a refused one');
+        this.#setSequence(topic, partition, addSequence(sequence, indexes.length));
+      } else this.#setSequence(topic, partition, REFUSED);
     }
   }
 

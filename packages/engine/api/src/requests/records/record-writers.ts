@@ -1,5 +1,6 @@
 // What the calls and streams that produce plain records share on one broker.
 
+import { invariant } from '@tidemark/core';
 import type { BrokerContext } from '../../node-context.ts';
 import { LeaderRouter, type OpenForwardStream } from './leader-router.ts';
 import { PartitionWriter, type PartitionWriterOptions } from './partition-writer.ts';
@@ -39,7 +40,10 @@ export class RecordWriters {
     const key = `${topic.id} ${partition} ${acks} ${host} ${principal.length} ${principal}${clientId}`;
     let writer = this.#shared.get(key);
     if (writer === undefined) {
-      const onIdle = (): void => void this.#shared.delete(key);
+      const onIdle = (): void => {
+        invariant(this.#shared.get(key) === writer, 'a writer that was removed gets no more records');
+        this.#shared.delete(key);
+      };
       writer = new PartitionWriter(context, { caller, acks, topic, partition, isShared: true, onIdle });
       this.#shared.set(key, writer);
     }

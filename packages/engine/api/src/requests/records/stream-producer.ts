@@ -1,6 +1,6 @@
 // Stores the writes of a started ProduceRecordStream, and turns them into results and tokens in their order.
 
-import { errorName, TidemarkError, type ErrorName, type Failure } from '@tidemark/core';
+import { errorName, invariant, TidemarkError, type ErrorName, type Failure } from '@tidemark/core';
 import type { TopicRecordsOutput, WriteResult } from '@tidemark/messages';
 import { sealToken } from '../../public/token.ts';
 import type { ApiCall } from '../../request.ts';
@@ -95,6 +95,7 @@ export class StreamProducer {
    * stored none of the write's records.
    */
   add(request: TopicRecordsOutput, memory: WriteMemory): void {
+    invariant(!memory.isWaiting, 'a write is accepted only when it has its memory');
     if (this.#hasNewPartitions) {
       throw new TidemarkError(
         'LEADER_NOT_AVAILABLE',
