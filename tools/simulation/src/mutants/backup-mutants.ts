@@ -10,6 +10,7 @@ const cuts: readonly Mutant[] = [
     file: 'backup/dist/take/cluster-cut.js',
     find: 'leading.setFrozen(true);',
     replace: '',
+    withoutInvariants: true,
     expected: ['inconsistent-cut'],
   },
   {

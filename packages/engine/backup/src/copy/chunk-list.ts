@@ -7,7 +7,7 @@
 // 2. Compaction removes both the value and its tombstone from the log.
 // 3. The next chunk is uploaded without the tombstone.
 
-import { BufferLease, joinBytes, TidemarkError, type Offset } from '@tidemark/core';
+import { BufferLease, invariant, joinBytes, TidemarkError, type Offset } from '@tidemark/core';
 import { crc32cOfParts } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
 import type { Chunk } from './copy-format.ts';
@@ -162,7 +162,7 @@ export class ChunkList {
    * entry's new index.
    */
   async #addChunk(update: ChunkUpdate, at: number, from: number, upTo: number): Promise<number> {
-    const log = this.#log;
+    const [log, entries] = [this.#log, this.#entries];
     let [first, baseOffset] = [at, from];
     let expectedBytes = Math.max(0, log.sizeFrom(from).estimatedBytes - log.sizeFrom(upTo).estimatedBytes);
     // Merge small preceding chunks into the new chunk, because every backup of a quiet partition would
@@ -190,6 +190,7 @@ export class ChunkList {
       return { ...fields, name: await update.upload(parts) };
     });
     if (chunk === undefined) return at;
+    invariant(this.#entries === entries, 'the updates of a list do not overlap');
     this.#entries.splice(first, at - first, { chunk, version });
     return first + 1;
   }

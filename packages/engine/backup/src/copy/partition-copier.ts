@@ -3,7 +3,7 @@
 // TidemarkError.
 
 import type { LogCopy } from '@tidemark/controller';
-import { isFailure, totalByteLength } from '@tidemark/core';
+import { invariant, isFailure, totalByteLength } from '@tidemark/core';
 import type { Partition } from '@tidemark/replica';
 import { deleteObjects, encodeObject, listSizes } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
@@ -89,6 +89,11 @@ export class PartitionCopier {
       metadata.image.backups(),
       clock.monotonicMs() - settings.cleanupDelayMs,
     );
+    const used = new Set([
+      this.#index.indexKey,
+      ...(this.#list?.chunks ?? []).map(({ name }) => this.folder + name),
+    ]);
+    invariant(!keys.some((key) => used.has(key)), 'no object of the current copy is deleted');
     if (keys.length > 0) await this.#transfers.run(0, () => deleteObjects(scanner.store, keys));
   }
 

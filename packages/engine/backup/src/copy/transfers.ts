@@ -2,6 +2,7 @@
 // FIFO order, so a large partition does not starve other partitions.
 
 import { ByteBudget, Semaphore } from '@tidemark/async';
+import { invariant } from '@tidemark/core';
 
 export const MAX_CHUNK_BYTES = 8 * 1024 * 1024;
 /**
@@ -25,7 +26,8 @@ export class Transfers {
 
   run<T>(memoryBytes: number, transfer: () => Promise<T>): Promise<T> {
     return this.#slots.run(async () => {
-      await this.#memory.acquire(memoryBytes);
+      const isAcquired = await this.#memory.acquire(memoryBytes);
+      invariant(isAcquired, 'every transfer can wait for memory');
       try {
         return await transfer();
       } finally {

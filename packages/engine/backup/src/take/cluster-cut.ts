@@ -13,6 +13,7 @@ import {
   coordinatorPartitionFor,
   failure,
   FIRST_INTERNAL_PRODUCER_ID,
+  invariant,
   isFailure,
   jobEventsTopicName,
   partitionName,
@@ -113,6 +114,7 @@ type CutRequest = CodecValue<typeof requestCodec>;
 
 interface FrozenLeader {
   readonly leading: LeadingReplica;
+  readonly highWatermark: Offset;
   /**
    * The first offset whose scheduled record may not be in `__schedules` yet, captured when the freeze begins.
    * A later value could be too high: the leader of `__schedules` may resume first, and accept records that
@@ -235,7 +237,7 @@ export class ClusterCuts implements LeadershipListener {
     for (const [partition, leading] of this.#led) {
       leading.setFrozen(true);
       const unscheduledOffset = scheduleForwarder.neededFrom(partition, partition.log.localLogStartOffset);
-      leaders.set(partition, { leading, unscheduledOffset });
+      leaders.set(partition, { leading, highWatermark: leading.highWatermark, unscheduledOffset });
       this.#onFreeze(partition, previousMs);
     }
     return {};
@@ -266,10 +268,11 @@ export class ClusterCuts implements LeadershipListener {
     const { awaitedLogs, metadata, transactions } = this.#context;
     const listed = transactions.list();
     const partitions: ReportedPartition[] = [];
-    for (const [partition, { leading, unscheduledOffset }] of leaders) {
+    for (const [partition, { leading, highWatermark, unscheduledOffset }] of leaders) {
       if (leading.isClosed || !leading.isHighWatermarkKnown) continue;
       const { topic, topicId, index, log } = partition;
-      const { leaderEpoch, highWatermark } = leading;
+      const { leaderEpoch } = leading;
+      invariant(leading.highWatermark === highWatermark, 'a frozen leader commits nothing', { topic, index });
       const open = log.producers.openAt(highWatermark);
       if (open === undefined || (topic === TRANSACTIONS_TOPIC && listed.failure !== undefined)) continue;
       const internalBatches = lastInternalBatches(partition, highWatermark);

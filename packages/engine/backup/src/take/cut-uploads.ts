@@ -7,7 +7,7 @@
 import { flag, listOf, optional, struct, type CodecValue } from '@tidemark/codec';
 import { topicConfigOf } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';
-import { isFailure, partitionName, TidemarkError, type BrokerId } from '@tidemark/core';
+import { invariant, isFailure, partitionName, TidemarkError, type BrokerId } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, leaderOf, type BrokerCalls } from '@tidemark/replica';
 import type { BackupContext } from '../backup-context.ts';
@@ -196,6 +196,7 @@ function stopAtOpenTransactions(upload: AwaitedUpload): void {
   upload.lacksMarkers = false;
   upload.endOffset = Math.min(highWatermark, ...open.map(({ firstOffset }) => firstOffset));
   upload.copyFrom = unstableOffset(upload.cut);
+  invariant(upload.copyFrom <= upload.endOffset, 'the copy leaves no gap after the uploads');
 }
 
 /**

@@ -5,7 +5,7 @@
 // finish, and delayed writes arrive before the deletion.
 
 import { historyOf, type Backup } from '@tidemark/controller';
-import { TidemarkError } from '@tidemark/core';
+import { invariant, TidemarkError } from '@tidemark/core';
 import { CONTROLLER_TIMEOUT_MS, deleteObjects, listSizes, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { MANIFEST_NAME } from '../backup-format.ts';
@@ -67,11 +67,14 @@ export class ObsoleteBackups {
       metadata,
       scanner: { store },
     } = this.#context;
-    const [obsolete, latest] = [this.list(), metadata.image.latestBackup];
+    const obsolete = this.list();
+    const { latestBackup: latest, latestWholeBackup: whole } = metadata.image;
     const hasManifest = async (prefix: string): Promise<boolean> =>
       (await listSizes(store, prefix)).has(prefix + MANIFEST_NAME);
     const isLatestLost = latest !== undefined && !(await hasManifest(latest.prefix));
     for (const { prefix, isComplete } of obsolete) {
+      invariant(prefix !== latest?.prefix, 'the latest backup is kept', { prefix });
+      invariant(prefix !== whole?.prefix, 'the latest whole backup is kept', { prefix });
       // If the latest backup has vanished, keep every older backup that may be usable. Failed attempts are
       // still deleted, because too many of them prevent the next backup.
       if (isLatestLost && (isComplete || (await hasManifest(prefix)))) continue;

@@ -5,7 +5,7 @@
 // with the controller before any object is written, so the leftovers of a failed attempt can be found.
 
 import { backedUpImage, historyOf, imageEntriesCodec, type LogCopy } from '@tidemark/controller';
-import { TidemarkError, type Failure } from '@tidemark/core';
+import { invariant, TidemarkError, type Failure } from '@tidemark/core';
 import { CONTROLLER_TIMEOUT_MS, encodeObject, orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import {
@@ -99,6 +99,10 @@ export async function takeBackup(
     heldProducers,
     states: stored,
   };
+  invariant(
+    manifest.partitions.length === whole.partitions.length + whole.offline.length,
+    'each partition is either taken at the cut or held back',
+  );
   // Do not write the manifest if another broker has begun a later backup, because this backup's objects may
   // already have been deleted as leftovers.
   orThrow(await metadata.readBarrier(CONTROLLER_TIMEOUT_MS));
