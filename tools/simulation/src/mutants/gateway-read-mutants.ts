@@ -8,6 +8,7 @@ export const gatewayReadMutants: readonly Mutant[] = [
     file: 'gateway/dist/records/delivery-ledger.js',
     find: 'if (openOffset < endOffset)',
     replace: 'if (openOffset < endOffset && due === undefined)',
+    withoutInvariants: true,
     clients: 'gateway',
     expected: ['input-skipped'],
   },

@@ -16,7 +16,7 @@ import {
   type RemoteWorker,
   type ResumableJob,
 } from '@tidemark/client/internal';
-import { MAX_WORKER_DELIVERIES, TidemarkError } from '@tidemark/core';
+import { invariant, MAX_WORKER_DELIVERIES, TidemarkError } from '@tidemark/core';
 import type { ConfirmedResult, JobReportOutput, JobResultOutput } from '@tidemark/messages';
 import { RetainedMemory } from '../retained-memory.ts';
 import { invalidRequest } from '../invalid-request.ts';
@@ -352,6 +352,7 @@ export class WorkerSlots implements RemoteWorker {
   }
 
   #decide(delivery: Delivery, state: 'finished' | 'withdrawn', outcome: JobOutcome): void {
+    invariant(delivery.outcome === undefined, 'a delivery has one outcome, which frees its slot');
     delivery.state = state;
     delivery.outcome = outcome;
     this.#usedCount -= 1;

@@ -3,6 +3,7 @@
 // passes an unacknowledged record.
 
 import type { DeliveryRange, RecordDelivery } from '@tidemark/api';
+import { invariant } from '@tidemark/core';
 import type { PendingResponse } from './delivery-responses.ts';
 import type { DeliveryRun, RecordState } from './delivery-run.ts';
 import type { DeliveryWindow, SentRecords, Standing } from './delivery-window.ts';
@@ -104,12 +105,14 @@ export class DeliveryLedger {
       if (openOffset > offset) due = { offset: openOffset, leaderEpoch };
       if (openOffset < endOffset) return due && due.offset > this.committedOffset ? due : undefined;
     }
+    invariant(this.openCount === 0, 'a commit does not pass an unacknowledged record');
     const { offset, leaderEpoch } = this.position;
     return offset > this.committedOffset ? { offset, leaderEpoch } : undefined;
   }
 
   /** Adds a new run, whose only record has the size `bytes`. */
   add(run: DeliveryRun, bytes: number): void {
+    invariant(run.offset >= (this.runs.at(-1)?.endOffset ?? 0), 'deliveries are sorted by offset');
     (this.#runs ??= []).push(run);
     this.#onOpened(bytes);
   }
@@ -157,6 +160,7 @@ export class DeliveryLedger {
 
   /** Returns to the position before a delivery that `takeFrom` has just removed. */
   rewind({ offset, fromOffset, leaderEpoch }: RecordDelivery): void {
+    invariant(offset >= (this.runs.at(-1)?.endOffset ?? 0), 'only removed records are delivered again');
     const { topic, topicId, partition } = this.position;
     this.position = { topic, topicId, partition, offset, leaderEpoch };
     this.#idleFromOffset = fromOffset;
@@ -208,6 +212,10 @@ export class DeliveryLedger {
     this.openCount -= records.count;
     this.openBytes -= records.bytes;
     if (records.standing === 'overtaken') this.overtakenCount -= records.count;
+    invariant(
+      this.overtakenCount >= 0 && this.overtakenCount <= this.openCount,
+      'only open records count as overtaken',
+    );
     return records;
   }
 
@@ -223,6 +231,8 @@ export class DeliveryLedger {
     const isTaken = (part: ResponsePart): boolean => part.endOffset > offset && part.endOffset <= endOffset;
     for (const part of this.#parts ?? NONE) if (isTaken(part)) removed.responses.push(part.response);
     this.#parts = unlessEmpty(this.#parts?.filter((part) => !isTaken(part)));
+    invariant((this.count === 0) === (this.#runs === undefined), 'a ledger counts the records of its runs');
+    invariant(this.count > 0 || this.#parts === undefined, 'no response waits for an empty ledger');
   }
 }
 

@@ -4,6 +4,7 @@
 // is `lost` if one of them is. An earlier response would make the client forget records that it still holds.
 
 import { encodeDelivery, type Delivery } from '@tidemark/api';
+import { invariant } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import type { RecordOutbox } from './record-outbox.ts';
 
@@ -72,6 +73,7 @@ export class DeliveryResponses {
   add(outcome: Outcome, id: Delivery | PendingResponse): void {
     if (!(id instanceof PendingResponse)) this.#unsent[outcome].push(id);
     else {
+      invariant(id.openParts > 0, 'a delivery ID gets one response');
       if (outcome === 'lost') id.outcome = outcome;
       if (--id.openParts !== 0) return;
       this.pendingRangeCount -= id.rangeCount;

@@ -2,6 +2,7 @@
 // not committed yet. A run keeps one number for each record, and no object.
 
 import type { DeliveryRange, RecordDelivery } from '@tidemark/api';
+import { invariant } from '@tidemark/core';
 import type { SentRecords, Standing } from './delivery-window.ts';
 
 /**
@@ -92,6 +93,7 @@ export class DeliveryRun {
    * acknowledged records. A record that was acknowledged with its own ID still gets its own response.
    */
   acknowledge(offset: number, endOffset: number, state: Exclude<RecordState, 'open'>): SentRecords {
+    invariant(offset >= this.offset && endOffset <= this.endOffset, 'the records are in the run');
     const [entries, stateIndex] = [this.#entries, STATES.indexOf(state)];
     let [count, bytes] = [0, 0];
     for (let at = offset - this.offset; at < endOffset - this.offset; at++) {
@@ -116,6 +118,7 @@ export class DeliveryRun {
     endOffset: number,
     visit: (id: RecordDelivery, state: RecordState) => void,
   ): SentRecords {
+    invariant(offset === this.offset || endOffset === this.endOffset, 'a run has no holes');
     for (let each = offset; each < endOffset; each++) {
       const state = stateOf(this.#entries[each - this.offset]!);
       if (state !== 'covered') visit(this.idAt(each), state);

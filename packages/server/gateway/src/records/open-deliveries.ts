@@ -15,7 +15,7 @@ import {
   type RecordDelivery,
   type StoredPosition,
 } from '@tidemark/api';
-import type { Clock } from '@tidemark/core';
+import { invariant, type Clock } from '@tidemark/core';
 import type { ConsumerJoin } from './consumer-join.ts';
 import { DeliveryResponses, type Outcome, type PendingResponse } from './delivery-responses.ts';
 import { DeliveryLedger, type Removed } from './delivery-ledger.ts';
@@ -125,6 +125,7 @@ export class OpenDeliveries {
    * `position` that the client received on an earlier stream, and that are therefore not sent again.
    */
   open(position: PartitionPosition, committedOffset: number, kept: readonly EarlierDelivery[]): void {
+    invariant(this.ledger(position) === undefined, 'a partition has one ledger');
     const ledger = new DeliveryLedger(position, committedOffset);
     const ofTopic = this.#ledgers.get(position.topicId) ?? new Map<number, DeliveryLedger>();
     this.#ledgers.set(position.topicId, ofTopic.set(position.partition, ledger));

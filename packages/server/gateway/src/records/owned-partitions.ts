@@ -10,7 +10,7 @@ import { longWork } from '@tidemark/api';
 import { unlessAborted } from '@tidemark/async';
 import type { TopicPartition } from '@tidemark/client';
 import type { AssignmentHandler } from '@tidemark/client/internal';
-import type { TopicId } from '@tidemark/core';
+import { invariant, type TopicId } from '@tidemark/core';
 import type { RecordPosition } from '@tidemark/messages';
 import { NONE_PAUSED, type PausedPartitions } from './consumer-join.ts';
 import { stillInLog, type EarlierDelivery } from './earlier-deliveries.ts';
@@ -290,7 +290,8 @@ export class OwnedPartitions implements AssignmentHandler {
   /** While the client holds records, a release may be on its way, which must not meet newer records. */
   #continueIfSettled(entry: Assigned): void {
     const { feed, deliveries } = this.#options;
-    const before = entry.reading as PartitionFeed;
+    const before = entry.reading;
+    invariant(before instanceof PartitionFeed && before.isClosed, 'only a recalled partition continues');
     const ledger = deliveries.ledger(before)!;
     if (ledger.openCount > 0) return;
     this.#unpaused!.delete(entry);

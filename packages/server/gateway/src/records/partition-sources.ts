@@ -2,7 +2,7 @@
 // follows the metadata for all of them.
 
 import type { MemoryAccount } from '@tidemark/async';
-import type { TopicId } from '@tidemark/core';
+import { invariant, type TopicId } from '@tidemark/core';
 import { SOURCE_BYTES } from '../client-memory.ts';
 import { PartitionSource, type SourceContext } from './partition-source.ts';
 
@@ -26,6 +26,7 @@ export class PartitionSources {
   }
 
   release(source: PartitionSource): void {
+    invariant(source.readerCount > 0, 'a reader releases its source once');
     if (--source.readerCount > 0) return;
     const { partitions } = this.#topics.get(source.topicId)!;
     source.close();

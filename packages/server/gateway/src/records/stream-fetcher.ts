@@ -6,7 +6,14 @@
 
 import { DataMemory, ReadQuota, type Caller } from '@tidemark/api';
 import { Backoff } from '@tidemark/async';
-import { BufferLease, DeadlineTimer, errorTable, TidemarkError, type Failure } from '@tidemark/core';
+import {
+  BufferLease,
+  DeadlineTimer,
+  errorTable,
+  invariant,
+  TidemarkError,
+  type Failure,
+} from '@tidemark/core';
 import type { RecordGap } from '@tidemark/messages';
 import { DownloadQueue } from '@tidemark/replica';
 import { MAX_FETCHED_PARTITIONS } from '../client-memory.ts';
@@ -230,6 +237,7 @@ export class StreamFetcher implements FeedOwner {
 
   /** The caller must have removed all partitions. */
   close(): void {
+    invariant(this.fetched.size === 0, 'a closed fetcher holds no batches');
     this.#isClosed = true;
     this.#timer.cancel();
     this.#readAhead.close();
@@ -330,6 +338,7 @@ export class StreamFetcher implements FeedOwner {
       this.#due.add(partition);
       return;
     }
+    invariant(partition.batches === undefined, 'a partition is not read while it holds batches');
     const batches = new FetchedBatches(fetched, lease, this.#neededBytes, context.codecs);
     partition.batches = batches;
     partition.checkedEpoch = fetched.leaderEpoch;

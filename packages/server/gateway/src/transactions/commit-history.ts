@@ -3,7 +3,7 @@
 // so both change atomically.
 
 import { createHash } from 'node:crypto';
-import { TidemarkError } from '@tidemark/core';
+import { invariant, TidemarkError } from '@tidemark/core';
 
 /** The values of the first byte of an encoded history, which identifies its format. */
 const FORMATS = { sequence: 1, consumed: 2 } as const;
@@ -66,6 +66,7 @@ export function lookUpConsumed(
 ): HistoryLookup {
   const bytes = Buffer.from(stored ?? [FORMATS.consumed]);
   if (bytes[0] !== FORMATS.consumed || bytes.length % ENTRY_BYTES !== 1) throw foreignHistoryError();
+  invariant(content.length === DIGEST_BYTES, 'all entries of a history have the same size');
   const own = Buffer.concat([digest(member).subarray(0, MEMBER_BYTES), content]);
   const kept: Buffer[] = [own];
   let isKnown = false;

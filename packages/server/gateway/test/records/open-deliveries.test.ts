@@ -120,6 +120,75 @@ describe('the open deliveries of a consumer', () => {
     );
   });
 
+  it('keep their invariants and free everything, whichever IDs a client makes up', () => {
+    const at = { topic: 'any', topicId: TOPIC_IDS[0]!, partition: 0 };
+    const range = fc
+      .tuple(fc.nat(12), fc.nat(1), fc.nat(4))
+      .map(([offset, leaderEpoch, more]) => ({
+        ...at,
+        offset,
+        leaderEpoch,
+        fromOffset: offset,
+        heldBytes: 100,
+        count: more + 1,
+      }));
+    const ids = fc.array(
+      fc.oneof(range, fc.record({ ranges: fc.array(range, { minLength: 1, maxLength: 3 }) })),
+      { maxLength: 3 },
+    );
+    const kind = fc.constantFrom(
+      'send',
+      'send',
+      'acknowledge',
+      'release',
+      'pause',
+      'commit',
+      'transact',
+      'truncate',
+      'lose',
+    );
+    const steps = fc.array(fc.tuple(kind, ids, fc.nat(12)), { minLength: 5, maxLength: 30 });
+    const property = fc.property(ids, ids, steps, (held, processed, all) => {
+      const consumer = new Consumer(true);
+      const { deliveries } = consumer;
+      deliveries.addHeld(held);
+      deliveries.acknowledge(processed);
+      deliveries.inherit([at]);
+      for (const [step, named, offset] of all) {
+        const ledger = deliveries.ledger(at);
+        if (ledger === undefined) {
+          const kept = deliveries.earlier.contiguous(at, offset);
+          deliveries.acknowledge(named);
+          deliveries.open({ ...at, offset: offset + kept.length, leaderEpoch: 0 }, offset, kept);
+          continue;
+        }
+        const position = (ledger.position = { ...ledger.position });
+        const actions = {
+          send: () => {
+            for (; position.offset <= offset; position.offset++)
+              deliveries.deliver(position, position, 100, 0);
+            deliveries.finishMessage();
+          },
+          acknowledge: () => deliveries.acknowledge(named),
+          release: () => deliveries.release(named, () => true),
+          pause: () => deliveries.setPaused(ledger, ledger.runs[0]?.standing !== 'paused'),
+          commit: () => consumer.commit(),
+          transact: () => deliveries.onStored([{ ...at, offset }]),
+          truncate: () => {
+            position.offset = Math.min(position.offset, offset);
+            deliveries.onTruncated(position);
+          },
+          lose: () => deliveries.close(at),
+        };
+        actions[step]();
+      }
+      deliveries.close(at);
+      expect(deliveries.totals.heapBytes).to.equal(0);
+      expect(deliveries.window.free).to.deep.equal({ records: LIMITS.maxRecords, bytes: LIMITS.maxBytes });
+    });
+    fc.assert(property, { numRuns: 300 });
+  });
+
   it('keep one run for the consecutive records of a message', () => {
     const consumer = new Consumer();
     const id = consumer.send(Array.from({ length: 1_000 }, () => ({ partition: 0 })));
@@ -156,7 +225,9 @@ describe('the open deliveries of a consumer', () => {
     const message = first.send([{ partition: 0 }, { partition: 0 }]);
     const at = first.positions[0]!;
     // The partition was lost and assigned again, so a second message had one of the records.
+    first.deliveries.close(at);
     at.offset -= 1;
+    first.deliveries.open(at, at.offset, []);
     const ids = [first.sent[0]!.id, message, first.send([{ partition: 0 }])];
     const second = new Consumer(true);
     const { deliveries } = second;
