@@ -30,7 +30,7 @@ export type { Flow, FlowOptions } from './connect/add-flow.ts';
 export type { AddResult } from './connect/add-result.ts';
 export { connect, type ConnectOptions, type Tidemark } from './connect/connect.ts';
 export type { Duration } from './settings/duration.ts';
-export type { KeepFinished, MaxBacklog, RateLimit } from './jobs/queue-options.ts';
+export type { KeepFinished, MaxBacklog, RateLimit } from './jobs/compound-options.ts';
 export type { FoundJob, JobInfo } from './connect/job-info.ts';
 export type { JobEvent, JobFailure } from './jobs/job-events.ts';
 export type { CompletedJob } from './jobs/job-history.ts';

@@ -1,6 +1,6 @@
-// Generates docs/reference/configuration.md and the types of the client settings from the config tables in
-// dist/ (run `tsc -b packages/foundation/config` first). `--check` writes nothing and exits with 1 if a
-// committed file is out of date.
+// Generates docs/reference/configuration.md, the types of the client settings and the files for queue options
+// from the config tables in dist/ (run `tsc -b packages/foundation/config` first). `--check` writes nothing
+// and exits with 1 if a committed file is out of date.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,6 +20,7 @@ import {
 } from './dist/index.js';
 import { clientConfigTypes } from './client-config-types.js';
 import { mainSettings } from './main-settings.js';
+import { queueOptionFiles, queueOptionProblems } from './queue-option-files.js';
 
 const page = fileURLToPath(new URL('../../../docs/reference/configuration.md', import.meta.url));
 const types = fileURLToPath(new URL('../../client/src/generated/client-config.ts', import.meta.url));
@@ -119,7 +120,12 @@ ${section('Admin client', client, adminConfigs)}`;
 const outputs = [
   [page, text],
   [types, clientConfigTypes((descriptor) => facts(descriptor, false))],
+  ...queueOptionFiles,
 ];
+for (const problem of queueOptionProblems()) {
+  process.stderr.write(`${problem}\n`);
+  process.exitCode = 1;
+}
 const style = JSON.parse(readFileSync(new URL('../../../.oxfmtrc.json', import.meta.url), 'utf8'));
 for (const [file, content] of outputs) {
   const { code: formatted, errors } = await format(file, content, style);

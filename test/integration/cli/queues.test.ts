@@ -1,6 +1,7 @@
 // Queues as operators define them: `tidemark queue create`, `alter` and `delete`, and the manifest.
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
+import { isCompoundQueueOption, queueOptionNames, queueOptionSpec } from '@tidemark/config';
 import { until } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
@@ -40,7 +41,7 @@ describe('queues on the command line @extended', () => {
     await run('queue alter mails --max-bytes 1KiB --overflow dead-letter --deduplication-window 2m');
     await run('queue alter mails --max-active 4');
     await run('queue alter mails --attempts 7 --dry-run');
-    expect(await optionsOf('mails')).to.deep.equal({
+    expect(await optionsOf('mails')).to.deep.include({
       attempts: 3,
       backoff: [1_000, 60_000],
       jitter: 0.5,
@@ -60,6 +61,28 @@ describe('queues on the command line @extended', () => {
     for (const flags of ['', ' --backoff soon', ' --rate-limit 5', ' --overflow reject'])
       expect(await cli(`queue alter mails${flags}`), flags).to.include({ code: 2 });
     expect(await cli('queue alter mail --attempts 2')).to.include({ code: 4 });
+  });
+
+  it('sets, shows and exports every simple option of the table', async () => {
+    await run('queue create mails -p 1');
+    const defaults = new Map<string, unknown>(Object.entries(await optionsOf('mails')));
+    expect([...defaults.keys()]).to.deep.equal([...queueOptionNames, 'paused']);
+    for (const name of queueOptionNames) {
+      if (isCompoundQueueOption(name)) continue;
+      const { type, values, min = 0, noLimit } = queueOptionSpec(name);
+      const candidates = type === 'boolean' ? [true, false] : (values ?? [min + 1, min]);
+      const value = candidates.find((each) => each !== defaults.get(name))!;
+      const alter = `queue alter mails --${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`;
+      await run(`${alter} ${value}`);
+      expect(await optionsOf('mails')).to.include({ [name]: value });
+      const exported = await run('topic export');
+      expect(exported).to.include(`${name}: `);
+      expect(await run('topic apply -f - -y', exported)).to.equal(UNCHANGED);
+      expect(await cli(`${alter}=${min - 1}`), name).to.include({ code: 2 });
+      if (noLimit === undefined) continue;
+      await run(`${alter} none`);
+      expect(await optionsOf('mails')).to.include({ [name]: null });
+    }
   });
 
   it('shows the result and the events of a job', async () => {
@@ -213,7 +236,7 @@ bindings: [{ group: mails, topic: orders, fanout: true }]`);
     const refusals = {
       ', { name: mails, partitions: 3 }]': 'has 2 partitions, not 3',
       '], topics: [{ name: mails, partitions: 3 }]': 'would break that order',
-      ', { name: mails, attempts: 101 }]': 'attempts',
+      ', { name: mails, backoff: 8d }]': 'backoff',
       '], topics: [{ name: first-dead, configs: { cleanup.policy: compact } }]': 'is always delete',
       '], topics: [{ name: first-dead, replicas: 3 }]': 'set replicas only there',
       '], topics: [{ name: mails, configs: { share.retention.groups: other } }]': 'must contain mails',
@@ -226,6 +249,8 @@ bindings: [{ group: mails, topic: orders, fanout: true }]`);
       const { stderr } = await cli('topic apply -f - -y', `{ queues: [{ name: first }${rest} }`);
       expect(stderr).to.include('nothing was changed').and.include(text);
     }
+    const outOfRange = 'queues: [{ name: first }, { name: mails, attempts: 101 }]';
+    expect((await cli('topic apply -f - -y', outOfRange)).stderr).to.include('queues[1].attempts is 101');
     expect(await run('queue list')).not.to.include('first');
   });
 });

@@ -1,5 +1,6 @@
 // Declares `tidemark queue ...`.
 import { Argument, Option, type Command } from 'commander';
+import { queueFlags } from '../generated/queue-flags.ts';
 import { declareBindingCommands } from './bindings.ts';
 import {
   collectRepeatedOption,
@@ -157,28 +158,13 @@ function declareResultCommands(host: ProgramHost, queues: Command): void {
 }
 
 /** `parseQueueFlags` reads these flags. */
-const withQueueOptions = (command: Command): Command =>
-  command
-    .option('--attempts <count>', 'how often a job runs before it is dead')
-    .option(
-      '--backoff <duration,...>',
-      'first delay after a failure, which then doubles; or a list whose last delay repeats',
-    )
-    .option('--jitter <fraction>', 'shorten each backoff by a random part of up to this, from 0 to 1')
-    .option('--rate-limit <count/duration>', 'how many attempts can start, e.g. 100/1s, or none')
-    .option('--max-active <count>', 'how many jobs can run at once over all workers, or none')
-    .option('--max-jobs <count>', 'maximum number of waiting and retrying jobs, or none')
-    .option('--max-bytes <size>', 'maximum size of their keys and values, or none')
-    .addOption(
-      new Option('--overflow <policy>', 'reject new jobs, or dead-letter the oldest').choices([
-        'reject',
-        'dead-letter',
-      ]),
-    )
-    .option('--deduplication-window <duration>', 'how long the ID of a finished job stays taken')
-    .option('--keep-finished <duration>', 'how long states, results and failures of jobs are kept')
-    .option('--keep-finished-bytes <size>', 'maximum size of what is kept about them')
-    .option('--dry-run', 'only check whether it would succeed');
+function withQueueOptions(command: Command): Command {
+  for (const flag of queueFlags) {
+    const option = new Option(flag.usage, flag.help);
+    command.addOption('choices' in flag ? option.choices(flag.choices) : option);
+  }
+  return command.option('--dry-run', 'only check whether it would succeed');
+}
 
 function declareDefinitionCommands(host: ProgramHost, queues: Command): void {
   setLazyAction(

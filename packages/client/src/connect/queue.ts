@@ -2,6 +2,7 @@
 // can share it.
 import { TidemarkError } from '@tidemark/core';
 import type { Admin } from '../admin-client.ts';
+import type { MaxBacklog, RateLimit } from '../jobs/compound-options.ts';
 import { findDeadPredecessors } from '../jobs/dead-predecessors.ts';
 import type { ChildJob } from '../jobs/flow-types.ts';
 import type { ResultDecoder } from '../jobs/flows.ts';
@@ -12,12 +13,7 @@ import { requireJobId, type CancelJobOutcome } from '../jobs/job-ids.ts';
 import type { JobCounts, StoredJobState } from '../jobs/job-types.ts';
 import type { JobEvents, JobEventsOptions } from '../jobs/job-waits.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../jobs/jobs.ts';
-import {
-  toWireDeclaration,
-  type MaxBacklog,
-  type QueueChanges,
-  type RateLimit,
-} from '../jobs/queue-options.ts';
+import { toWireDeclaration, type QueueChanges } from '../jobs/queue-options.ts';
 import type { Binding } from '../binding.ts';
 import { partitionForKey } from '../producer/partitioner.ts';
 import { requireKnownProperties } from '../settings/option-checks.ts';

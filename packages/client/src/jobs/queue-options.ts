@@ -1,79 +1,29 @@
 // The options of a queue that the cluster stores, and their form in requests and responses.
 import { inspect } from 'node:util';
 import {
-  MAX_BACKLOG_RECORDS,
-  MAX_RATE_WINDOW_MS,
-  overflowFromWire,
-  overflowPolicies,
-  overflowToWire,
+  expectedValue,
+  groupConfigs,
+  isCompoundQueueOption,
+  PAUSED_CONFIG,
+  queueOptionNames,
+  queueOptionSpec,
+  queueOptionTable,
+  type ConfigSpec,
+  type QueueOptionName,
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import type { DescribedQueueOutput, QueueOptions as WireOptions } from '@tidemark/messages';
+import type { SimpleQueueOptions, SimpleQueueValues } from '../generated/queue-options.ts';
 import { requireInteger } from '../settings/argument-checks.ts';
-import { durationMs, durationText, type Duration } from '../settings/duration.ts';
+import { durationMs, type Duration } from '../settings/duration.ts';
 import {
-  MAX_ATTEMPTS,
-  requireJitter,
-  retryPolicy,
-  type JobRetryOptions,
-  type RetryOptions,
-} from './retries.ts';
-import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-
-/** At most `max` attempts start within any period of `per`, over all workers and partitions. */
-export interface RateLimit {
-  /** The number of attempts that may start in each period. At least 1. */
-  readonly max: number;
-  /** The length of the period, from 1 ms to 7 days. */
-  readonly per: Duration;
-}
-
-/**
- * Limits the waiting and retrying jobs of a queue, over all partitions. Give `jobs`, `bytes` or both.
- * Transactions and delayed jobs can exceed the limit. See docs/reference/queues.md#bounded-queues.
- */
-export interface MaxBacklog {
-  /** Maximum number of waiting and retrying jobs, from 1 to 5,000,000. */
-  readonly jobs?: number | undefined;
-  /** Maximum total size of the jobs' keys and serialized data, in bytes. At least 1. */
-  readonly bytes?: number | undefined;
-  /**
-   * `'reject'`, the default: `add` waits for space, and fails after the `sendTimeout` of `connect`.
-   * `'dead-letter'`: the oldest jobs become dead.
-   */
-  readonly overflow?: 'reject' | 'dead-letter' | undefined;
-}
-
-/**
- * Retention of the queue's event log, which holds the results and failures of jobs. When either limit is
- * reached, the oldest events are deleted, a quarter at a time. An omitted limit takes its default.
- */
-export interface KeepFinished {
-  /** How long events are kept. At least 1 s. Default: `'1d'`. */
-  readonly age?: Duration | undefined;
-  /**
-   * Maximum size of the event log, at least 1 MiB. Default: 256 MiB. A completed job takes about 100 bytes
-   * plus the size of its result.
-   */
-  readonly bytes?: number | undefined;
-}
+  compoundConversions,
+  type CompoundQueueOptions,
+  type CompoundQueueValues,
+} from './compound-options.ts';
 
 /** Options that apply to all jobs and workers of the queue. An option that is left out keeps its value. */
-export interface StoredQueueOptions extends JobRetryOptions {
-  /** Limits how many attempts start, over all workers. Null removes the limit. */
-  readonly rateLimit?: RateLimit | null | undefined;
-  /**
-   * Limits how many jobs run at the same time, over all workers and partitions. At least 1. Null removes the
-   * limit.
-   */
-  readonly maxActive?: number | null | undefined;
-  /** Limits how many jobs can wait. Null removes the limit. */
-  readonly maxBacklog?: MaxBacklog | null | undefined;
-  /** How long after `add` the ID of a finished job stays taken. Default: `'1h'`. */
-  readonly deduplicationWindow?: Duration | undefined;
-  /** How long the states, results and failures of jobs are kept. */
-  readonly keepFinished?: KeepFinished | undefined;
-}
+export interface StoredQueueOptions extends SimpleQueueOptions, CompoundQueueOptions {}
 
 export interface NewQueueOptions extends StoredQueueOptions {
   /**
@@ -100,29 +50,13 @@ export interface QueueDescription {
   readonly partitions: number;
   readonly replicationFactor: number;
   /** The values that are in force. Durations are in ms. */
-  readonly options: {
-    readonly attempts: number;
-    readonly backoff: number | readonly number[];
-    readonly jitter: number;
-    readonly rateLimit: { readonly max: number; readonly per: number } | null;
-    readonly maxActive: number | null;
-    readonly maxBacklog: MaxBacklog | null;
-    readonly deduplicationWindow: number;
-    readonly keepFinished: { readonly age: number; readonly bytes: number };
-    readonly paused: boolean;
-  };
+  readonly options: SimpleQueueValues & CompoundQueueValues & { readonly paused: boolean };
 }
 
-const storedOptions = {
-  attempts: true,
-  backoff: true,
-  jitter: true,
-  rateLimit: true,
-  maxActive: true,
-  maxBacklog: true,
-  deduplicationWindow: true,
-  keepFinished: true,
-} as const satisfies Record<keyof StoredQueueOptions, true>;
+const storedOptions = Object.fromEntries(queueOptionNames.map((name) => [name, true])) as Record<
+  QueueOptionName,
+  true
+>;
 
 /** The names of the options for a new queue, in the form that `createPropertyCheck` takes. */
 export const newQueueOptionNames = { ...storedOptions, partitions: true, replicationFactor: true } as const;
@@ -130,26 +64,14 @@ export const queueChangeNames = { ...storedOptions, paused: true } as const;
 
 /** Converts the options that are set to their wire format. Throws INVALID_REQUEST for an invalid value. */
 export function toWireOptions(options: QueueChanges): WireOptions {
-  const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindow, paused } = options;
-  requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
-  requireJitter(options.jitter);
-  const { maxActive } = options;
-  requireInteger('maxActive', maxActive ?? undefined, 1, 2 ** 31 - 1);
-  if (paused !== undefined && typeof (paused as unknown) !== 'boolean')
-    throw new TidemarkError('INVALID_REQUEST', `paused is ${inspect(paused)}; use true or false`);
-  return {
-    ...(attempts !== undefined && { attempts }),
-    ...(backoff !== undefined && { backoff: toWireBackoff(backoff) }),
-    ...(options.jitter !== undefined && { jitter: options.jitter }),
-    ...(rateLimit !== undefined && { rateLimit: toWireRateLimit(rateLimit) }),
-    ...(maxActive !== undefined && { maxActive: maxActive ?? 0 }),
-    ...(maxBacklog !== undefined && { maxBacklog: toWireMaxBacklog(maxBacklog) }),
-    ...(deduplicationWindow !== undefined && {
-      deduplicationWindowMs: durationMs('deduplicationWindow', deduplicationWindow),
-    }),
-    ...(options.keepFinished !== undefined && { keepFinished: toWireKeepFinished(options.keepFinished) }),
-    ...(paused !== undefined && { paused }),
-  };
+  const wire: Partial<Record<keyof WireOptions, unknown>> = {};
+  for (const name of queueOptionNames) {
+    const value = options[name];
+    if (value !== undefined) wire[queueOptionTable[name].field] = conversionOf(name).toWire(value);
+  }
+  if (options.paused !== undefined)
+    wire.paused = checkedValue('paused', groupConfigs.specs[PAUSED_CONFIG], options.paused);
+  return wire as WireOptions;
 }
 
 /** The fields of `EnsureQueueRequest` for the options. Throws INVALID_REQUEST. */
@@ -165,104 +87,36 @@ export function toWireDeclaration(options: NewQueueOptions) {
 }
 
 export function toQueueDescription(queue: DescribedQueueOutput): QueueDescription {
-  const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindowMs, paused } = queue.options!;
-  const { jobs, bytes, overflow } = maxBacklog!;
-  const kept = queue.options!.keepFinished!;
-  const backlog = {
-    ...(jobs > 0 && { jobs }),
-    ...(bytes > 0 && { bytes }),
-    overflow: overflowFromWire(overflow),
-  };
+  const wire = queue.options!;
+  const values = queueOptionNames.map(
+    (name) => [name, conversionOf(name).fromWire(wire[queueOptionTable[name].field])] as const,
+  );
   return {
     name: queue.queue,
     id: queue.queueId,
     partitions: queue.partitionCount,
     replicationFactor: queue.replicationFactor,
-    options: {
-      attempts: attempts!,
-      backoff: backoff!.delaysMs.length > 0 ? backoff!.delaysMs : backoff!.initialMs,
-      jitter: queue.options!.jitter!,
-      rateLimit: rateLimit!.max > 0 ? { max: rateLimit!.max, per: rateLimit!.perMs } : null,
-      maxActive: queue.options!.maxActive! > 0 ? queue.options!.maxActive! : null,
-      maxBacklog: jobs > 0 || bytes > 0 ? backlog : null,
-      deduplicationWindow: deduplicationWindowMs!,
-      keepFinished: { age: kept.ageMs, bytes: kept.bytes },
-      paused: paused!,
-    },
+    options: { ...Object.fromEntries(values), paused: wire.paused } as QueueDescription['options'],
   };
 }
 
-function toWireBackoff(backoff: RetryOptions['backoff']) {
-  const policy = retryPolicy(backoff);
-  return policy.kind === 'list' ? { delaysMs: [...policy.delaysMs] } : { initialMs: policy.firstMs };
+function conversionOf(name: QueueOptionName): {
+  toWire(value: unknown): unknown;
+  fromWire(value: unknown): unknown;
+} {
+  if (isCompoundQueueOption(name)) return compoundConversions[name];
+  const spec = queueOptionSpec(name);
+  const isLimit = spec.noLimit !== undefined;
+  return {
+    toWire: (value) => (isLimit && value === null ? 0 : checkedValue(name, spec, value)),
+    fromWire: (value) => (isLimit && value === 0 ? null : value),
+  };
 }
 
-const keepFinishedOptions = createPropertyCheck<KeepFinished>(
-  { age: true, bytes: true },
-  { count: 'finished jobs are limited by age and bytes, not by their number' },
-);
-
-function toWireKeepFinished(limit: KeepFinished) {
-  // JavaScript callers may pass anything.
-  const given: unknown = limit;
-  if (typeof given !== 'object' || given === null)
-    throw new TidemarkError(
-      'INVALID_REQUEST',
-      `keepFinished is ${inspect(limit)}; use for example { age: '7d' }`,
-    );
-  requireKnownProperties('keepFinished', keepFinishedOptions, limit);
-  const { age, bytes } = limit;
-  requireInteger('keepFinished.bytes', bytes, 1024 * 1024, Number.MAX_SAFE_INTEGER);
-  const ageMs = age === undefined ? 0 : durationMs('keepFinished.age', age);
-  if (age !== undefined && ageMs < 1_000)
-    throw new TidemarkError(
-      'INVALID_REQUEST',
-      `keepFinished.age is ${durationText(age)}; it must be at least 1s`,
-    );
-  return { ageMs, bytes: bytes ?? 0 };
-}
-
-const rateLimitOptions = createPropertyCheck<RateLimit>({ max: true, per: true }, { duration: 'use per' });
-
-function toWireRateLimit(limit: RateLimit | null) {
-  if (limit === null) return {};
-  // JavaScript callers may pass anything.
-  const given: unknown = limit;
-  if (typeof given === 'object') requireKnownProperties('rateLimit', rateLimitOptions, limit);
-  const { max, per } = (given ?? {}) as Partial<RateLimit>;
-  if (max === undefined || per === undefined) {
-    const text = `rateLimit is ${inspect(limit)}; use for example { max: 100, per: '1s' }, or null for no limit`;
-    throw new TidemarkError('INVALID_REQUEST', text);
-  }
-  requireInteger('rateLimit.max', max, 1, 2 ** 31 - 1);
-  const perMs = durationMs('rateLimit.per', per);
-  if (perMs < 1 || perMs > MAX_RATE_WINDOW_MS)
-    throw new TidemarkError(
-      'INVALID_REQUEST',
-      `rateLimit.per is ${durationText(per)}; it must be from 1ms to 7d`,
-    );
-  return { max, perMs };
-}
-
-const maxBacklogOptions = createPropertyCheck<MaxBacklog>(
-  { jobs: true, bytes: true, overflow: true },
-  { records: 'use jobs', max: 'use jobs' },
-);
-
-function toWireMaxBacklog(limit: MaxBacklog | null) {
-  if (limit === null) return {};
-  // JavaScript callers may pass anything.
-  if (typeof (limit as unknown) === 'object') requireKnownProperties('maxBacklog', maxBacklogOptions, limit);
-  const { jobs, bytes, overflow } = (limit as MaxBacklog | undefined) ?? {};
-  if (jobs === undefined && bytes === undefined) {
-    const text = `maxBacklog is ${inspect(limit)}; use for example { jobs: 10000 }, or null for no limit`;
-    throw new TidemarkError('INVALID_REQUEST', text);
-  }
-  requireInteger('maxBacklog.jobs', jobs, 1, MAX_BACKLOG_RECORDS);
-  requireInteger('maxBacklog.bytes', bytes, 1, Number.MAX_SAFE_INTEGER);
-  if (overflow !== undefined && !overflowPolicies.includes(overflow)) {
-    const text = `maxBacklog.overflow is ${inspect(overflow)}; use 'reject' or 'dead-letter'`;
-    throw new TidemarkError('INVALID_REQUEST', text);
-  }
-  return { jobs: jobs ?? 0, bytes: bytes ?? 0, overflow: overflowToWire(overflow) };
+/** Checks a value against its setting, and converts a duration to ms. Throws INVALID_REQUEST. */
+function checkedValue(name: string, spec: ConfigSpec, given: unknown): unknown {
+  const value = spec.unit === 'ms' ? durationMs(name, given as Duration) : given;
+  const expected = expectedValue(spec, value);
+  if (expected === undefined) return value;
+  throw new TidemarkError('INVALID_REQUEST', `${name} is ${inspect(given)}; it must be ${expected}`);
 }

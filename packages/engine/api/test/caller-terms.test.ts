@@ -19,7 +19,7 @@ const FOLDERS = [
 
 /** The names in texts that no public call can cause, for example because they check the arguments of code. */
 const UNREACHABLE: Readonly<Record<string, string>> = {
-  'client/src/jobs/queue-options.ts':
+  'client/src/jobs/compound-options.ts':
     'keepFinished keepFinished.age rateLimit rateLimit.per maxBacklog maxBacklog.overflow',
   'client/src/connect/add-flow.ts': 'addFlow',
   'client/src/connect/connect.ts': 'sendTimeout onError',

@@ -155,3 +155,20 @@ export function oneOf<const V extends string>(
 ): ConfigSpec<'enum', V> {
   return spec('enum', value, { ...rest, values });
 }
+
+/**
+ * Describes the values of a boolean, enum or number setting, such as "a whole number from 1 to 100". Returns
+ * undefined if `value` is one of them.
+ */
+export function expectedValue(setting: ConfigSpec, value: unknown): string | undefined {
+  const { type, unit, min = -Infinity, max = NO_LIMIT } = setting;
+  const choices: readonly (boolean | string)[] | undefined =
+    type === 'boolean' ? [true, false] : setting.values;
+  if (choices !== undefined) return choices.some((each) => each === value) ? undefined : choices.join(' or ');
+  const isInRange = typeof value === 'number' && value >= min && value <= max;
+  if (isInRange && (type === 'double' || Number.isSafeInteger(value))) return undefined;
+  const range = max === NO_LIMIT ? `of at least ${min}` : `from ${min} to ${max}`;
+  if (unit === 'ms') return `a duration ${range} ms`;
+  if (unit === 'bytes') return `a size ${range} bytes`;
+  return `a ${type === 'double' ? '' : 'whole '}number ${range}`;
+}

@@ -21,6 +21,7 @@ export {
 export * from './descriptor.ts';
 export * from './environment.ts';
 export * from './group/group-overrides.ts';
+export * from './group/queue-fields.ts';
 export * from './group/queue-options.ts';
 export * from './group/queue-settings.ts';
 export { hostDirectoryName, hostNodeId, nodeIdsWithDirectory } from './broker/host-layout.ts';

@@ -150,15 +150,9 @@ export {
   type UnstablePartition,
   type PartitionEnd,
 } from './partitions/unstable-partitions.ts';
-export {
-  changeQueueOptions,
-  formatQueueFlags,
-  parseQueueFlags,
-  queueFlagNames,
-  type QueueFlags,
-} from './queues/queue-flags.ts';
+export { changeQueueOptions, formatQueueFlags, parseQueueFlags } from './queues/queue-flags.ts';
 export { jobOfRecord, keyBlockOf, searchJob } from './queues/job-search.ts';
-export { formatQueueOption, queueOptionNames, type QueueOptions } from './queues/queue-options.ts';
+export { formatQueueOption, type QueueFlags, type QueueOptions } from './queues/queue-options.ts';
 export {
   queueOverview,
   inspectQueue,

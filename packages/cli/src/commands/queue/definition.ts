@@ -1,12 +1,12 @@
 // Implements `tidemark queue create`, `alter` and `delete`.
 import type { Admin } from '@tidemark/client/admin';
 import { jobStates } from '@tidemark/client/internal';
+import { queueOptionNames } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import {
   changeQueueOptions,
   formatQueueOption,
   parseQueueFlags,
-  queueOptionNames,
   requireQueue,
   type QueueFlags,
   type QueueOptions,

@@ -1,15 +1,19 @@
-// The options of a queue. Each one stands for settings of its share group, which change together.
+// Defines the options of a queue. Each one stands for settings of its share group, which change together.
+// Brokers, the client and the manifest read this table. `make generate` derives the client's types, the flags
+// of the command line, the fields of the console and the reference from it.
 
+import type { ConfigName, ConfigSpec } from '../descriptor.ts';
 import type { ConfigOverrides } from '../overrides.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 import {
   FINISHED_AGE_CONFIG,
   FINISHED_BYTES_CONFIG,
+  groupConfigs,
   MAX_ACTIVE_CONFIG,
-  PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
   type GroupConfig,
+  type GroupSpecs,
 } from './group-overrides.ts';
 import {
   BACKLOG_MAX_BYTES_CONFIG,
@@ -32,40 +36,67 @@ export const overflowFromWire = (overflow: QueueOverflow): Policy => OVERFLOW_PO
 export const overflowToWire = (policy: Policy): QueueOverflow =>
   (Object.keys(OVERFLOW_POLICIES) as QueueOverflow[]).find((name) => OVERFLOW_POLICIES[name] === policy)!;
 
-/** Has the fields of the message `QueueOptions`, which documents them. */
-export interface QueueOptionValues {
-  readonly attempts: number;
-  readonly backoff: { readonly initialMs: number; readonly delaysMs: readonly number[] };
-  readonly jitter: number;
-  readonly rateLimit: { readonly max: number; readonly perMs: number };
-  readonly maxActive: number;
-  readonly maxBacklog: { readonly jobs: number; readonly bytes: number; readonly overflow: QueueOverflow };
-  readonly deduplicationWindowMs: number;
-  readonly keepFinished: { readonly ageMs: number; readonly bytes: number };
-  readonly paused: boolean;
+interface Texts {
+  /** The label in the console. */
+  readonly label: string;
+  /** One sentence for `--help`, the console and the reference. */
+  readonly doc: string;
 }
 
-interface QueueOption<Value> {
+/**
+ * An option with one value and one flag. Its type, unit, range and default are those of its setting. If the
+ * setting has `noLimit`, no limit is null in the client, `none` in the flag and 0 in the message.
+ */
+interface SimpleOption extends Texts {
+  /** Its field in the message `QueueOptions`, in camel case. */
+  readonly field: string;
+  readonly setting: ConfigName<GroupSpecs>;
+}
+
+/** How settings store a field of the message `QueueOptions`. */
+export interface QueueField<Value> {
+  readonly field: string;
   readonly settings: readonly string[];
   /** A value for each of `settings`. Undefined removes the setting. The controller validates the values. */
   write(value: Value): readonly (boolean | number | string | undefined)[];
   read(config: GroupConfig): Value;
 }
 
+interface Flag extends Texts {
+  /** The name of its argument in `--help`. */
+  readonly argument: string;
+  /** The allowed values with their labels. */
+  readonly choices?: readonly (readonly [string, string])[];
+}
+
+/** An option with several parts. The compiler asks for its conversions in the client and in `operations`. */
+interface CompoundOption extends QueueField<unknown> {
+  readonly flags: Readonly<Record<string, Flag>>;
+}
+
 const HOUR_MS = 3_600_000;
 /** The stored value for no limit. Without an override, the default of a namespace would apply. */
-const UNLIMITED = -1;
-const zeroIfUnlimited = (limit: number): number => (limit === NO_LIMIT ? 0 : limit);
+export const UNLIMITED_SETTING = -1;
+export const zeroIfUnlimited = (limit: number): number => (limit === NO_LIMIT ? 0 : limit);
 
-const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOptionValues[Name]> } = {
+export const queueOptionTable = {
   attempts: {
-    settings: ['share.delivery.count.limit'],
-    write: (attempts) => [attempts],
-    read: (config) => config.get('share.delivery.count.limit'),
+    field: 'attempts',
+    setting: 'share.delivery.count.limit',
+    label: 'Attempts',
+    doc: 'How often a job runs before it is dead.',
   },
   backoff: {
+    field: 'backoff',
+    flags: {
+      backoff: {
+        argument: 'duration,...',
+        label: 'Backoff',
+        doc: 'The first delay after a failure, which then doubles, or a list such as 10s,1m whose last delay repeats.',
+      },
+    },
     settings: ['share.retry.delays', 'share.retry.backoff.ms', 'share.retry.backoff.max.ms'],
-    write: ({ initialMs, delaysMs }) =>
+    write: ({ initialMs, delaysMs }: { initialMs: number; delaysMs: readonly number[] }) =>
       delaysMs.length > 0
         ? [delaysMs.map((ms) => `${ms}ms`).join(',')]
         : [undefined, initialMs, Math.max(initialMs, HOUR_MS)],
@@ -77,70 +108,116 @@ const options: { readonly [Name in keyof QueueOptionValues]: QueueOption<QueueOp
     },
   },
   jitter: {
-    settings: ['share.retry.jitter'],
-    write: (jitter) => [jitter],
-    read: (config) => config.get('share.retry.jitter'),
+    field: 'jitter',
+    setting: 'share.retry.jitter',
+    label: 'Jitter',
+    doc: 'The largest fraction by which a backoff is randomly shortened, such as 0.5.',
   },
   rateLimit: {
+    field: 'rateLimit',
+    flags: {
+      rateLimit: {
+        argument: 'count/duration',
+        label: 'Rate limit',
+        doc: 'How many attempts can start, such as 100/1s, or none.',
+      },
+    },
     settings: [RATE_LIMIT_MAX_CONFIG, RATE_LIMIT_WINDOW_CONFIG],
-    write: ({ max, perMs }) => (max === 0 ? [UNLIMITED] : [max, perMs]),
+    write: ({ max, perMs }: { max: number; perMs: number }) =>
+      max === 0 ? [UNLIMITED_SETTING] : [max, perMs],
     read: (config) => ({
       max: zeroIfUnlimited(config.get(RATE_LIMIT_MAX_CONFIG)),
       perMs: config.get(RATE_LIMIT_WINDOW_CONFIG),
     }),
   },
   maxActive: {
-    settings: [MAX_ACTIVE_CONFIG],
-    write: (max) => [max || UNLIMITED],
-    read: (config) => zeroIfUnlimited(config.get(MAX_ACTIVE_CONFIG)),
+    field: 'maxActive',
+    setting: MAX_ACTIVE_CONFIG,
+    label: 'Maximum active jobs',
+    doc: 'How many jobs can run at once over all workers.',
   },
   maxBacklog: {
+    field: 'maxBacklog',
+    flags: {
+      maxJobs: {
+        argument: 'count',
+        label: 'Maximum backlog in jobs',
+        doc: 'The maximum number of waiting and retrying jobs, or none.',
+      },
+      maxBytes: {
+        argument: 'size',
+        label: 'Maximum backlog in bytes',
+        doc: 'The maximum size of their keys and values, such as 64MiB, or none.',
+      },
+      overflow: {
+        argument: 'policy',
+        label: 'When the backlog is full',
+        doc: 'Whether a full queue rejects new jobs, or makes the oldest ones dead.',
+        choices: [
+          ['reject', 'Reject new jobs'],
+          ['dead-letter', 'Make the oldest jobs dead'],
+        ],
+      },
+    },
     settings: [BACKLOG_MAX_RECORDS_CONFIG, BACKLOG_MAX_BYTES_CONFIG, BACKLOG_OVERFLOW_CONFIG],
-    write: ({ jobs, bytes, overflow }) => [jobs || UNLIMITED, bytes || UNLIMITED, overflowFromWire(overflow)],
+    write: ({ jobs, bytes, overflow }: { jobs: number; bytes: number; overflow: QueueOverflow }) => [
+      jobs || UNLIMITED_SETTING,
+      bytes || UNLIMITED_SETTING,
+      overflowFromWire(overflow),
+    ],
     read: (config) => ({
       jobs: zeroIfUnlimited(config.get(BACKLOG_MAX_RECORDS_CONFIG)),
       bytes: zeroIfUnlimited(config.get(BACKLOG_MAX_BYTES_CONFIG)),
       overflow: overflowToWire(config.get(BACKLOG_OVERFLOW_CONFIG)),
     }),
   },
-  deduplicationWindowMs: {
-    settings: ['share.deduplication.window.ms'],
-    write: (windowMs) => [windowMs],
-    read: (config) => config.get('share.deduplication.window.ms'),
+  deduplicationWindow: {
+    field: 'deduplicationWindowMs',
+    setting: 'share.deduplication.window.ms',
+    label: 'Deduplication window',
+    doc: 'How long after a job was added its ID stays taken, even if it is finished.',
   },
   keepFinished: {
+    field: 'keepFinished',
+    flags: {
+      keepFinished: {
+        argument: 'duration',
+        label: 'Keep finished jobs for',
+        doc: 'How long the states, results and failures of jobs are kept, such as 1d.',
+      },
+      keepFinishedBytes: {
+        argument: 'size',
+        label: 'Keep finished jobs up to',
+        doc: 'The maximum size of what is kept about them, such as 256MiB.',
+      },
+    },
     settings: [FINISHED_AGE_CONFIG, FINISHED_BYTES_CONFIG],
-    write: ({ ageMs, bytes }) => [ageMs || undefined, bytes || undefined],
+    write: ({ ageMs, bytes }: { ageMs: number; bytes: number }) => [ageMs || undefined, bytes || undefined],
     read: (config) => ({ ageMs: config.get(FINISHED_AGE_CONFIG), bytes: config.get(FINISHED_BYTES_CONFIG) }),
   },
-  paused: {
-    settings: [PAUSED_CONFIG],
-    write: (paused) => [paused || undefined],
-    read: (config) => config.get(PAUSED_CONFIG),
-  },
-};
+} as const satisfies Record<string, SimpleOption | CompoundOption>;
 
-const entries = Object.entries(options) as [keyof QueueOptionValues, QueueOption<unknown>][];
+type Table = typeof queueOptionTable;
+export type QueueOptionName = keyof Table;
+export type CompoundQueueOption = {
+  [Name in QueueOptionName]: Table[Name] extends SimpleOption ? never : Name;
+}[QueueOptionName];
+type SimpleQueueOption = Exclude<QueueOptionName, CompoundQueueOption>;
+export type QueueFlagName<Name extends QueueOptionName = QueueOptionName> = Name extends CompoundQueueOption
+  ? keyof Table[Name]['flags']
+  : Name;
 
-/** The changes of settings for the options that are given. An undefined `value` removes the setting. */
-export function queueOptionChanges(given: {
-  readonly [Name in keyof QueueOptionValues]?: QueueOptionValues[Name] | null | undefined;
-}): readonly { readonly name: string; readonly value: string | undefined }[] {
-  return entries.flatMap(([option, definition]) => {
-    const values = given[option] == null ? undefined : definition.write(given[option]);
-    return values ? definition.settings.map((name, at) => ({ name, value: values[at]?.toString() })) : [];
-  });
-}
+export const queueOptionNames = Object.keys(queueOptionTable) as readonly QueueOptionName[];
 
-/** The options that are in force. */
-export const queueOptionValues = (config: GroupConfig): QueueOptionValues =>
-  Object.fromEntries(
-    entries.map(([option, definition]) => [option, definition.read(config)]),
-  ) as unknown as QueueOptionValues;
+export const isCompoundQueueOption = (name: QueueOptionName): name is CompoundQueueOption =>
+  'flags' in queueOptionTable[name];
 
-/** The name of the option to which a setting belongs, or else that of the setting. */
-export const queueOptionName = (setting: string): string =>
-  entries.find(([, { settings }]) => settings.includes(setting))?.[0] ?? setting;
+/** Returns the setting that determines the type, unit and range of an option. */
+export const queueOptionSpec = (name: SimpleQueueOption): ConfigSpec =>
+  groupConfigs.specs[queueOptionTable[name].setting];
+
+export const queueFlagsOf = (name: QueueOptionName): readonly QueueFlagName[] =>
+  isCompoundQueueOption(name) ? (Object.keys(queueOptionTable[name].flags) as QueueFlagName[]) : [name];
 
 /** Default group settings of queues. Each applies unless the queue or its namespace sets another value. */
 export const QUEUE_DEFAULTS: ConfigOverrides = new Map([

@@ -1,12 +1,12 @@
 // Queues, and the jobs and dead letters of all share groups.
 
 import { jobStates } from '@tidemark/client/internal';
+import { queueFlagsOf, queueOptionNames, type QueueFlagName } from '@tidemark/config';
 import {
   changeQueueOptions,
   formatQueueFlags,
   groupScope,
   listGroupJobs,
-  queueFlagNames,
   queueNames,
   requireQueue,
   setGroupPaused,
@@ -42,8 +42,8 @@ const job = z.object({
 
 const optionText = z.string().max(1_000).describe('As in the flag of `tidemark queue alter`.');
 const queueOptions = z.object(
-  Object.fromEntries(queueFlagNames.map((name) => [name, optionText])) as Record<
-    (typeof queueFlagNames)[number],
+  Object.fromEntries(queueOptionNames.flatMap(queueFlagsOf).map((name) => [name, optionText])) as Record<
+    QueueFlagName,
     typeof optionText
   >,
 );

@@ -2,10 +2,17 @@
 // and quotas. The whole document is validated before anything is changed. Unknown fields are errors, because
 // a misspelled one would otherwise be ignored.
 import type { AclEntry, NamespaceLimits, QuotaDescription } from '@tidemark/client/admin';
-import { formatSetting, groupConfigs, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
+import {
+  formatSetting,
+  groupConfigs,
+  parseConfigValue,
+  specOf,
+  topicConfigs,
+  queueOptionNames,
+} from '@tidemark/config';
 import { formatBindingTarget, type BindingSet } from '../groups/group-bindings.ts';
 import { invalidInputError } from '../operation-error.ts';
-import { parseQueueOptions, queueOptionNames, type QueueOptions } from '../queues/queue-options.ts';
+import { parseQueueOptions, type QueueOptions } from '../queues/queue-options.ts';
 import { checkAcl } from './acl-entry.ts';
 import { formatCronTarget, parseCronEntry, type CronEntry } from './cron-entry.ts';
 import { fieldsOf, flagOf, listOf, sectionOf, textOf, type Fields } from './manifest-fields.ts';

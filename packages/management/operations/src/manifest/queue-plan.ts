@@ -4,20 +4,15 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   fixedGroupSettings,
   hasRetentionGroup,
-  queueOptionName,
+  queueOptionOf,
   eventLogRetention,
   queueTopicSettings,
   RETENTION_GROUPS_CONFIG,
   retentionGroupsOf,
+  type QueueOptionName,
 } from '@tidemark/config';
 import { deadLetterTopicName, jobEventsTopicName, namespacePart, parseQueueTopicName } from '@tidemark/core';
-import {
-  formatQueueOption,
-  namedOptions,
-  optionStoredAs,
-  pickOptions,
-  type QueueOptionName,
-} from '../queues/queue-options.ts';
+import { formatQueueOption, namedOptions, pickOptions } from '../queues/queue-options.ts';
 import type { ManifestChange } from './manifest-change.ts';
 import type { GroupManifest, Manifest, QueueManifest, TopicManifest } from './manifest.ts';
 
@@ -32,8 +27,6 @@ const byName = <T extends { readonly name: string }>(entries: readonly T[] = [])
 
 const filtered = (configs: Configs | undefined, isKept: (name: string, value: string) => boolean): Configs =>
   Object.fromEntries(Object.entries(configs ?? {}).filter(([name, value]) => isKept(name, value)));
-
-const optionOf = (setting: string): QueueOptionName | undefined => optionStoredAs(queueOptionName(setting));
 
 export const queueNamesIn = (...manifests: readonly Pick<Manifest, 'queues'>[]): ReadonlySet<string> =>
   new Set(manifests.flatMap(({ queues = [] }) => queues.map(({ name }) => name)));
@@ -133,7 +126,7 @@ function groupConflicts({ name, configs = {} }: GroupManifest, queue: QueueManif
   return Object.entries(configs).flatMap(([setting, value]) => {
     if ((fixed.get(setting) ?? value) !== value)
       return [`${setting} of the queue ${name} is always ${fixed.get(setting)!}`];
-    const option = optionOf(setting);
+    const option = queueOptionOf(setting);
     if (option === undefined || queue?.[option] === undefined || setting === BACKOFF_MAX_CONFIG) return [];
     return [`queue ${name} has ${option}, so remove ${setting} from its group`];
   });
@@ -173,7 +166,7 @@ function optionsToSet(
   const after = defaultsIn(wanted) ?? before;
   const withNewDefault = Object.keys({ ...before, ...after })
     .filter((setting) => before[setting] !== after[setting])
-    .map(optionOf);
+    .map(queueOptionOf);
   return namedOptions(entry).filter(
     (option) => withNewDefault.includes(option) || !isDeepStrictEqual(now?.[option], entry[option]),
   );
@@ -226,7 +219,7 @@ export function afterQueueChanges(current: Manifest, wanted: Manifest): Manifest
     if (!all.has(name)) return group;
     const reset = optionsToSet(current, wanted, queues.get(name), given.get(name) ?? { name });
     const isManaged = (setting: string): boolean => {
-      const option = optionOf(setting);
+      const option = queueOptionOf(setting);
       return (
         option === undefined ||
         (listedGroups.get(name)?.configs?.[setting] !== undefined && !reset.includes(option))
@@ -254,7 +247,7 @@ export function withoutQueueParts(
 ): Pick<Manifest, 'groups' | 'queues' | 'topics'> {
   const [known, names, settings] = [byName(queues), queueNamesIn({ queues }), byName(groups)];
   const ownOptions = (queue: QueueManifest): QueueManifest => {
-    const set = new Set(Object.keys(settings.get(queue.name)?.configs ?? {}).map(optionOf));
+    const set = new Set(Object.keys(settings.get(queue.name)?.configs ?? {}).map(queueOptionOf));
     const inherited = new Set<string>(
       namedOptions(queue).filter((option) => groups !== undefined && !set.has(option)),
     );
@@ -280,7 +273,7 @@ export function withoutQueueParts(
     if (queue === undefined) return [group];
     const impliedMax = typeof queue.backoff === 'number' ? `${Math.max(queue.backoff, HOUR_MS)}` : undefined;
     const configs = filtered(group.configs, (setting, value) =>
-      setting === BACKOFF_MAX_CONFIG ? value !== impliedMax : optionOf(setting) === undefined,
+      setting === BACKOFF_MAX_CONFIG ? value !== impliedMax : queueOptionOf(setting) === undefined,
     );
     return Object.keys(configs).length === 0 ? [] : [{ name: group.name, configs }];
   };

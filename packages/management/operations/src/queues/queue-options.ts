@@ -1,25 +1,41 @@
-// The options of a queue as operators write and read them, in a manifest and on the command line. The brokers
-// check their ranges.
+// The options of a queue as operators write and read them, in a manifest and on the command line.
 import type { QueueDescription } from '@tidemark/client/admin';
-import { FINISHED_DEFAULTS, overflowPolicies, parseQuantity, type QueueOptionValues } from '@tidemark/config';
+import {
+  expectedValue,
+  FINISHED_DEFAULTS,
+  isCompoundQueueOption,
+  overflowPolicies,
+  parseQuantity,
+  queueOptionNames,
+  queueOptionSpec,
+  type CompoundQueueOption,
+  type ConfigSpec,
+  type QueueFlagName,
+  type QueueOptionName,
+} from '@tidemark/config';
 import { fieldsOf, type Fields } from '../manifest/manifest-fields.ts';
 import { invalidInputError } from '../operation-error.ts';
 
 /** The options of a queue except `paused`, which is temporary operational state rather than configuration. */
 type Values = Omit<QueueDescription['options'], 'paused'>;
-export type QueueOptionName = keyof Values;
 /**
  * Queue options in the form in which the brokers describe them, so that they can be compared by deep
  * equality.
  */
 export type QueueOptions = Partial<Values>;
 
-interface Option<Value> {
-  /** The name that `queueOptionName` returns for the group settings that store this option. */
-  readonly storedAs: keyof QueueOptionValues;
+export type QueueFlags = { readonly [Name in QueueFlagName]?: string | undefined };
+
+interface Syntax<Value, Flag extends string> {
+  /** Reads the value in a manifest. */
   parse(value: unknown, where: string): Value;
   format(value: Value): string;
+  /** Returns the input for `parse`. At least one flag of the option is set. */
+  fromFlags(flags: QueueFlags, current: QueueOptions): unknown;
+  toFlags(value: Value): Record<Flag, string>;
 }
+
+const NONE = 'none';
 
 const EXAMPLES = {
   count: 'a whole number of at least 1',
@@ -27,7 +43,7 @@ const EXAMPLES = {
   bytes: 'a size such as 64MiB',
 };
 
-export function numberOf(unit: keyof typeof EXAMPLES, value: unknown, where: string): number {
+function numberOf(unit: keyof typeof EXAMPLES, value: unknown, where: string): number {
   const text = typeof value === 'string' || typeof value === 'number' ? `${value}`.trim() : '';
   const parsed = /^\d+$/.test(text) ? Number(text) : unit === 'count' ? undefined : parseQuantity(text, unit);
   if (parsed !== undefined && Number.isSafeInteger(parsed) && (parsed > 0 || unit === 'ms')) return parsed;
@@ -44,7 +60,7 @@ const UNITS = [
 ] as const;
 
 /** Formats a duration without rounding, so that the text can be used as input again. */
-export function formatDuration(ms: number): string {
+function formatDuration(ms: number): string {
   const [unit, size] = UNITS.find(([, each]) => ms >= each && ms % each === 0) ?? ['ms', 1];
   return `${ms / size}${unit}`;
 }
@@ -64,60 +80,67 @@ function parseMaxBacklog(value: unknown, where: string): Values['maxBacklog'] {
   };
 }
 
-const options: { readonly [Name in QueueOptionName]: Option<Values[Name]> } = {
-  attempts: {
-    storedAs: 'attempts',
-    parse: (value, where) => numberOf('count', value, where),
-    format: String,
-  },
+function rateLimitFromFlags({ rateLimit: text = NONE }: QueueFlags): object | null {
+  if (text === NONE) return null;
+  const [, max, per] = /^(\d+)\/(.+)$/.exec(text) ?? [];
+  if (per === undefined)
+    throw invalidInputError(`--rate-limit is "${text}"`, 'use for example 100/1s, or none');
+  return { max, per: /^\d/.test(per) ? per : `1${per}` };
+}
+
+function maxBacklogFromFlags(flags: QueueFlags, { maxBacklog: current }: QueueOptions): object | null {
+  const limit = (unit: 'bytes' | 'count', value: number | string | undefined, flag: string) =>
+    value === undefined || value === NONE ? undefined : numberOf(unit, value, flag);
+  const jobs = limit('count', flags.maxJobs ?? current?.jobs, '--max-jobs');
+  const bytes = limit('bytes', flags.maxBytes ?? current?.bytes, '--max-bytes');
+  if (jobs !== undefined || bytes !== undefined)
+    return { jobs, bytes, overflow: flags.overflow ?? current?.overflow };
+  if (flags.overflow === undefined) return null;
+  throw invalidInputError('--overflow needs a limit', 'add --max-jobs or --max-bytes');
+}
+
+const compounds: { readonly [Name in CompoundQueueOption]: Syntax<Values[Name], QueueFlagName<Name>> } = {
   backoff: {
-    storedAs: 'backoff',
     parse: (value, where) =>
       Array.isArray(value) ? value.map((each) => numberOf('ms', each, where)) : numberOf('ms', value, where),
     format: (value) =>
       typeof value === 'number' ? formatDuration(value) : `[${value.map(formatDuration).join(', ')}]`,
-  },
-  jitter: {
-    storedAs: 'jitter',
-    parse(value, where) {
-      const jitter = typeof value === 'string' && value.trim() !== '' ? Number(value) : value;
-      if (typeof jitter === 'number' && jitter >= 0 && jitter <= 1) return jitter;
-      throw invalidInputError(`${where} is ${JSON.stringify(value)}, but must be a number from 0 to 1`);
-    },
-    format: String,
+    // A comma marks a list, also one with a single delay.
+    fromFlags: ({ backoff }) => (backoff?.includes(',') ? backoff.replace(/,$/, '').split(',') : backoff),
+    toFlags: (value) => ({
+      backoff:
+        typeof value === 'number'
+          ? formatDuration(value)
+          : value.map(formatDuration).join() + (value.length === 1 ? ',' : ''),
+    }),
   },
   rateLimit: {
-    storedAs: 'rateLimit',
     parse(value, where) {
       if (value === null) return null;
       const { max, per } = fieldsOf(value, where, ['max', 'per']);
       return { max: numberOf('count', max, `${where}.max`), per: numberOf('ms', per, `${where}.per`) };
     },
-    format: (value) => (value === null ? 'none' : `${value.max} per ${formatDuration(value.per)}`),
-  },
-  maxActive: {
-    storedAs: 'maxActive',
-    parse: (value, where) => (value === null ? null : numberOf('count', value, where)),
-    format: (value) => `${value ?? 'none'}`,
+    format: (value) => (value === null ? NONE : `${value.max} per ${formatDuration(value.per)}`),
+    fromFlags: rateLimitFromFlags,
+    toFlags: (value) => ({ rateLimit: value === null ? NONE : `${value.max}/${formatDuration(value.per)}` }),
   },
   maxBacklog: {
-    storedAs: 'maxBacklog',
     parse: parseMaxBacklog,
     format(value) {
-      if (value === null) return 'none';
+      if (value === null) return NONE;
       const sizes = (['jobs', 'bytes'] as const).flatMap((unit) =>
         value[unit] === undefined ? [] : [`${value[unit]} ${unit}`],
       );
       return `${sizes.join(' or ')} (overflow: ${value.overflow!})`;
     },
-  },
-  deduplicationWindow: {
-    storedAs: 'deduplicationWindowMs',
-    parse: (value, where) => numberOf('ms', value, where),
-    format: formatDuration,
+    fromFlags: maxBacklogFromFlags,
+    toFlags: (value) => ({
+      maxJobs: `${value?.jobs ?? NONE}`,
+      maxBytes: `${value?.bytes ?? NONE}`,
+      overflow: value?.overflow ?? 'reject',
+    }),
   },
   keepFinished: {
-    storedAs: 'keepFinished',
     parse(value, where) {
       const { age = FINISHED_DEFAULTS.ageMs, bytes = FINISHED_DEFAULTS.bytes } = fieldsOf(value, where, [
         'age',
@@ -126,10 +149,40 @@ const options: { readonly [Name in QueueOptionName]: Option<Values[Name]> } = {
       return { age: numberOf('ms', age, `${where}.age`), bytes: numberOf('bytes', bytes, `${where}.bytes`) };
     },
     format: ({ age, bytes }) => `${formatDuration(age)} or ${bytes} bytes`,
+    fromFlags: (flags, { keepFinished: current }) => ({
+      age: flags.keepFinished ?? current?.age,
+      bytes: flags.keepFinishedBytes ?? current?.bytes,
+    }),
+    toFlags: ({ age, bytes }) => ({ keepFinished: formatDuration(age), keepFinishedBytes: `${bytes}` }),
   },
 };
 
-export const queueOptionNames = Object.keys(options) as readonly QueueOptionName[];
+/** Converts a value to the type of a setting. The caller checks the result. */
+function typedValue({ type, unit }: ConfigSpec, value: unknown, where: string): unknown {
+  if (unit === 'ms' || unit === 'bytes') return numberOf(unit, value, where);
+  if (typeof value !== 'string' || value.trim() === '' || type === 'enum') return value;
+  return type === 'boolean' ? [true, false].find((each) => `${each}` === value) : Number(value);
+}
+
+export function syntaxOf(name: QueueOptionName): Syntax<unknown, string> {
+  if (isCompoundQueueOption(name)) return compounds[name];
+  const spec = queueOptionSpec(name);
+  const isLimit = spec.noLimit !== undefined;
+  const format = (value: boolean | number | string | null): string =>
+    spec.unit === 'ms' && typeof value === 'number' ? formatDuration(value) : `${value ?? NONE}`;
+  return {
+    parse(given, where) {
+      if (isLimit && given === null) return null;
+      const value = typedValue(spec, given, where);
+      const expected = expectedValue(spec, value);
+      if (expected === undefined) return value;
+      throw invalidInputError(`${where} is ${JSON.stringify(given)}, but must be ${expected}`);
+    },
+    format,
+    fromFlags: (flags) => (isLimit && flags[name] === NONE ? null : flags[name]),
+    toFlags: (value: Values[typeof name]) => ({ [name]: format(value) }),
+  };
+}
 
 /** Returns the names of the options that are set. Null counts as set. */
 export const namedOptions = (values: {
@@ -145,13 +198,9 @@ export const pickOptions = (values: QueueOptions, names = namedOptions(values)):
  */
 export const parseQueueOptions = (fields: Fields, prefix = ''): QueueOptions =>
   Object.fromEntries(
-    namedOptions(fields).map((name) => [name, options[name].parse(fields[name], prefix + name)]),
+    namedOptions(fields).map((name) => [name, syntaxOf(name).parse(fields[name], prefix + name)]),
   );
 
 /** Formats the value of the option `name`, which must be set in `values`. */
 export const formatQueueOption = (name: QueueOptionName, values: QueueOptions): string =>
-  (options[name] as Option<unknown>).format(values[name]);
-
-/** Maps a name that `queueOptionName` has returned for a group setting to the option's name in a manifest. */
-export const optionStoredAs = (stored: string): QueueOptionName | undefined =>
-  queueOptionNames.find((name) => options[name].storedAs === stored);
+  syntaxOf(name).format(values[name]);

@@ -13,7 +13,7 @@ import {
   fixedGroupSettings,
   groupConfigs,
   plainConfigText,
-  queueOptionName,
+  queueFieldOf,
   specOf,
 } from '@tidemark/config';
 import { failure, type Failure } from '@tidemark/core';
@@ -37,13 +37,13 @@ export function alteredQueue(
   if ('error' in changed) return changed;
   return changes
     .filter(({ name }) => changed.settings.get(name) !== queue.settings.get(name))
-    .reduce((each, { name }) => withHistory(each, queueOptionName(name), { alteredAtMs: nowMs }), changed);
+    .reduce((each, { name }) => withHistory(each, queueFieldOf(name), { alteredAtMs: nowMs }), changed);
 }
 
 /** The options of a declaration whose values differ from the last declared ones, with their changes. */
 export function newlyDeclared(queue: QueueImage, changes: readonly ConfigChange[]) {
-  return [...new Set(changes.map(({ name }) => queueOptionName(name)))].flatMap((option) => {
-    const own = changes.filter(({ name }) => queueOptionName(name) === option);
+  return [...new Set(changes.map(({ name }) => queueFieldOf(name)))].flatMap((option) => {
+    const own = changes.filter(({ name }) => queueFieldOf(name) === option);
     const declared = own.map(({ name, value = '' }) => `${name}=${value}`).join(' ');
     return declared === historyOf(queue, option).declared ? [] : [{ option, declared, changes: own }];
   });

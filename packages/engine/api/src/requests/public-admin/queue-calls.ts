@@ -1,7 +1,7 @@
 // The public calls that manage queues. The Node client sends the internal requests instead: it must be able
 // to use an existing queue while no controller is reachable, and brokers refuse public calls then.
 
-import { queueOptionName } from '@tidemark/config';
+import { queueFieldOf } from '@tidemark/config';
 import { queueNotFound } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
 import type {
@@ -113,7 +113,7 @@ function checkOptions(options: QueueOptionsOutput | null): void {
 /** The controller's errors name group settings. This puts the field of `QueueOptions` before each of them. */
 function withOptionFields<Result extends { readonly error?: ErrorDetail | null }>(result: Result): Result {
   const message = result.error?.message?.replace(/\bshare(\.[a-z]+)+/g, (setting) => {
-    const field = queueOptionName(setting).replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+    const field = queueFieldOf(setting).replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
     return field === setting ? setting : `options.${field} (${setting})`;
   });
   return message === undefined ? result : { ...result, error: { ...result.error, message } };

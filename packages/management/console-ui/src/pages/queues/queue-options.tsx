@@ -8,28 +8,9 @@ import { Loaded } from '../../components/feedback.tsx';
 import { SelectField, TextField } from '../../components/form.tsx';
 import { Facts, Section } from '../../components/layout.tsx';
 import { Settings } from '../../components/settings.tsx';
+import { queueFields } from '../../generated/queue-fields.ts';
 
 type Options = Output<'queue'>['options'];
-
-const FIELDS: Readonly<Record<keyof Options, readonly [label: string, hint?: string]>> = {
-  attempts: ['Attempts'],
-  backoff: ['Backoff', 'A first delay that doubles, or a list such as 10s,1m,1h.'],
-  jitter: ['Jitter', 'From 0 to 1. Shortens each backoff by a random part.'],
-  rateLimit: ['Rate limit', 'For example 100/1s, or none.'],
-  maxActive: ['Maximum active jobs', 'Over all workers. A number, or none.'],
-  maxJobs: ['Maximum backlog in jobs', 'A number, or none.'],
-  maxBytes: ['Maximum backlog in bytes', 'For example 64MiB, or none.'],
-  overflow: ['When the backlog is full'],
-  deduplicationWindow: ['Deduplication window'],
-  keepFinished: ['Keep finished jobs for', 'For example 1d.'],
-  keepFinishedBytes: ['Keep finished jobs up to', 'For example 256MiB.'],
-};
-const NAMES = Object.keys(FIELDS) as (keyof Options)[];
-
-const OVERFLOW_POLICIES = [
-  ['reject', 'Reject new jobs'],
-  ['dead-letter', 'Make the oldest jobs dead'],
-] as const;
 
 export function QueueOptions({ name }: { name: string }) {
   const query = useQuery('queue', { name });
@@ -37,7 +18,9 @@ export function QueueOptions({ name }: { name: string }) {
     <Section title="Options" actions={<EditOptions name={name} label="Change the options" />}>
       <Loaded query={query}>
         {({ options }) => (
-          <Facts items={Object.fromEntries(NAMES.map((option) => [FIELDS[option][0], options[option]]))} />
+          <Facts
+            items={Object.fromEntries(queueFields.map(({ option, label }) => [label, options[option]]))}
+          />
         )}
       </Loaded>
       <details>
@@ -57,7 +40,7 @@ export const EditOptions = ({ name, label }: { name: string; label: string }) =>
 function OptionsForm({ name }: { name: string }) {
   const query = useQuery('queue', { name }, Infinity);
   const [edits, setEdits] = useState<Partial<Options>>({});
-  const changes = NAMES.flatMap((option) => {
+  const changes = queueFields.flatMap(({ option }) => {
     const value = edits[option]?.trim();
     return value === undefined || value === query.data?.options[option] ? [] : [[option, value] as const];
   });
@@ -78,16 +61,16 @@ function OptionsForm({ name }: { name: string }) {
     >
       <Loaded query={query}>
         {({ options }) =>
-          NAMES.map((option) => {
-            const [label, hint] = FIELDS[option];
+          queueFields.map((each) => {
+            const { option, label, hint } = each;
             const field = {
               label,
               hint,
               value: edits[option] ?? options[option],
               onChange: (value: string) => setEdits((others) => ({ ...others, [option]: value })),
             };
-            return option === 'overflow' ? (
-              <SelectField key={option} {...field} options={OVERFLOW_POLICIES} />
+            return 'choices' in each ? (
+              <SelectField key={option} {...field} options={each.choices} />
             ) : (
               <TextField key={option} {...field} required />
             );
