@@ -1,7 +1,7 @@
 // The process of one broker of a host: its command line, its share of the memory, and its restarts.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Backoff } from '@tidemark/async';
+import { BACKOFF, Backoff } from '@tidemark/async';
 import { memoryLimitBytes, type createLogger } from '@tidemark/broker';
 import { parseProperties, type BrokerConfig } from '@tidemark/config';
 import { restartOnExit, ServerProcess, type ListenerAddresses } from '@tidemark/launcher';
@@ -9,7 +9,8 @@ import { isHeapLimitGiven, serverHeapMib } from '../heap-limit.ts';
 import type { HostBroker } from './host-layout.ts';
 import type { MonitoredBroker } from './host-monitor.ts';
 
-const RESTART_BACKOFF = { firstMs: 500, maxMs: 30_000 };
+/** The maximum is long, because each start may have to recover the logs. */
+const RESTART_BACKOFF = { ...BACKOFF.restart, maxMs: 30_000 };
 /** The backoff starts again if a broker was ready for this long. */
 const STABLE_MS = 60_000;
 

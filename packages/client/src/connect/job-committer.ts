@@ -3,7 +3,7 @@
 // The handler's work is already done, so if the cluster is at a limit, the commit is retried indefinitely
 // instead of failing the job. Between attempts, it holds neither an open transaction nor a producer. Retrying
 // is safe even after an unknown outcome, because the leader completes a job only once.
-import { Backoff, Semaphore, sleep } from '@tidemark/async';
+import { BACKOFF, Backoff, Semaphore, sleep } from '@tidemark/async';
 import type { Clock, Timer } from '@tidemark/core';
 import { errorMessageOf } from '../handler-outcome.ts';
 import type { BlockedTopics } from '../producer/blocked-topics.ts';
@@ -44,7 +44,6 @@ interface Route {
   commitCount: number;
 }
 
-const BACKOFF = { firstMs: 20, maxMs: 1_000 };
 /**
  * How often a commit attempt checks for topics that cannot accept writes. The attempt is aborted when two
  * successive checks find the same topic blocked.
@@ -117,7 +116,7 @@ export class JobCommitter {
     return {
       firstAttempts: new Semaphore(MAX_PRODUCERS),
       retries: new Semaphore(1),
-      backoff: new Backoff(BACKOFF, this.#random),
+      backoff: new Backoff(BACKOFF.background, this.#random),
       pauseMs: 0,
       commitCount: 0,
     };

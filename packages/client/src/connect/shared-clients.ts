@@ -1,6 +1,6 @@
 // The clients that all queues and topics of one `connect()` share, and the order in which they are closed:
 // workers first, because their handlers still write.
-import { Backoff, settledUntil, sleep } from '@tidemark/async';
+import { BACKOFF, Backoff, settledUntil, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { Receipt } from '../producer/receipt.ts';
@@ -58,7 +58,6 @@ export interface BorrowOptions {
 }
 
 const closeOptions = createPropertyCheck<CloseOptions>({ timeout: true });
-const RESTART_BACKOFF = { firstMs: 500, maxMs: 10_000 };
 
 export class SharedClients {
   readonly options: ClientOptions;
@@ -253,7 +252,7 @@ export class SharedClients {
 
   async #keepRunning(loop: WorkerLoop, closing: AbortSignal): Promise<void> {
     const isClosing = (): boolean => closing.aborted;
-    const backoff = new Backoff(RESTART_BACKOFF, this.options.random ?? Math.random);
+    const backoff = new Backoff(BACKOFF.restart, this.options.random ?? Math.random);
     while (!isClosing()) {
       const startedMs = this.clock.monotonicMs();
       try {
@@ -262,7 +261,7 @@ export class SharedClients {
         if (isClosing()) return;
         this.onError(error);
       }
-      if (this.clock.monotonicMs() - startedMs > RESTART_BACKOFF.maxMs) backoff.reset();
+      if (this.clock.monotonicMs() - startedMs > BACKOFF.restart.maxMs) backoff.reset();
       await sleep(this.clock, backoff.next(), closing).catch(() => undefined);
     }
   }

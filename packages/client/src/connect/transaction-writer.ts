@@ -5,7 +5,7 @@
 // ones can share a commit. Different lanes run concurrently. An open transaction blocks `read_committed`
 // readers of its partitions, so a transaction that hits a full queue is aborted and retried instead of
 // staying open.
-import { retryOnThrow, sleep } from '@tidemark/async';
+import { BACKOFF, retryOnThrow, sleep } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { PartitionsChanged } from '../producer/outdated-batches.ts';
@@ -56,7 +56,6 @@ const MAX_WAITING_BYTES = 8 * MAX_TRANSACTION_BYTES;
  * both `ms` and the fraction `share` of the newest waiting transaction's time. See `#isTooLate`.
  */
 const TOO_LATE = { ms: 5_000, share: 1 / 4 };
-const REPEAT_BACKOFF = { firstMs: 20, maxMs: 500 };
 
 const hasJobId = ({ record }: BufferedWrite): boolean =>
   record.headers.some(({ key }) => key === JOB_ID_HEADER);
@@ -188,7 +187,7 @@ export class TransactionWriter {
     const { random = Math.random } = this.#options;
     const isRetriable = (error: unknown): boolean =>
       !(error instanceof TransactionOutcomeUnknown) && repeats(commit, error);
-    const policy = { ...REPEAT_BACKOFF, random, isRetriable, signal: stop.signal };
+    const policy = { ...BACKOFF.failover, random, isRetriable, signal: stop.signal };
     this.#running.add(stop);
     const committed = retryOnThrow(clockOf(this.#options), policy, () =>
       this.#stalled.during(writtenTopics(commit.writes), () => this.#producers.attempt(commit)),

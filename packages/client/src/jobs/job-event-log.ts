@@ -1,5 +1,5 @@
 // Reads the event logs of queues, within time limits.
-import { retryOnThrow } from '@tidemark/async';
+import { BACKOFF, retryOnThrow } from '@tidemark/async';
 import { deadLetterTopicName, jobEventsTopicName, TidemarkError } from '@tidemark/core';
 import type { JobEventOutput, JobEventQuery, JobEventType as WireType } from '@tidemark/messages';
 import { readDeadLetterHeaders } from '@tidemark/record';
@@ -20,7 +20,6 @@ export interface ReadLimits {
 
 /** The longest delay that Node.js supports. A timer with a longer delay would fire at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
-const CREATION_POLL = { firstMs: 50, maxMs: 1_000 };
 
 export class JobEventLog {
   readonly #context: AdminContext;
@@ -94,7 +93,7 @@ export class JobEventLog {
   /** Waits until the queue exists, and resolves with the ID of its event log. */
   async created(queue: string, stop: AbortSignal | undefined): Promise<string> {
     const signal = AbortSignal.any([this.#closing.signal, ...(stop ? [stop] : [])]);
-    const policy = { ...CREATION_POLL, isRetriable: isNotFound, signal };
+    const policy = { ...BACKOFF.background, isRetriable: isNotFound, signal };
     const read = () => this.read(queue, {}, { timeoutMs: Infinity, signal });
     return (await retryOnThrow(this.#context.wiring.clock, policy, read)).topicId;
   }

@@ -1,7 +1,7 @@
 // Waits until consumers with `isolation.level=read_committed` can read the records of a committed
 // transaction. The coordinator confirms a commit before the partitions know about it. An open transaction of
 // another producer may also delay these consumers.
-import { retryOnThrow } from '@tidemark/async';
+import { BACKOFF, retryOnThrow } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
@@ -13,12 +13,6 @@ import { TransactionNotVisible } from './transaction-errors.ts';
 interface StoredRecord extends TopicPartition {
   readonly offset: number;
 }
-
-/**
- * Polling starts with a short delay, because the partitions usually learn of the commit within a few
- * milliseconds.
- */
-const POLL_BACKOFF = { firstMs: 5, maxMs: 250 };
 
 export class CommitVisibilityWaiter {
   readonly #wiring: Wiring;
@@ -48,7 +42,7 @@ export class CommitVisibilityWaiter {
     let hidden = [...this.#last.values()];
     if (hidden.length === 0) return;
     const isRetriable = (error: unknown): boolean => error instanceof TransactionNotVisible;
-    await retryOnThrow(clock, { ...POLL_BACKOFF, random, deadlineMs, isRetriable }, async () => {
+    await retryOnThrow(clock, { ...BACKOFF.conflict, random, deadlineMs, isRetriable }, async () => {
       hidden = await this.#hidden(hidden, Math.max(1, deadlineMs - clock.monotonicMs()));
       const names = hidden.map(({ topic, partition }) => partitionName(topic, partition));
       if (names.length > 0) throw new TransactionNotVisible(names, timeoutMs);

@@ -10,6 +10,20 @@ export interface BackoffRange {
   readonly maxMs: number;
 }
 
+/** The standard backoffs, named after their use. Other numbers need a setting or a stated reason. */
+export const BACKOFF = {
+  /** For a conflict that usually ends within milliseconds, such as pending transaction markers. */
+  conflict: { firstMs: 2, maxMs: 100 },
+  /** For a step of a request that a client waits for, and that gives up after seconds. */
+  request: { firstMs: 10, maxMs: 200 },
+  /** For work that must outlast a change of leader, and continue soon after it. */
+  failover: { firstMs: 10, maxMs: 500 },
+  /** For work that can keep failing for a long time. */
+  background: { firstMs: 10, maxMs: 1_000 },
+  /** For starting a worker or a process again. */
+  restart: { firstMs: 500, maxMs: 10_000 },
+} as const satisfies Record<string, BackoffRange>;
+
 /**
  * Returns the delay before attempt `failures + 1`, in ms; `failures` counts from 1. `random` is uniform over
  * [0, 1).

@@ -2,7 +2,7 @@
 // quotas. The target brokers are looked up in the local metadata, which takes no round trip.
 
 import { peerAddress, type BrokerContext, type Caller } from '@tidemark/api';
-import { retryOnThrow } from '@tidemark/async';
+import { BACKOFF, retryOnThrow } from '@tidemark/async';
 import {
   coordinatorPartitionFor,
   partitionName,
@@ -46,12 +46,6 @@ interface ResponseErrors {
 /** The timeout and the backoff of a stream's requests. They are short, because these stay in the cluster. */
 export const REQUEST_TIMEOUT_MS = 5_000;
 export const RETRY_BACKOFF = { firstMs: 50, maxMs: 500 };
-
-/**
- * The backoff of `callLeader`. It starts very short, because most retries of a transaction only wait a few
- * milliseconds for the previous transaction's markers to be written.
- */
-const BACKOFF = { firstMs: 2, maxMs: 100 };
 
 /** An error text names at most this many partitions. */
 const MAX_NAMED = 10;
@@ -109,11 +103,15 @@ export class RoutedCalls {
     limits: CallLimits,
     mayRetry: (error: unknown) => boolean = isRetriable,
   ): Promise<Response> {
-    return retryOnThrow(this.#context.clock, { ...BACKOFF, ...limits, isRetriable: mayRetry }, async () => {
-      const response = await this.callBroker(this.leaderOf(route), method, request, limits);
-      for (const { error } of [response, ...(response.results ?? [])]) throwFromDetail(error);
-      return response;
-    });
+    return retryOnThrow(
+      this.#context.clock,
+      { ...BACKOFF.conflict, ...limits, isRetriable: mayRetry },
+      async () => {
+        const response = await this.callBroker(this.leaderOf(route), method, request, limits);
+        for (const { error } of [response, ...(response.results ?? [])]) throwFromDetail(error);
+        return response;
+      },
+    );
   }
 
   /** Throws LEADER_NOT_AVAILABLE. */

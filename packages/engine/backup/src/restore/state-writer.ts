@@ -3,7 +3,7 @@
 // Writes are idempotent. Nothing else writes to these topics during a restore, so a leader can tell from its
 // log end offset whether it has already appended a batch.
 
-import { retry, withTimeout } from '@tidemark/async';
+import { BACKOFF, retry, withTimeout } from '@tidemark/async';
 import { byteString, struct } from '@tidemark/codec';
 import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
@@ -19,7 +19,7 @@ const TIMEOUT_MS = 10_000;
  * The retry policy for writes. Failures are expected at first, because the partitions were just created and
  * their leaders may still be opening them.
  */
-const RETRY = { firstMs: 20, maxMs: 1_000, timeoutMs: 120_000 };
+const RETRY = { ...BACKOFF.background, timeoutMs: 120_000 };
 const NOT_COMMITTED = failure('REQUEST_TIMED_OUT', 'the restored records are not committed yet');
 
 export class StateWriter {

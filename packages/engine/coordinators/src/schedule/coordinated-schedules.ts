@@ -1,7 +1,7 @@
 // The scheduled records of one `__schedules` partition: what `ScheduleShard` cannot do alone, because it
 // needs the log or other brokers.
 
-import { type ByteBudget, retry } from '@tidemark/async';
+import { BACKOFF, retry, type ByteBudget } from '@tidemark/async';
 import type { Owner } from '@tidemark/codec';
 import {
   type ErrorName,
@@ -45,8 +45,6 @@ export interface CoordinatedSchedulesOptions {
 
 type Response = ScheduleShardTypes['reply']['response'];
 type Outcome = 'delivered' | 'gone' | 'restartSequence';
-
-const RETRY = { firstMs: 10, maxMs: 1_000 };
 
 export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardTypes> {
   readonly #shard: ScheduleShard;
@@ -210,7 +208,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
   ): Promise<T | undefined> {
     if (this.sleeper.isClosed) return undefined;
     const onPersistentError = (error: Failure): void => this.options.onError(error, doing);
-    const outcome = await retry(this.sleeper, { ...RETRY, onPersistentError }, attempt);
+    const outcome = await retry(this.sleeper, { ...BACKOFF.background, onPersistentError }, attempt);
     return isFailure(outcome) ? undefined : outcome;
   }
 

@@ -1,7 +1,7 @@
 // Sends the scheduled and unroutable records of one partition to `__schedules` during one leadership, in the
 // order of the log.
 
-import { retry, Sleeper } from '@tidemark/async';
+import { BACKOFF, retry, Sleeper } from '@tidemark/async';
 import {
   type Failure,
   failure,
@@ -39,7 +39,6 @@ const MAX_BYTES = 64 * 1024;
  * milliseconds.
  */
 const POLL_MS = 5;
-const RETRY = { firstMs: 10, maxMs: 1_000 };
 
 interface Marker {
   readonly producerId: ProducerId;
@@ -220,7 +219,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
         if (records.length > 0 && (await this.#accept(records)) === undefined) return;
         this.#from = Math.max(from, batchBaseOffset(batch)) as Offset;
         this.#options.onError(found, `reading scheduled records of ${log.name}, which is retried`);
-        await this.#sleeper.sleep(RETRY.maxMs);
+        await this.#sleeper.sleep(BACKOFF.background.maxMs);
         return;
       }
       for (const staged of found) {
@@ -325,7 +324,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
       atLeastOne: true,
     });
     if (read.failure === undefined) return read;
-    await this.#sleeper.sleep(RETRY.firstMs);
+    await this.#sleeper.sleep(BACKOFF.background.firstMs);
     return undefined;
   }
 
@@ -402,7 +401,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     if (this.#sleeper.isClosed) return undefined;
     const onPersistentError = (error: Failure): void =>
       onError(error, `storing the scheduled records of ${partitionName(topic, index)}, which is retried`);
-    const outcome = await retry(this.#sleeper, { ...RETRY, onPersistentError }, attempt);
+    const outcome = await retry(this.#sleeper, { ...BACKOFF.background, onPersistentError }, attempt);
     return isFailure(outcome) ? undefined : outcome;
   }
 }

@@ -1,6 +1,6 @@
 // Requests about scheduled records to their coordinators, from any broker.
 
-import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
+import { fixedBackoff, retry, Sleeper, type RetryPolicy } from '@tidemark/async';
 import { isFailure, SCHEDULES_TOPIC, type Failure } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, RETRIABLE_AT_COORDINATOR, type BrokerCalls, type CallContext } from '@tidemark/replica';
@@ -22,8 +22,7 @@ export interface ScheduleClientOptions extends CallContext {
 
 const TIMEOUT_MS = 10_000;
 const RETRY: RetryPolicy = {
-  firstMs: 100,
-  maxMs: 100,
+  ...fixedBackoff(100),
   isRetriable: ({ error }) => RETRIABLE_AT_COORDINATOR.has(error),
 };
 

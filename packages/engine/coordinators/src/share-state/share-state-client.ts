@@ -3,7 +3,7 @@
 // Contract: transient errors are retried. `initialize`, `delete` and `summary` give up after
 // `RETRY_TIMEOUT_MS`. The leader of a partition retries until its leadership ends.
 
-import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
+import { BACKOFF, retry, Sleeper, type RetryPolicy } from '@tidemark/async';
 import {
   byteString,
   listOf,
@@ -55,8 +55,7 @@ export interface ShareStateSummary {
 const TIMEOUT_MS = 5_000;
 const RETRY_TIMEOUT_MS = 15_000;
 const RETRY: RetryPolicy = {
-  firstMs: 10,
-  maxMs: 500,
+  ...BACKOFF.failover,
   isRetriable: ({ error }) => RETRIABLE_AT_COORDINATOR.has(error),
 };
 

@@ -5,7 +5,7 @@
 // The one that knows the producer aborts the whole transaction and fences the producer. The leader writes a
 // marker itself only when no coordinator can end the transaction any more.
 
-import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
+import { fixedBackoff, retry, Sleeper, type RetryPolicy } from '@tidemark/async';
 import { integer, struct } from '@tidemark/codec';
 import {
   failure,
@@ -57,8 +57,7 @@ interface ReleaseRequest {
 const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 5_000;
 const RETRY: RetryPolicy = {
-  firstMs: 20,
-  maxMs: 20,
+  ...fixedBackoff(20),
   isRetriable: ({ error }) => error === 'CONCURRENT_TRANSACTIONS',
 };
 

@@ -4,7 +4,7 @@
 // retries every error until then. It resolves with false when `sleeper` is closed, because another
 // coordinator continues.
 
-import { retryUntilDone, type Sleeper } from '@tidemark/async';
+import { BACKOFF, retryUntilDone, type Sleeper } from '@tidemark/async';
 import { byteString, integer, struct, topicName, uuid, type FieldCodec } from '@tidemark/codec';
 import {
   type Failure,
@@ -46,7 +46,6 @@ const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 10_000;
 /** A marker takes 50 to 200 µs, and a transaction can have thousands of partitions. */
 const MARKERS_PER_TURN = 64;
-const RETRY = { firstMs: 20, maxMs: 1_000 };
 
 const markerFields = struct<Omit<TransactionMarker, 'committed' | 'participants'>>({
   producerId: integer<ProducerId>(Number.MAX_SAFE_INTEGER),
@@ -129,7 +128,7 @@ export class MarkerWriter {
     const { image, onError, readBarrier } = this.#options;
     const { partition } = topicPartition;
     let isImageCurrent = false;
-    return retryUntilDone(sleeper, RETRY, async (isPersistent) => {
+    return retryUntilDone(sleeper, BACKOFF.background, async (isPersistent) => {
       const topic = image().topicByName(topicPartition.topic);
       if (topic?.partitions[partition] === undefined) {
         // The partition may be new instead of deleted: a broker with newer metadata may have added it to the

@@ -2,7 +2,7 @@
 // has no members. It recounts when the group's state is replaced, or when the rules that select its records
 // change.
 
-import { Backoff, Sleeper } from '@tidemark/async';
+import { BACKOFF, Backoff, Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import {
@@ -51,7 +51,6 @@ const STATE_CHECK_MS = 1_000;
  * its links to topics, and the group must not be resurrected in between.
  */
 const DELETION_MS = 5_000;
-const RETRY = { firstMs: 10, maxMs: 1_000 };
 /** A persistent error is first logged after this time, and then again at this interval. */
 const LOG_INTERVAL_MS = 60_000;
 /** A download that takes longer than this is treated as an outage of the object store. */
@@ -206,7 +205,7 @@ export class PartitionBacklog {
 
   async #run(): Promise<void> {
     const { clock, groupId, partition, onError } = this.#options;
-    const backoff = new Backoff(RETRY);
+    const backoff = new Backoff(BACKOFF.background);
     let quietSinceMs = clock.monotonicMs();
     // Yield first, because this object can be created while the partition is still in the middle of becoming
     // the leader.

@@ -5,7 +5,7 @@
 // The leader of that log writes the event even if the confirmation never arrives (see `Announcements`). A
 // drain does not need this protocol, because its events are committed no later than its state change.
 
-import { retry, Sleeper } from '@tidemark/async';
+import { BACKOFF, retry, Sleeper } from '@tidemark/async';
 import { byteString, flag, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import {
   failure,
@@ -19,7 +19,7 @@ import { decodeJobEvent, encodeJobEvent, type JobEvent } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
 import { copyFlowHeaders, type JobPosition } from '@tidemark/record';
 import { batchedCalls, type BrokerCalls, type CallContext } from '@tidemark/replica';
-import { EVENT_LOG_RETRY, type EventLogs } from '../job-events/event-logs.ts';
+import type { EventLogs } from '../job-events/event-logs.ts';
 import type { JobIdentity } from '../job-events/job-identity.ts';
 import { ANNOUNCEMENT_MS, announcementKey, type Announcement, type Announcements } from './announcements.ts';
 
@@ -50,7 +50,7 @@ const outcomeCodec = struct({ logId: uuid<TopicId>(), key: text, isStored: flag 
 type OutcomeMessage = CodecValue<typeof outcomeCodec>;
 
 const TIMEOUT_MS = 5_000;
-const RETRY = { ...EVENT_LOG_RETRY, timeoutMs: 2_000, isRetriable: (): boolean => true };
+const RETRY = { ...BACKOFF.failover, timeoutMs: 2_000 };
 /** Errors that prove that a cancellation was not persisted. After any other error, the outcome is unknown. */
 const REJECTIONS: readonly ErrorName[] = ['CONCURRENT_TRANSACTIONS', 'TOPIC_AUTHORIZATION_FAILED'];
 

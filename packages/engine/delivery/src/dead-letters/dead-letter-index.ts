@@ -5,7 +5,7 @@
 // decisions before it appends its own. Once the decision to resend is committed, the resend happens even if
 // the client and this broker fail.
 
-import { Mutex, retry } from '@tidemark/async';
+import { BACKOFF, Mutex, retry } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure, type OffsetSet } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { FoundRecord, Partition } from '@tidemark/replica';
@@ -17,7 +17,7 @@ import {
 } from './close-request.ts';
 import { DeadLetterLog } from './dead-letter-log.ts';
 import { MAX_OPEN_DEAD_LETTERS } from './dead-letter-scan.ts';
-import { PendingResends, RETRY, type PendingResendsOptions } from './pending-resends.ts';
+import { PendingResends, type PendingResendsOptions } from './pending-resends.ts';
 import { readStoredDeadLetters } from './stored-dead-letters.ts';
 
 export type DeadLetterIndexOptions = CloseRequestOptions &
@@ -163,7 +163,7 @@ export class DeadLetterIndex {
    */
   async resume(): Promise<void> {
     const { clock } = this.#options;
-    await retry(this.#log.sleeper, RETRY, () =>
+    await retry(this.#log.sleeper, BACKOFF.background, () =>
       this.#mutex.run(() => this.#log.readAll(clock.monotonicMs() + RESUME_MS)),
     );
   }

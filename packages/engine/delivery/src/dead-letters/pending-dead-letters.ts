@@ -40,6 +40,7 @@ export interface PausedDeadLetters {
  * together.
  */
 const MAX_LETTERS = 500;
+/** These backoffs are long, because each attempt reads the records again. */
 const RETRY = { firstMs: 50, maxMs: 2_000 };
 const RETRY_REJECTED = { firstMs: 1_000, maxMs: 5_000 };
 /**

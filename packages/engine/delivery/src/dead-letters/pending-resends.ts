@@ -8,7 +8,7 @@
 //   these two steps, the redelivery happens again, because the group cannot distinguish a retry from a new
 //   request.
 
-import { retry } from '@tidemark/async';
+import { BACKOFF, retry } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type ErrorName, type Failure } from '@tidemark/core';
 import type { InternalProducer } from '@tidemark/replica';
@@ -38,7 +38,6 @@ export interface RunningResend extends DecidedResend {
   rejection: Failure | undefined;
 }
 
-export const RETRY = { firstMs: 10, maxMs: 1_000 };
 export const THROTTLED = failure(
   'THROTTLING_QUOTA_EXCEEDED',
   'producer_byte_rate is used up: try again later',
@@ -194,7 +193,7 @@ export class PendingResends {
       this.#options.onError(error, `resending dead letters of ${name}, which is retried`);
     return (
       !sleeper.isClosed &&
-      (await retry(sleeper, { ...RETRY, isRetriable, onPersistentError }, attempt)) === undefined
+      (await retry(sleeper, { ...BACKOFF.background, isRetriable, onPersistentError }, attempt)) === undefined
     );
   }
 }

@@ -3,7 +3,7 @@
 // Contract: each event is retried until the parent's event log has stored or dropped it, and a new leader may
 // send it again. An unavailable event log delays only the parents in its own queue.
 
-import { retry, settledWithin } from '@tidemark/async';
+import { BACKOFF, retry, settledWithin } from '@tidemark/async';
 import { listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import type { Failure, TopicId } from '@tidemark/core';
 import { childOutcomeCodec, type ChildOutcome } from '@tidemark/queue';
@@ -30,7 +30,7 @@ export interface ChildRelayOptions extends EventLogSource {
   readonly onFatal: (cause: unknown) => void;
 }
 
-export const FLOW_RETRY = { firstMs: 5, maxMs: 1_000, isRetriable: (): boolean => true };
+const LANE_POLL_MS = 5;
 const NO_RESULT = new Uint8Array(0);
 /**
  * Maximum number of parent queues to which events are relayed concurrently. Each such lane keeps one read of
@@ -78,7 +78,7 @@ export class ChildRelay {
       const started: Promise<void>[] = [];
       for (const [topicId, own] of byTopic) {
         while (this.#lanes.size >= MAX_LANES && !this.#lanes.has(topicId) && !sleeper.isClosed)
-          await sleeper.sleep(FLOW_RETRY.firstMs);
+          await sleeper.sleep(LANE_POLL_MS);
         const lane = this.#lanes.get(topicId);
         if (lane === undefined) started.push(this.#relay(topicId, own).catch(onFatal));
         else lane.to = own.at(-1)!.offset + 1;
@@ -123,7 +123,8 @@ export class ChildRelay {
     const onPersistentError = (error: Failure): void =>
       onError(error, `reporting jobs of ${partition.topic} to their parents, which is retried`);
     return (
-      (await retry(sleeper, { ...FLOW_RETRY, onPersistentError }, () => sendChildren(ended))) === undefined
+      (await retry(sleeper, { ...BACKOFF.background, onPersistentError }, () => sendChildren(ended))) ===
+      undefined
     );
   }
 }

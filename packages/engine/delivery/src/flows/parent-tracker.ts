@@ -4,7 +4,7 @@
 // Contract: a release is retried until `__schedules` confirms it, and is sent again by each new leader.
 // Releases are idempotent.
 
-import { retry, Semaphore } from '@tidemark/async';
+import { BACKOFF, retry, Semaphore } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import type { ScheduleCallRequest, ScheduleClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
@@ -13,7 +13,7 @@ import { childrenHeader } from '@tidemark/record';
 import type { Subscribe } from '../backlog/share-subscriptions.ts';
 import { appendEvents } from '../job-events/append-events.ts';
 import type { EventLogSource, EventReader } from '../job-events/event-reader.ts';
-import { FLOW_RETRY, type EndedChildren } from './child-relay.ts';
+import type { EndedChildren } from './child-relay.ts';
 import { ParentRenewal } from './parent-renewal.ts';
 
 export interface ParentTrackerOptions extends EventLogSource {
@@ -164,7 +164,7 @@ export class ParentTracker {
     const { event, rejection } = parent;
     const { topicId, partition, token } = event;
     const request = { destination: { topicId, partition }, offset: event.offset as Offset, token, rejection };
-    await retry(sleeper, FLOW_RETRY, async () => {
+    await retry(sleeper, BACKOFF.background, async () => {
       const isNeeded = (): boolean => !sleeper.isClosed && this.#parents.get(token) === parent;
       const response = await this.#releases.run(async () =>
         isNeeded() ? this.#sendRelease(request) : undefined,

@@ -4,7 +4,7 @@
 // failed append, and the log is read to find out whether that append has landed. Calls retry until the
 // sleeper is closed or the queue is deleted. Only `isCommitted` may run concurrently with another call.
 
-import { Backoff, retry, type Sleeper } from '@tidemark/async';
+import { BACKOFF, Backoff, retry, type Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Clock, type ErrorName, type Failure, type TopicId } from '@tidemark/core';
 import type { JobTransaction } from '@tidemark/queue';
 import {
@@ -13,7 +13,7 @@ import {
   type EventLogResponse,
   type EventSource,
 } from './event-log-messages.ts';
-import { EVENT_LOG_DELETED, EVENT_LOG_RETRY, type EventLogs } from './event-logs.ts';
+import { EVENT_LOG_DELETED, type EventLogs } from './event-logs.ts';
 
 export interface EventLogSessionOptions {
   readonly logs: Pick<EventLogs, 'call'>;
@@ -31,7 +31,7 @@ export interface EventBatch {
   readonly completion?: { readonly offset: number; readonly transaction: JobTransaction } | undefined;
 }
 
-const RETRY = { ...EVENT_LOG_RETRY, isRetriable: (error: Failure) => error !== EVENT_LOG_DELETED };
+const RETRY = { ...BACKOFF.failover, isRetriable: (error: Failure) => error !== EVENT_LOG_DELETED };
 export const SESSION_CLOSED = failure(
   'NOT_LEADER_OR_FOLLOWER',
   'this broker does not serve the jobs any more',

@@ -14,7 +14,6 @@ import {
 } from './event-log-messages.ts';
 
 const TIMEOUT_MS = 5_000;
-export const EVENT_LOG_RETRY = { firstMs: 10, maxMs: 500 };
 export const EVENT_LOG_DELETED = failure('UNKNOWN_TOPIC_ID', 'the queue was deleted');
 
 export class EventLogs {

@@ -4,7 +4,7 @@
 // Contract: only one call of `next` may run at a time. Returned events count as processed when `next` is
 // called again.
 
-import { deferred, retryUntilDone, settledWithin, type Sleeper } from '@tidemark/async';
+import { BACKOFF, deferred, retryUntilDone, settledWithin, type Sleeper } from '@tidemark/async';
 import { decodeUtf8, isFailure } from '@tidemark/core';
 import { decodeJobEvent, type IdentifiedJobEvent } from '@tidemark/queue';
 import type { RecordCursor } from '@tidemark/record';
@@ -35,7 +35,8 @@ export interface EventLogSource extends ScanSource {
 export type EventSelector<Role> = (record: RecordCursor) => Role | undefined;
 
 const NOTHING = new Uint8Array(0);
-const RETRY = { firstMs: 10, maxMs: 5_000 };
+/** The maximum is long, because each persistent error is logged. */
+const RETRY = { ...BACKOFF.background, maxMs: 5_000 };
 
 /**
  * Reads one chunk of events from the start of the range, which must lie below the last stable offset. Retries

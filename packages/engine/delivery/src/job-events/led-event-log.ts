@@ -4,7 +4,7 @@
 // Contract: the event log is the only storage of this work. The offset at which a new leader starts reading
 // is checkpointed periodically in a `JobIdState`.
 
-import { retry, Sleeper } from '@tidemark/async';
+import { BACKOFF, retry, Sleeper } from '@tidemark/async';
 import type { ScheduleClient } from '@tidemark/coordinators';
 import type { ParentLink, RecordCursor } from '@tidemark/record';
 import type { Partition, SuccessfulAppend } from '@tidemark/replica';
@@ -13,7 +13,7 @@ import {
   Announcements,
   type AnnouncementsOptions,
 } from '../cancellations/announcements.ts';
-import { childRole, ChildRelay, FLOW_RETRY, type ChildRelayOptions } from '../flows/child-relay.ts';
+import { childRole, ChildRelay, type ChildRelayOptions } from '../flows/child-relay.ts';
 import { parentRole } from '../flows/parent-renewal.ts';
 import { ParentTracker, type ParentTrackerOptions } from '../flows/parent-tracker.ts';
 import { JobIdState, type JobIdStates } from '../job-ids/job-id-state.ts';
@@ -102,7 +102,8 @@ export class LedEventLog {
 
   /** Opens the stored checkpoint, with retries. Resolves with false if the leadership ends first. */
   async #open(): Promise<boolean> {
-    this.#isOpen ||= (await retry(this.#sleeper, FLOW_RETRY, () => this.#state.open(0))) === undefined;
+    this.#isOpen ||=
+      (await retry(this.#sleeper, BACKOFF.background, () => this.#state.open(0))) === undefined;
     return this.#isOpen;
   }
 

@@ -1,7 +1,7 @@
 // Reads the records of jobs from the log, to get the IDs and names for their events. This is needed for jobs
 // that are not cached in `RunningJobs`, such as jobs that this leader has not delivered.
 
-import { Backoff, type Sleeper } from '@tidemark/async';
+import { BACKOFF, Backoff, type Sleeper } from '@tidemark/async';
 import { isFailure, OffsetSet } from '@tidemark/core';
 import type { JobOutcome } from '@tidemark/queue';
 import type { RecordCursor } from '@tidemark/record';
@@ -17,7 +17,6 @@ export type OutcomeVisitor = (outcome: JobOutcome, offset: number, record: Recor
  * log would not retain more events anyway.
  */
 const MAX_CANCELLED = 2_000_000;
-const RETRY = { firstMs: 5, maxMs: 500 };
 
 export class OutcomeScan {
   readonly #source: ScanSource & { readonly sleeper: Sleeper };
@@ -31,7 +30,7 @@ export class OutcomeScan {
   #current: (JobOutcome & { readonly order: number })[] = [];
   readonly #endOffset: number;
   readonly #offsets: OffsetSet;
-  readonly #backoff = new Backoff(RETRY);
+  readonly #backoff = new Backoff(BACKOFF.failover);
   #offset = 0;
 
   /** `selection` says which records are jobs. */

@@ -12,7 +12,7 @@
 //
 // Contract: nothing is loaded for a partition until its IDs are used.
 
-import { Backoff, retry, Sleeper, withTimeout } from '@tidemark/async';
+import { Backoff, BACKOFF, retry, Sleeper, withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
 import {
   failure,
@@ -78,7 +78,6 @@ interface Leadership {
 
 const QUERY_TIMEOUT_MS = 2_000;
 const TIMEOUT_MS = 5_000;
-const RETRY = { firstMs: 2, maxMs: 100 };
 /**
  * Two transactions can deadlock by waiting for each other's job IDs. After this time, the transaction with
  * the higher producer ID is told to abort.
@@ -153,7 +152,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     const startedMs = clock.monotonicMs();
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
-    const backoff = new Backoff(RETRY);
+    const backoff = new Backoff(BACKOFF.conflict);
     let claimed: Set<string> | undefined;
     const release = (): void => {
       if (claimed !== undefined) led.claims.delete(claimed);
@@ -211,7 +210,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       return this.#topicVersion(partition) === version ? undefined : movedError(partition);
     };
     const found =
-      this.checkIds(partition, [id]) ?? retry(led.sleeper, { ...RETRY, timeoutMs: TIMEOUT_MS }, attempt);
+      this.checkIds(partition, [id]) ??
+      retry(led.sleeper, { ...BACKOFF.conflict, timeoutMs: TIMEOUT_MS }, attempt);
     return found instanceof Promise ? found.then(retriable) : found;
   }
 

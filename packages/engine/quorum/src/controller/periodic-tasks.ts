@@ -3,7 +3,7 @@
 // metadata changes or the next due time is reached, at least `MIN_TASK_INTERVAL_MS` after the previous one,
 // and with backoff after a failure.
 
-import { Backoff, jitterFrom } from '@tidemark/async';
+import { BACKOFF, Backoff, jitterFrom } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
 import {
   INITIAL_TASK_STATE,
@@ -56,8 +56,6 @@ export interface PeriodicTasksOptions {
 }
 
 export const MIN_TASK_INTERVAL_MS = 5;
-const INITIAL_BACKOFF_MS = 20;
-const MAX_BACKOFF_MS = 1000;
 /** Limit of commands in one round. The next round handles the rest. */
 const MAX_COMMANDS = 1000;
 
@@ -84,10 +82,7 @@ export class PeriodicTasks {
 
   constructor(options: PeriodicTasksOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(
-      { firstMs: INITIAL_BACKOFF_MS, maxMs: MAX_BACKOFF_MS },
-      jitterFrom(options.prng),
-    );
+    this.#backoff = new Backoff(BACKOFF.background, jitterFrom(options.prng));
   }
 
   /** Undefined unless the tasks are active. */

@@ -9,6 +9,7 @@ import { Backoff } from '@tidemark/async';
 import { isFailure, type PartitionIndex, type TidemarkError, type Timer, type TopicId } from '@tidemark/core';
 import type { Partition, PartitionWatcher, PositionLimits, ReaderPosition } from '@tidemark/replica';
 import type { GatewayContext } from '../context.ts';
+import { RETRY_BACKOFF } from '../routed-calls.ts';
 import { LeaderFetch, type Fetched, type Leadership } from './leader-fetch.ts';
 
 export type SourceContext = BrokerContext & GatewayContext;
@@ -35,7 +36,6 @@ export interface SourceReader {
  */
 const POLL_LIMITS = { maxBytes: 64 * 1024, atLeastOne: false, earlierDownloads: 2 ** 31 - 1 };
 const POLL_WAIT_MS = 30_000;
-const BACKOFF = { firstMs: 50, maxMs: 500 };
 
 /** A request to the leader, with the readers that wait for it. */
 interface SharedFetch {
@@ -216,7 +216,7 @@ export class PartitionSource implements PartitionWatcher {
   }
 
   #retryLater({ owner }: SourceReader): void {
-    const retry = (this.#retry ??= { backoff: new Backoff(BACKOFF, owner.random), timer: undefined });
+    const retry = (this.#retry ??= { backoff: new Backoff(RETRY_BACKOFF, owner.random), timer: undefined });
     retry.timer ??= this.#context.clock.setTimer(Math.ceil(retry.backoff.next()), () => {
       retry.timer = undefined;
       this.onInvalidated();

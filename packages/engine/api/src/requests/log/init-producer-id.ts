@@ -1,7 +1,7 @@
 // LogService.InitProducerId: assigns an ID and epoch to an idempotent producer. With a transactional ID, the
 // coordinator fences earlier producers and aborts their open transaction.
 
-import { retry, Sleeper, type RetryPolicy } from '@tidemark/async';
+import { fixedBackoff, retry, Sleeper, type RetryPolicy } from '@tidemark/async';
 import { isFailure, type ProducerEpoch, type ProducerId } from '@tidemark/core';
 import {
   failureDetail,
@@ -35,8 +35,7 @@ export const initProducerId = defineRequest({
     const { transactionalId, transactionTimeoutMs, producerId = -1, producerEpoch = -1 } = request;
     const sleeper = new Sleeper(context.clock);
     const whileLoading: RetryPolicy = {
-      firstMs: LOADING_BACKOFF_MS,
-      maxMs: LOADING_BACKOFF_MS,
+      ...fixedBackoff(LOADING_BACKOFF_MS),
       timeoutMs: request.loadingWaitMs ?? 0,
       isRetriable: ({ error }) => error === 'COORDINATOR_LOAD_IN_PROGRESS' && !call.isClosed,
     };

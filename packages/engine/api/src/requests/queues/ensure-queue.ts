@@ -1,7 +1,7 @@
 // AdminService.EnsureQueue. Every process sends it for each queue that it uses, so a declaration that changes
 // nothing does not reach the controller.
 
-import { retry, Sleeper } from '@tidemark/async';
+import { BACKOFF, retry, Sleeper } from '@tidemark/async';
 import { queueOptionChanges } from '@tidemark/config';
 import { CLUSTER_RESOURCE, newlyDeclared, topicsToAdopt, type ConfigChange } from '@tidemark/controller';
 import {
@@ -27,8 +27,7 @@ import { catchUp } from '../linearizable-reads.ts';
 import { authorizeOptions, chargeMutations } from './queue-requests.ts';
 
 const GROUP_CHECK_RETRY = {
-  firstMs: 20,
-  maxMs: 200,
+  ...BACKOFF.request,
   timeoutMs: 10_000,
   isRetriable: ({ error }: Failure): boolean => error !== 'INVALID_CONFIG',
 };

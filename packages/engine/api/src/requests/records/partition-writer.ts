@@ -5,7 +5,7 @@
 // a resent batch it has already stored. Another broker can therefore resend the same records with different
 // batch boundaries.
 
-import { Backoff } from '@tidemark/async';
+import { BACKOFF, Backoff } from '@tidemark/async';
 import type { TopicImage } from '@tidemark/controller';
 import { failure, invariant, isFailure, outlastsDeadline, releaseBytes, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
@@ -44,7 +44,6 @@ export interface PartitionWriterOptions {
 
 /** How long retriable errors are retried before the client is told. */
 export const RETRY_MS = 5_000;
-const BACKOFF = { firstMs: 10, maxMs: 200 };
 const MAX_BATCH_BYTES = 1024 * 1024;
 /** A throttled batch is sent again after this time at the latest, because the quota may have been raised. */
 const MAX_THROTTLE_MS = 1_000;
@@ -303,7 +302,10 @@ export class PartitionWriter {
 
   #retry(cause: Failure): void {
     const { clock, recordWriters } = this.#context;
-    const failing = (this.#failing ??= { sinceMs: clock.monotonicMs(), backoff: new Backoff(BACKOFF) });
+    const failing = (this.#failing ??= {
+      sinceMs: clock.monotonicMs(),
+      backoff: new Backoff(BACKOFF.request),
+    });
     this.#lastCause = cause;
     this.#hasSyncedMetadata = false;
     if (clock.monotonicMs() - failing.sinceMs >= RETRY_MS || recordWriters.router.isClosed)
