@@ -1,7 +1,7 @@
 // The process of one broker of a host: its command line, its share of the memory, and its restarts.
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BACKOFF, Backoff } from '@tidemark/async';
+import { BACKOFF, backoffMs } from '@tidemark/async';
 import { memoryLimitBytes, type createLogger } from '@tidemark/broker';
 import { parseProperties, type BrokerConfig } from '@tidemark/config';
 import { restartOnExit, ServerProcess, type ListenerAddresses } from '@tidemark/launcher';
@@ -44,7 +44,7 @@ export class SupervisedBroker implements MonitoredBroker {
   #onReady: () => void = () => undefined;
   #pid: number | undefined;
   #readyAtMs = Infinity;
-  readonly #backoff = new Backoff(RESTART_BACKOFF, Math.random);
+  #failures = 0;
   #clusterId: string | undefined;
 
   constructor({ nodeId, isNew, settings }: HostBroker, host: HostOptions) {
@@ -96,11 +96,11 @@ export class SupervisedBroker implements MonitoredBroker {
     await restartOnExit(this.#server, stopped, {
       restart,
       onExit: (how) => {
-        if (performance.now() - this.#readyAtMs >= STABLE_MS) this.#backoff.reset();
+        if (performance.now() - this.#readyAtMs >= STABLE_MS) this.#failures = 0;
         this.#readyAtMs = Infinity;
         this.http = undefined;
         this.restarts++;
-        const pauseMs = Math.round(this.#backoff.next());
+        const pauseMs = Math.round(backoffMs(RESTART_BACKOFF, ++this.#failures, Math.random));
         log.error({ node: this.nodeId, pid: this.#pid, how, pauseMs }, 'a broker has exited; restarting it');
         return pauseMs;
       },

@@ -3,9 +3,9 @@
 // block a read, because further brokers are queried in parallel. A change is sent to a broker that has just
 // responded to a read. It is retried only after NOT_CONTROLLER, because its outcome is unknown after a broken
 // connection.
-import { Backoff, Sleeper } from '@tidemark/async';
+import { retry, Sleeper } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
-import { errorTable, TidemarkError } from '@tidemark/core';
+import { errorTable, failure, TidemarkError, type Failure } from '@tidemark/core';
 import { clusterService, type CallDefinition } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
 import { askAnyBroker } from '../metadata/ask-any-broker.ts';
@@ -21,6 +21,8 @@ export interface BrokerResponse<Response> {
 }
 
 type Mode = 'read' | 'change';
+
+const NOT_SERVED = failure('BROKER_NOT_AVAILABLE');
 
 const CALLS_THAT_LIST_BROKERS = new Set<object>([clusterService.DescribeCluster, clusterService.GetMetadata]);
 
@@ -89,6 +91,7 @@ export class AnyBroker {
     totalMs = this.#settings.apiTimeoutMs,
   ): Promise<BrokerResponse<Response>> {
     const { clock, random } = this.#wiring;
+    const { retryBackoff } = this.#settings;
     const startedMs = clock.monotonicMs();
     const deadlineMs = startedMs + totalMs;
     /** The controller's address according to the last response. */
@@ -99,47 +102,44 @@ export class AnyBroker {
      */
     let lastResponse: BrokerResponse<Response> | undefined;
     const failed = new Set<string>();
-    const sleeper = new Sleeper(clock);
-    const backoff = new Backoff(this.#settings.retryBackoff, random);
-    for (;;) {
-      let address: string = hinted ?? this.#nextAddress(failed);
-      const pauseMs = backoff.next();
-      const late = (): boolean => clock.monotonicMs() + pauseMs >= deadlineMs;
-      let isChangeSent = false;
+    /** Set if the last attempt got no response. */
+    let lastError: TidemarkError | undefined;
+    // If a change timed out, its outcome would be unknown. So it is repeated only if an attempt that is as
+    // slow as the last one would meet the deadline.
+    let lastStartMs = deadlineMs;
+    const attempt = async (): Promise<Failure | undefined> => {
+      const isRedirected = hinted !== undefined;
+      let address = hinted ?? this.#nextAddress(failed);
+      let changeSentMs: number | undefined;
+      hinted = lastError = undefined;
       try {
-        if (mode === 'change') {
+        if (mode === 'read') lastResponse = await this.#readFrom(address, method, request, deadlineMs);
+        else {
           address = await this.#reach(address, deadlineMs);
-          isChangeSent = true;
+          changeSentMs = clock.monotonicMs();
+          lastResponse = await this.#send(mode, address, method, request, deadlineMs);
+          lastStartMs = deadlineMs - (clock.monotonicMs() - changeSentMs);
         }
-        const sentMs = clock.monotonicMs();
-        lastResponse = await (mode === 'read'
-          ? this.#readFrom(address, method, request, deadlineMs)
-          : this.#send(mode, address, method, request, deadlineMs));
-        const error = errorIn(mode, lastResponse.response);
-        if (error === undefined || late()) return lastResponse;
-        // If another attempt timed out, the outcome of the change would be unknown. Return this rejection if
-        // an equally slow attempt would miss the deadline.
-        const respondedMs = clock.monotonicMs();
-        if (mode === 'change' && respondedMs + pauseMs + (respondedMs - sentMs) >= deadlineMs)
-          return lastResponse;
-        const next = controllerAddress(error);
-        // Follow the first redirect at once. Back off before further ones, since nodes may disagree about the
-        // controller.
-        const isNew = next !== undefined && next !== lastResponse.address && hinted === undefined;
-        hinted = next === lastResponse.address ? undefined : next;
-        if (isNew) continue;
       } catch (error) {
-        if (isChangeSent || !this.#passes(error)) throw error;
-        this.#throwUnreachable(startedMs, late());
-        if (late()) {
-          if (lastResponse !== undefined) return lastResponse;
-          throw error;
-        }
-        hinted = undefined;
+        if (changeSentMs !== undefined || !this.#passes(error)) throw error;
+        this.#throwUnreachable(startedMs, false);
         failed.add(address);
+        lastError = error;
+        return NOT_SERVED;
       }
-      await sleeper.sleep(pauseMs);
-    }
+      const error = errorIn(mode, lastResponse.response);
+      if (error === undefined) return undefined;
+      const next = controllerAddress(error);
+      if (next !== lastResponse.address) hinted = next;
+      // Follow the first redirect at once. Back off before further ones, since nodes may disagree about the
+      // controller.
+      const hasTime = clock.monotonicMs() + retryBackoff.firstMs < lastStartMs;
+      return hinted !== undefined && !isRedirected && hasTime ? attempt() : NOT_SERVED;
+    };
+    await retry(new Sleeper(clock), { ...retryBackoff, random, deadlineMs: () => lastStartMs }, attempt);
+    if (lastError !== undefined) this.#throwUnreachable(startedMs, true);
+    if (lastResponse === undefined) throw lastError!;
+    return lastResponse;
   }
 
   /**

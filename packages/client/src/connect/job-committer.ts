@@ -3,7 +3,7 @@
 // The handler's work is already done, so if the cluster is at a limit, the commit is retried indefinitely
 // instead of failing the job. Between attempts, it holds neither an open transaction nor a producer. Retrying
 // is safe even after an unknown outcome, because the leader completes a job only once.
-import { BACKOFF, Backoff, Semaphore, sleep } from '@tidemark/async';
+import { BACKOFF, RetryTimer, Semaphore, sleep } from '@tidemark/async';
 import type { Clock, Timer } from '@tidemark/core';
 import { errorMessageOf } from '../handler-outcome.ts';
 import type { BlockedTopics } from '../producer/blocked-topics.ts';
@@ -38,9 +38,7 @@ export class CommitRejected extends UnrecoverableError {
 interface Route {
   readonly firstAttempts: Semaphore;
   readonly retries: Semaphore;
-  readonly backoff: Backoff;
-  /** The next retry waits this long. */
-  pauseMs: number;
+  readonly retryTimer: RetryTimer;
   commitCount: number;
 }
 
@@ -95,10 +93,10 @@ export class JobCommitter {
     this.#routes.set(routeName, route);
     route.commitCount += 1;
     const retry = async (): Promise<boolean> => {
-      await sleep(this.#clock, route.pauseMs, signal);
+      await sleep(this.#clock, route.retryTimer.remainingMs, signal);
       const isCommitted = await this.#attempt(commit, job);
-      if (isCommitted) route.backoff.reset();
-      route.pauseMs = isCommitted ? 0 : route.backoff.next();
+      if (isCommitted) route.retryTimer.reset();
+      else route.retryTimer.backOff();
       return isCommitted;
     };
     try {
@@ -116,8 +114,7 @@ export class JobCommitter {
     return {
       firstAttempts: new Semaphore(MAX_PRODUCERS),
       retries: new Semaphore(1),
-      backoff: new Backoff(BACKOFF.background, this.#random),
-      pauseMs: 0,
+      retryTimer: new RetryTimer(this.#clock, { ...BACKOFF.background, random: this.#random }),
       commitCount: 0,
     };
   }

@@ -1,6 +1,6 @@
 // The clients that all queues and topics of one `connect()` share, and the order in which they are closed:
 // workers first, because their handlers still write.
-import { BACKOFF, Backoff, settledUntil, sleep } from '@tidemark/async';
+import { BACKOFF, RetryTimer, settledUntil } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { Receipt } from '../producer/receipt.ts';
@@ -241,7 +241,7 @@ export class SharedClients {
       this.#workers.delete(closing);
     });
     this.#workers.set(closing, queue);
-    void this.#keepRunning(loop, stop.signal);
+    this.#keepRunning(loop, stop.signal);
     return { close: async (options = {}) => closing.within(closeTimeoutMs(options)) };
   }
 
@@ -250,20 +250,18 @@ export class SharedClients {
     await Promise.all([...this.#workers.keys(), this.#closing].map((each) => each.within(timeoutMs)));
   }
 
-  async #keepRunning(loop: WorkerLoop, closing: AbortSignal): Promise<void> {
-    const isClosing = (): boolean => closing.aborted;
-    const backoff = new Backoff(BACKOFF.restart, this.options.random ?? Math.random);
-    while (!isClosing()) {
-      const startedMs = this.clock.monotonicMs();
-      try {
-        await loop.run(closing);
-      } catch (error) {
-        if (isClosing()) return;
-        this.onError(error);
-      }
-      if (this.clock.monotonicMs() - startedMs > BACKOFF.restart.maxMs) backoff.reset();
-      await sleep(this.clock, backoff.next(), closing).catch(() => undefined);
-    }
+  #keepRunning(loop: WorkerLoop, closing: AbortSignal): void {
+    const { random = Math.random } = this.options;
+    const policy = { ...BACKOFF.restart, random, resetAfterMs: BACKOFF.restart.maxMs };
+    const restart = new RetryTimer(this.clock, policy, () => void run());
+    const run = async (): Promise<void> => {
+      await loop.run(closing).catch((error: unknown) => {
+        if (!closing.aborted) this.onError(error);
+      });
+      restart.backOff();
+    };
+    closing.addEventListener('abort', () => restart.close(), { once: true });
+    void run();
   }
 
   async #close(timeout: AbortSignal): Promise<void> {

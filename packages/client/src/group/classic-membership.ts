@@ -4,7 +4,7 @@
 // Contract: before a member joins, the application has released all records of lost partitions and, with the
 // eager protocol, all records. Retriable errors are retried with backoff. Any other error ends the membership
 // and is reported once.
-import { backoffMs, Interrupted, sleep, unlessAborted } from '@tidemark/async';
+import { Interrupted, retryUntilDone, sleeperUntil, unlessAborted } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { groupService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -179,26 +179,32 @@ export class ClassicMembership implements GroupMembership {
   async #live(): Promise<void> {
     // Let the constructor return first, so that the caller has a reference to this object.
     await Promise.resolve();
-    let failures = 0;
+    const { clock, random, settings } = this.#options;
+    let hasFailed = false;
     while (!this.#isClosed) {
       this.#step = new AbortController();
-      try {
-        await this.#turn(this.#step.signal);
-        failures = 0;
-      } catch (error) {
-        if (error instanceof Interrupted || this.#hasEnded()) continue;
-        if (!(error instanceof TidemarkError)) {
-          this.#fail(new TidemarkError('UNKNOWN_SERVER_ERROR', String(error), { cause: error }));
-        } else if (LOST.has(error.error)) this.#lose(error);
-        else if (error.error !== 'REBALANCE_IN_PROGRESS' && !error.retriable) this.#fail(error);
-        else {
-          this.#rejoin ??= error.message;
-          if (error.retriable) this.#options.onEvent({ type: 'retrying', error });
+      const { signal } = this.#step;
+      await retryUntilDone(sleeperUntil(clock, signal), { ...settings.retryBackoff, random }, async () => {
+        try {
+          await this.#turn(signal);
+          hasFailed = false;
+          return true;
+        } catch (error) {
+          if (error instanceof Interrupted || this.#isClosed) return true;
+          if (!(error instanceof TidemarkError)) {
+            this.#fail(new TidemarkError('UNKNOWN_SERVER_ERROR', String(error), { cause: error }));
+          } else if (LOST.has(error.error)) this.#lose(error);
+          else if (error.error !== 'REBALANCE_IN_PROGRESS' && !error.retriable) this.#fail(error);
+          else {
+            this.#rejoin ??= error.message;
+            if (error.retriable) this.#options.onEvent({ type: 'retrying', error });
+          }
+          // A rebalance needs no backoff, unless it follows another error.
+          const rejoinsAtOnce = !hasFailed && !(error instanceof TidemarkError && error.retriable);
+          hasFailed = true;
+          return rejoinsAtOnce;
         }
-        failures += 1;
-        const mayPass = error instanceof TidemarkError && error.retriable;
-        if (failures > 1 || mayPass) await this.#backOff(failures);
-      }
+      });
     }
     if (this.#lost !== undefined) await this.#options.holder.lose(this.#lost);
   }
@@ -344,18 +350,5 @@ export class ClassicMembership implements GroupMembership {
   #interrupt(): void {
     this.#step.abort(new Interrupted());
     this.#wake?.();
-  }
-
-  #hasEnded(): boolean {
-    return this.#isClosed;
-  }
-
-  async #backOff(failures: number): Promise<void> {
-    const { clock, random, settings } = this.#options;
-    try {
-      await sleep(clock, backoffMs(settings.retryBackoff, failures, random), this.#step.signal);
-    } catch (error) {
-      if (!(error instanceof Interrupted)) throw error;
-    }
   }
 }

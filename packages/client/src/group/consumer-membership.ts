@@ -4,7 +4,7 @@
 //
 // The contract is the same as for `ClassicMembership`. Heartbeats are long polls: unless the assignment
 // changes, the broker can hold a response for up to its heartbeat interval.
-import { Backoff, Interrupted, sleep, unlessAborted } from '@tidemark/async';
+import { Interrupted, retryUntilDone, sleep, sleeperUntil, unlessAborted } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { ConsumerGroupHeartbeatResponseOutput } from '@tidemark/messages';
@@ -174,27 +174,30 @@ export class ConsumerMembership implements GroupMembership {
   async #sendHeartbeats(): Promise<void> {
     // Let the constructor return first, so that the caller has a reference to this object.
     await Promise.resolve();
-    const backoff = new Backoff(this.#options.settings.retryBackoff, this.#options.random);
+    const { clock, random, settings } = this.#options;
+    const policy = { ...settings.retryBackoff, random };
     while (!this.#isClosed) {
       if (this.#beat.signal.aborted) this.#beat = new AbortController();
       const { signal } = this.#beat;
-      try {
-        if (this.#lost !== undefined || this.#isWaitingForApplication) {
-          await unlessAborted(new Promise(() => undefined), signal);
+      await retryUntilDone(sleeperUntil(clock, signal), policy, async () => {
+        try {
+          if (this.#lost !== undefined || this.#isWaitingForApplication) {
+            await unlessAborted(new Promise(() => undefined), signal);
+          }
+          const pauseMs = await this.#heartbeat(signal);
+          if (pauseMs !== undefined && !this.#hasUpdates()) await sleep(clock, pauseMs, signal);
+          return true;
+        } catch (error) {
+          this.#reported = undefined;
+          if (error instanceof Interrupted) return true;
+          await this.#failed(error);
+          return false;
         }
-        const pauseMs = await this.#heartbeat(signal);
-        backoff.reset();
-        if (pauseMs !== undefined && !this.#hasUpdates()) await sleep(this.#options.clock, pauseMs, signal);
-      } catch (error) {
-        this.#reported = undefined;
-        if (error instanceof Interrupted) continue;
-        await this.#failed(error, backoff);
-      }
+      });
     }
   }
 
-  async #failed(error: unknown, backoff: Backoff): Promise<void> {
-    const { clock, onEvent } = this.#options;
+  async #failed(error: unknown): Promise<void> {
     const known = TidemarkError.wrap(error);
     // A joining member gets GROUP_ID_NOT_FOUND in two cases. If the ID belongs to a share group, the error is
     // fatal. If a classic group cannot be converted to this protocol yet, the member must retry.
@@ -205,17 +208,8 @@ export class ConsumerMembership implements GroupMembership {
     // restored before the session expires. After that, the member rejoins and the error becomes fatal.
     const isRevoked = known.error === 'TOPIC_AUTHORIZATION_FAILED' && this.#epoch > JOIN_EPOCH;
     if (MEMBER_REMOVED_ERRORS.has(known.error) && !isOtherType) this.#lose(known.detail);
-    else if (known.retriable || isRevoked) {
-      onEvent({ type: 'retrying', error: known });
-    } else {
-      this.#fail(known);
-      return;
-    }
-    try {
-      await sleep(clock, backoff.next(), this.#beat.signal);
-    } catch (interrupted) {
-      if (!(interrupted instanceof Interrupted)) throw interrupted;
-    }
+    else if (known.retriable || isRevoked) this.#options.onEvent({ type: 'retrying', error: known });
+    else this.#fail(known);
   }
 
   async #isShareGroup(): Promise<boolean> {

@@ -3,7 +3,7 @@
 // Committing after each record thus costs one request per round trip. Each attempt uses the member's current
 // identity. It only includes partitions that the member has owned since the call, because others may have
 // read further in the meantime.
-import { Backoff, sleep } from '@tidemark/async';
+import { retryOnThrow } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, groupService, transactionService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -230,8 +230,15 @@ export class OffsetCommits {
     const offsets = due.map(({ offset }) => offset);
     const { clock, random, settings, committer, onCommitted } = this.#options;
     const beganMs = clock.monotonicMs();
-    const backoff = new Backoff(settings.retryBackoff, random);
-    for (;;) {
+    let rebalancing: CommitFailed | undefined;
+    const policy = {
+      ...settings.retryBackoff,
+      random,
+      signal,
+      isRetriable: (error: unknown) => error === rebalancing,
+      deadlineMs: () => (committer.isClosing ? Math.min(deadlineMs, beganMs + CLOSING_MS) : deadlineMs),
+    };
+    await retryOnThrow(clock, policy, async () => {
       const error = await this.#attempt(requested);
       if (error === undefined) {
         for (const { offset, ownershipEpoch, topicId } of due) {
@@ -247,11 +254,10 @@ export class OffsetCommits {
         error.error === 'REBALANCE_IN_PROGRESS' ||
         error.error === 'STALE_MEMBER_EPOCH' ||
         (error.error === 'ILLEGAL_GENERATION' && committer.isInRound);
-      const pauseMs = backoff.next();
-      const lastMs = committer.isClosing ? Math.min(deadlineMs, beganMs + CLOSING_MS) : deadlineMs;
-      if (!isBetween || clock.monotonicMs() + pauseMs >= lastMs) throw new CommitFailed(offsets, error);
-      await sleep(clock, pauseMs, signal);
-    }
+      const failed = new CommitFailed(offsets, error);
+      if (isBetween) rebalancing = failed;
+      throw failed;
+    });
   }
 
   async #attempt({ due, deadlineMs, signal, producer }: Commit): Promise<TidemarkError | undefined> {

@@ -3,7 +3,7 @@
 //
 // Contract: a query settles when it has a result, is cancelled or cannot succeed. It has no timeout of its
 // own.
-import { Backoff, SilenceTimer } from '@tidemark/async';
+import { RetryTimer, SilenceTimer } from '@tidemark/async';
 import { jobEventsTopicName, TidemarkError, type Timer } from '@tidemark/core';
 import { errorFromDetail, errorFromStatus, logService } from '@tidemark/grpc';
 import type {
@@ -63,7 +63,7 @@ export class JobEventReader {
   readonly #readerId: string;
   readonly #onClosed: () => void;
   readonly #pending = new Map<number, Pending>();
-  readonly #backoff: Backoff;
+  readonly #retry: RetryTimer;
   readonly #stops: readonly (() => void)[];
   /**
    * Stops the metadata watch. It is set only if the connection is monitored; the reader then relies on the
@@ -81,7 +81,6 @@ export class JobEventReader {
   #probe: StreamProbe | undefined;
   readonly #idleTimer: SilenceTimer;
   #sendTimer: Timer | undefined;
-  #retryTimer: Timer | undefined;
 
   /**
    * `onClosed` is called when the reader was idle for a while or has failed. It takes no queries after that.
@@ -93,7 +92,7 @@ export class JobEventReader {
     this.#topic = jobEventsTopicName(queue);
     this.#readerId = readerId;
     this.#onClosed = onClosed;
-    this.#backoff = new Backoff(context.settings.retryBackoff, random);
+    this.#retry = new RetryTimer(clock, { ...context.settings.retryBackoff, random }, () => this.#connect());
     metadata.use(this.#topic);
     this.#stops = [metadata.keepTopics(() => [this.#topic]), metadata.onChange(() => this.#followLeader())];
     this.#idleTimer = new SilenceTimer({
@@ -103,7 +102,7 @@ export class JobEventReader {
       isLost: (seconds) => seconds >= IDLE_SECONDS,
       onLost: () => this.close(new TidemarkError('NETWORK_EXCEPTION', 'the reader is idle')),
     });
-    this.#retryLater();
+    this.#retry.backOff();
     this.#followLeader();
   }
 
@@ -128,7 +127,8 @@ export class JobEventReader {
 
   close(error: TidemarkError): void {
     this.#disconnect();
-    for (const timer of [this.#idleTimer, this.#retryTimer]) timer?.cancel();
+    this.#idleTimer.cancel();
+    this.#retry.close();
     for (const stop of this.#stops) stop();
     this.#stopWatching?.();
     this.#onClosed();
@@ -146,7 +146,7 @@ export class JobEventReader {
   #connect(): void {
     const { metadata, connections, clock } = this.#context.wiring;
     this.#disconnect();
-    this.#retryTimer?.cancel();
+    this.#retry.cancel();
     this.#failedLeaderId = undefined;
     const { id: leaderId, address } = metadata.leader(this.#topic, 0) ?? {
       id: -1,
@@ -214,7 +214,7 @@ export class JobEventReader {
     this.lastError = undefined;
     if (topicId !== '') {
       this.#topicId = topicId;
-      this.#backoff.reset();
+      this.#retry.reset();
     }
     for (const result of results) {
       const pending = this.#pending.get(result.correlationId);
@@ -240,12 +240,8 @@ export class JobEventReader {
     this.#disconnect();
     this.lastError = error;
     this.#failedLeaderId = open.leaderId;
-    this.#retryLater();
+    this.#retry.backOff();
     metadata.refreshSoon();
-  }
-
-  #retryLater(): void {
-    this.#retryTimer = this.#context.wiring.clock.setTimer(this.#backoff.next(), () => this.#connect());
   }
 
   #onSilent(silentMs: number): void {

@@ -2,8 +2,8 @@
 // Groups partitions by leader and retries with backoff on retriable errors until the timeout. When a new
 // leader becomes known, the client retries at once and no longer waits for the old leader, which may be
 // frozen.
-import { Backoff, type BackoffRange } from '@tidemark/async';
-import { partitionName, TidemarkError, type Clock } from '@tidemark/core';
+import { retry, type BackoffRange } from '@tidemark/async';
+import { failure, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
 import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
@@ -61,27 +61,25 @@ export class LeaderCalls {
     const responses = new Map<T, A>();
     let lastError: TidemarkError | undefined;
     await metadata.waitForPartitions(targets, timeoutMs);
-    const backoff = new Backoff(retryBackoff, random);
-    for (;;) {
+    let { leadersLearned } = metadata;
+    const sleep = (ms: number): Promise<void> => this.#pause(ms, targets, responses, leadersLearned);
+    const policy = { ...retryBackoff, random, deadlineMs, isRetriable: () => !connections.closed };
+    await retry({ clock, sleep, isClosed: false }, policy, async () => {
       const open = targets.filter((target) => !responses.has(target));
-      const { leadersLearned } = metadata;
+      leadersLearned = metadata.leadersLearned;
       const isCutOff = deadlineMs - clock.monotonicMs() < SLOW_RESPONSE_MS;
       const error = await this.#round(open, request, responses, deadlineMs);
       // A request sent just before the deadline may time out only for lack of time. Keep the earlier error in
       // that case, because it is more informative.
       if (!(isCutOff && error?.error === 'REQUEST_TIMED_OUT')) lastError = error ?? lastError;
       else lastError ??= error;
-      if (responses.size === targets.length) return targets.map((target) => responses.get(target)!);
-      const pauseMs = backoff.next();
-      if (connections.closed || clock.monotonicMs() + pauseMs >= deadlineMs) {
-        const names = targets
-          .filter((target) => !responses.has(target))
-          .map(({ topic, partition }) => partitionName(topic, partition));
-        const why = lastError === undefined ? 'they have no leader' : lastError.message;
-        throw new TidemarkError('REQUEST_TIMED_OUT', `${names.join(', ')}: ${why}`, { cause: lastError });
-      }
-      await this.#pause(pauseMs, targets, responses, leadersLearned);
-    }
+      return responses.size === targets.length ? undefined : failure('LEADER_NOT_AVAILABLE');
+    });
+    const missing = targets.filter((target) => !responses.has(target));
+    if (missing.length === 0) return targets.map((target) => responses.get(target)!);
+    const names = missing.map(({ topic, partition }) => partitionName(topic, partition));
+    const why = lastError === undefined ? 'they have no leader' : lastError.message;
+    throw new TidemarkError('REQUEST_TIMED_OUT', `${names.join(', ')}: ${why}`, { cause: lastError });
   }
 
   /** `call` for a request that names one partition. */

@@ -1,8 +1,8 @@
 // The producer id of an idempotent producer, which any broker can assign. Requested on first use, and again
 // after an error, a rejection or the last available epoch. Transient errors are retried with backoff. Any
 // other error ends the attempts until the next use.
-import { backoffMs, type BackoffRange } from '@tidemark/async';
-import { TidemarkError, type Clock, type ErrorName, type Timer } from '@tidemark/core';
+import { RetryTimer, type BackoffRange } from '@tidemark/async';
+import { TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, logService } from '@tidemark/grpc';
 import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
 import { askAnyBroker } from '../metadata/ask-any-broker.ts';
@@ -68,12 +68,13 @@ export class ProducerIdentity implements ProducerIdSource {
   #pending = false;
   /** The address that `prefetch` is asking. Set only while that request is in flight. */
   #prefetchAddress: string | undefined;
-  #failures = 0;
-  #timer: Timer | undefined;
+  readonly #retry: RetryTimer;
   #closed = false;
 
   constructor(options: ProducerIdentityOptions) {
+    const { clock, retryBackoff, random } = options;
     this.#options = options;
+    this.#retry = new RetryTimer(clock, { ...retryBackoff, random }, () => void this.#requestProducerId());
   }
 
   get lastError(): TidemarkError | undefined {
@@ -82,7 +83,7 @@ export class ProducerIdentity implements ProducerIdSource {
 
   /** Returns the id, or requests one and returns undefined. `onReady` or `onRefused` is called later. */
   current(): ProducerId | undefined {
-    if (this.#current !== undefined || this.#pending || this.#timer !== undefined) return this.#current;
+    if (this.#current !== undefined || this.#pending || this.#retry.isWaiting) return this.#current;
     // Wait for a pending prefetch only if its address has responded before. A bootstrap address may belong to
     // a dead broker.
     const address = this.#prefetchAddress;
@@ -105,7 +106,7 @@ export class ProducerIdentity implements ProducerIdSource {
 
   close(): void {
     this.#closed = true;
-    this.#timer?.cancel();
+    this.#retry.close();
   }
 
   async #requestFrom(address: string, timeoutMs: number, signal?: AbortSignal): Promise<void> {
@@ -115,13 +116,13 @@ export class ProducerIdentity implements ProducerIdSource {
     const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
     this.#current ??= { producerId: response.producerId, producerEpoch: response.producerEpoch };
-    this.#failures = 0;
+    this.#retry.reset();
     this.#lastError = undefined;
   }
 
   /** Requests a producer ID from any broker, and schedules a retry after a transient error. Never rejects. */
   async #requestProducerId(): Promise<void> {
-    const { metadata, clock, random, requestTimeoutMs, retryBackoff, onReady, onRefused } = this.#options;
+    const { metadata, clock, requestTimeoutMs, onReady, onRefused } = this.#options;
     this.#pending = true;
     let rejection: TidemarkError | undefined;
     try {
@@ -131,23 +132,13 @@ export class ProducerIdentity implements ProducerIdSource {
     } catch (error) {
       const failed = TidemarkError.wrap(error);
       this.#lastError = failed;
-      this.#failures += 1;
       if (!failed.retriable && !OTHER_BROKERS_CAN.has(failed.error)) rejection = failed;
     }
     this.#pending = false;
     if (this.#closed) return;
-    if (this.#current !== undefined) {
-      onReady();
-      return;
-    }
-    if (rejection !== undefined) {
-      onRefused(rejection);
-      return;
-    }
-    this.#timer = clock.setTimer(backoffMs(retryBackoff, this.#failures, random), () => {
-      this.#timer = undefined;
-      void this.#requestProducerId();
-    });
+    if (this.#current !== undefined) onReady();
+    else if (rejection !== undefined) onRefused(rejection);
+    else this.#retry.backOff();
   }
 }
 

@@ -6,7 +6,7 @@
 //
 // Every acknowledgement settles. Retries end when the lock expires, or `MAX_LATE_MS` later for records with
 // `outlivesLock`.
-import { Backoff, sleep } from '@tidemark/async';
+import { RetryTimers } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ShareAcknowledgement, ShareAcknowledgeTypeOutput } from '@tidemark/messages';
@@ -69,13 +69,12 @@ interface Acknowledgement {
   readonly settle: (error?: TidemarkError) => void;
 }
 
-class Lane {
+interface Lane {
   /** Map from partition to its unsent acknowledgements, in order. */
-  readonly waiting = new Map<string, Acknowledgement[]>();
-  /** Brokers with a request in flight, or with a backoff after an error. */
-  readonly busy = new Set<number>();
-  /** Map from broker ID to retry backoff, for the brokers whose last request failed. */
-  readonly backoffs = new Map<number, Backoff>();
+  readonly waiting: Map<string, Acknowledgement[]>;
+  /** Brokers with a request in flight. */
+  readonly busy: Set<number>;
+  readonly retries: RetryTimers<number>;
 }
 
 /**
@@ -113,11 +112,11 @@ const wireType = (type: AcknowledgeType): ShareAcknowledgeTypeOutput =>
 
 export class Acknowledger {
   readonly #options: AcknowledgerOptions;
-  readonly #renewals = new Lane();
-  readonly #results = new Lane();
+  readonly #renewals: Lane;
+  readonly #results: Lane;
   readonly #throttle: ResultThrottle;
   readonly #idleListeners = new Set<() => void>();
-  readonly #closing = new AbortController();
+  #isClosed = false;
   /** Triggers another flush when a missing leader may be known, or when the wait for a quota has ended. */
   readonly #retryTimer: DeadlineTimer;
   #isScheduled = false;
@@ -126,6 +125,14 @@ export class Acknowledger {
   constructor(options: AcknowledgerOptions) {
     this.#options = options;
     this.#throttle = new ResultThrottle(options.clock);
+    const policy = { ...options.settings.retryBackoff, random: options.random };
+    const newLane = (): Lane => ({
+      waiting: new Map(),
+      busy: new Set(),
+      retries: new RetryTimers(options.clock, policy, () => this.#flush()),
+    });
+    this.#results = newLane();
+    this.#renewals = newLane();
     this.#retryTimer = new DeadlineTimer(options.clock, () => this.#flush());
   }
 
@@ -242,7 +249,8 @@ export class Acknowledger {
 
   /** Fails all acknowledgements that are not stored yet. Call it after the connections are closed. */
   close(): void {
-    this.#closing.abort();
+    this.#isClosed = true;
+    for (const { retries } of [this.#results, this.#renewals]) retries.close();
     this.#flush();
     this.#retryTimer.cancel();
   }
@@ -279,7 +287,7 @@ export class Acknowledger {
     >();
     for (const [name, waiting] of [...lane.waiting]) {
       const leader = this.#leaderOf(waiting[0]!.records);
-      if (leader !== undefined && lane.busy.has(leader.id)) continue;
+      if (leader !== undefined && (lane.busy.has(leader.id) || lane.retries.isWaiting(leader.id))) continue;
       const valid = waiting.filter((each) => !this.#isLate(each));
       const earlier = leader && byLeader.get(leader.id);
       const first = earlier?.parts[0]?.[0] ?? valid[0];
@@ -320,7 +328,7 @@ export class Acknowledger {
 
   #lateness({ topic, topicId, lockedUntilMs, outlivesLock = false }: LockedRecords): string | undefined {
     const { clock, metadata } = this.#options;
-    if (this.#closing.signal.aborted) return 'the consumer is closed';
+    if (this.#isClosed) return 'the consumer is closed';
     const lateMs = clock.monotonicMs() - lockedUntilMs;
     if (lateMs < 0) return undefined;
     const mayCount =
@@ -338,14 +346,9 @@ export class Acknowledger {
   }
 
   async #sendTo(lane: Lane, leader: Leader, parts: readonly Acknowledgement[][]): Promise<void> {
-    const { settings, random, clock } = this.#options;
     lane.busy.add(leader.id);
-    if (await this.#request(leader, parts)) lane.backoffs.delete(leader.id);
-    else {
-      const backoff = lane.backoffs.get(leader.id) ?? new Backoff(settings.retryBackoff, random);
-      lane.backoffs.set(leader.id, backoff);
-      await sleep(clock, backoff.next(), this.#closing.signal).catch(() => undefined);
-    }
+    if (await this.#request(leader, parts)) lane.retries.reset(leader.id);
+    else lane.retries.backOff(leader.id);
     lane.busy.delete(leader.id);
     this.#flush();
   }

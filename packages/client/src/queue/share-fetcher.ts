@@ -3,7 +3,7 @@
 // Records that the application has not taken within half of the lock duration, or within the shorter limit of
 // a `JobPrefetchWindow`, are released to the group. Fetching then pauses until the application asks for
 // another record.
-import { Backoff, settledWithin, sleep } from '@tidemark/async';
+import { RetryTimers, settledWithin } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { AcquiredRecordsOutput, ShareFetchResultOutput, ShareStartRuleOutput } from '@tidemark/messages';
@@ -102,7 +102,7 @@ export class ShareFetcher<K, V> {
   /** Partitions with an error, and when to fetch them again. */
   readonly #pausedUntilMs = new Map<string, number>();
   readonly #reportedErrors = new Map<string, string>();
-  readonly #closing = new AbortController();
+  #isClosed = false;
   readonly #stopListening: () => void;
   /** Fires when prefetched records must be released, or when a partition's backoff after an error ends. */
   readonly #timer: DeadlineTimer;
@@ -118,11 +118,12 @@ export class ShareFetcher<K, V> {
   #leaderCount = 0;
   /** All prefetched records are released unless the application takes one before this time. */
   #stalledAtMs = Infinity;
-  readonly #backoff: Backoff;
+  readonly #brokerRetries: RetryTimers<number>;
 
   constructor(options: ShareFetcherOptions<K, V>) {
     this.#options = options;
-    this.#backoff = new Backoff(options.settings.retryBackoff, options.random);
+    const policy = { ...options.settings.retryBackoff, random: options.random };
+    this.#brokerRetries = new RetryTimers(options.clock, policy, () => this.#poll());
     this.#starts = new JobStartReporter(options);
     this.inventories = new LockInventories({
       ...options,
@@ -264,7 +265,8 @@ export class ShareFetcher<K, V> {
 
   /** Stops fetching, and releases all records that the application has not taken. They use no attempt. */
   async close(): Promise<void> {
-    this.#closing.abort();
+    this.#isClosed = true;
+    this.#brokerRetries.close();
     this.#stopListening();
     this.inventories.close();
     this.#timer.cancel();
@@ -296,11 +298,11 @@ export class ShareFetcher<K, V> {
   /** Starts a long poll to each broker that has none and from which more records are wanted. */
   #poll(): void {
     this.inventories.sendDue();
-    if (this.#isPaused || this.#closing.signal.aborted) return;
+    if (this.#isPaused || this.#isClosed) return;
     const leaders = this.#leaders();
     this.#leaderCount = leaders.length;
     for (const leader of leaders) {
-      if (this.#polls.has(leader.id)) continue;
+      if (this.#polls.has(leader.id) || this.#brokerRetries.isWaiting(leader.id)) continue;
       const wanted = this.#wanted(leader, leaders.length);
       if (wanted === undefined) continue;
       const done = this.#fetch(leader, wanted).finally(() => {
@@ -317,7 +319,7 @@ export class ShareFetcher<K, V> {
    * the new one.
    */
   #repoll(): void {
-    if (this.#closing.signal.aborted) return;
+    if (this.#isClosed) return;
     const leaders = this.#polls.size === 0 ? [] : this.#leaders();
     for (const { leader, memberId } of this.#polls.values()) {
       const partitions = leaders.find(({ id }) => id === leader.id)?.partitions ?? [];
@@ -411,7 +413,7 @@ export class ShareFetcher<K, V> {
       const response = await calls.fetch(address, request, timeoutMs);
       const error = errorFromDetail(response.error);
       if (error !== undefined) throw error;
-      this.#backoff.reset();
+      this.#brokerRetries.reset(id);
       this.usedAddresses.add(address);
       this.#starts.isUrgent = response.rateLimited;
       const { lockDurationMs: lockMs, waitedMs, deliveryLimit } = response;
@@ -426,7 +428,7 @@ export class ShareFetcher<K, V> {
       if (error.retriable) for (const at of named.keys()) failed(at);
       // Just back off and retry. If the group has removed this member, the heartbeat loop notices and
       // rejoins.
-      await sleep(clock, this.#backoff.next(), this.#closing.signal).catch(() => undefined);
+      this.#brokerRetries.backOff(id);
     }
   }
 

@@ -3,7 +3,7 @@
 //
 // Contract: a member that the coordinator has removed joins again with a new ID. Its records may already
 // belong to others.
-import { Backoff, sleep } from '@tidemark/async';
+import { retryUntilDone, sleep, sleeperUntil } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type {
@@ -100,13 +100,12 @@ export class ShareMembership {
   async #run(): Promise<void> {
     const { clock, random, settings, onAssigned, onFailed } = this.#options;
     const { signal } = this.#closing;
-    const backoff = new Backoff(settings.retryBackoff, random);
-    while (!this.#isClosing()) {
+    const beat = async (): Promise<'alive' | 'ended' | false> => {
       try {
         await sleep(clock, await this.#heartbeat(signal), signal);
-        backoff.reset();
+        return 'alive';
       } catch (error) {
-        if (this.#isClosing()) return;
+        if (signal.aborted) return 'ended';
         const known = TidemarkError.wrap(error);
         // Joining creates a missing group, so GROUP_ID_NOT_FOUND on a join means that the ID belongs to a
         // group of another type.
@@ -115,20 +114,17 @@ export class ShareMembership {
         this.#hasRequested = false;
         if (!MEMBER_REMOVED_ERRORS.has(known.error) || isOtherType) {
           onFailed(known);
-          return;
+          return 'ended';
         }
         this.#memberId = this.#options.fixedMemberId ?? newMemberId(random);
         this.#bound = UNBOUND;
         this.#assigned = [];
         onAssigned(this.#memberId, []);
-        await sleep(clock, backoff.next(), signal).catch(() => undefined);
+        return false;
       }
-    }
-  }
-
-  /** A method prevents the compiler from narrowing the value across an `await`. */
-  #isClosing(): boolean {
-    return this.#closing.signal.aborted;
+    };
+    const policy = { ...settings.retryBackoff, random };
+    while ((await retryUntilDone(sleeperUntil(clock, signal), policy, beat)) === 'alive');
   }
 
   /** Sends one heartbeat, retrying transient errors. Returns the pause before the next heartbeat, in ms. */

@@ -7,7 +7,7 @@
 //
 // Contract: a decision that comes too late is reported and has no effect, because the coordinator accepts
 // only the first decision.
-import { backoffMs, sleep, unlessAborted } from '@tidemark/async';
+import { fixedBackoff, retryUntilDone, sleeperUntil, unlessAborted } from '@tidemark/async';
 import { TidemarkError, withNamespaceFlag } from '@tidemark/core';
 import { throwFromDetail, transactionService } from '@tidemark/grpc';
 import { callAllBrokers } from '../admin/call-all-brokers.ts';
@@ -28,7 +28,7 @@ import { PreparedTransactionEnded } from './transaction-errors.ts';
  * The interval between polls. Coordinators wait at least this long before they ask about the same transaction
  * again.
  */
-const POLL = { firstMs: 10_000, maxMs: 10_000 };
+const POLL = fixedBackoff(10_000);
 /**
  * Maximum number of concurrent `onPreparedTransaction` calls. The limit protects the application's database,
  * which accepts a limited number of connections.
@@ -98,15 +98,14 @@ export class CheckBackResponder {
   async #repeat(attempt: () => Promise<boolean>): Promise<void> {
     const { wiring, onError } = this.#options;
     const { signal } = this.#closing;
-    for (let pauseMs = 0; ; pauseMs = backoffMs(POLL, 1, wiring.random)) {
-      try {
-        await sleep(wiring.clock, pauseMs, signal);
-        if (await attempt()) return;
-      } catch (error) {
-        if (signal.aborted) return;
-        onError(error);
-      }
-    }
+    const sleeper = sleeperUntil(wiring.clock, signal);
+    await sleeper.sleep(0);
+    await retryUntilDone(sleeper, { ...POLL, random: wiring.random }, () =>
+      attempt().catch((error: unknown) => {
+        if (!signal.aborted) onError(error);
+        return false;
+      }),
+    );
   }
 
   /**

@@ -4,7 +4,7 @@
 // Contract: a log is compacted up to its end once it has doubled and has grown by `slackBytes`. This waits
 // neither for the periodic checkpoint nor for the cleaning of other topics. Nothing else compacts these logs.
 
-import { Backoff } from '@tidemark/async';
+import { RetryTimer } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
 import { isCompacted, type CleanableRange } from '@tidemark/log';
 import type { Partition } from './partition.ts';
@@ -48,8 +48,7 @@ export interface CoordinatorLogCleanerOptions {
 
 /** What the cleaner remembers about a log. The times are on the monotonic clock. */
 interface Progress {
-  readonly backoff: Backoff;
-  retryAtMs: number;
+  readonly retry: RetryTimer;
   revisitAtMs: number;
   /** The log end at which a cleaning has left nothing for the next one to remove. */
   settledEnd: number | undefined;
@@ -85,8 +84,8 @@ export class CoordinatorLogCleaner {
     const { slackBytes } = this.#options.limits;
     const log = partition.localLog;
     if (log.sizeBytes < slackBytes || !isCompacted(log.config) || log.uncleanable !== undefined) return false;
-    const { retryAtMs, revisitAtMs, settledEnd } = this.#progressOf(partition);
-    if (nowMs < retryAtMs) return false;
+    const { retry, revisitAtMs, settledEnd } = this.#progressOf(partition);
+    if (retry.isWaiting) return false;
     if (nowMs >= revisitAtMs && log.nextOffset !== settledEnd) return true;
     // A cleaning rewrites the whole log. Waiting until it has doubled keeps the cost of a record constant.
     return log.sizeFrom(log.firstDirtyOffset).estimatedBytes >= Math.max(slackBytes, log.sizeBytes / 2);
@@ -99,12 +98,11 @@ export class CoordinatorLogCleaner {
     const { nextOffset } = log;
     const wasClean = log.firstDirtyOffset === nextOffset;
     // The attempt fails if the disk is full, or if the dirty records are held or not committed yet.
-    progress.retryAtMs = clock.monotonicMs() + progress.backoff.next();
+    progress.retry.backOff();
     await log.prepareCleaning();
     if (!(await this.#cleanIf(partition, ({ dirtyRatio }) => wasClean || dirtyRatio > 0))) return;
-    progress.backoff.reset();
+    progress.retry.reset();
     progress.revisitAtMs = clock.monotonicMs() + limits.revisitMs;
-    progress.retryAtMs = 0;
     progress.settledEnd = wasClean && log.delayedPurges === 0 ? nextOffset : undefined;
   }
 
@@ -122,8 +120,7 @@ export class CoordinatorLogCleaner {
     if (progress === undefined) {
       const { clock, limits } = this.#options;
       progress = {
-        backoff: new Backoff({ firstMs: limits.checkMs, maxMs: MAX_SKIPPED_CHECKS * limits.checkMs }),
-        retryAtMs: 0,
+        retry: new RetryTimer(clock, { firstMs: limits.checkMs, maxMs: MAX_SKIPPED_CHECKS * limits.checkMs }),
         revisitAtMs: clock.monotonicMs() + limits.revisitMs,
         settledEnd: undefined,
       };

@@ -10,6 +10,11 @@ export interface BackoffRange {
   readonly maxMs: number;
 }
 
+export interface BackoffPolicy extends BackoffRange {
+  /** The source of jitter, uniform over [0, 1). Default: no jitter. */
+  readonly random?: () => number;
+}
+
 /** The standard backoffs, named after their use. Other numbers need a setting or a stated reason. */
 export const BACKOFF = {
   /** For a conflict that usually ends within milliseconds, such as pending transaction markers. */
@@ -26,9 +31,9 @@ export const BACKOFF = {
 
 /**
  * Returns the delay before attempt `failures + 1`, in ms; `failures` counts from 1. `random` is uniform over
- * [0, 1).
+ * [0, 1), and without it there is no jitter. Prefer `retry` and `RetryTimer`, which also count and wait.
  */
-export function backoffMs(range: BackoffRange, failures: number, random: () => number): number {
+export function backoffMs(range: BackoffRange, failures: number, random = (): number => 0.5): number {
   const base = Math.min(range.maxMs, range.firstMs * 2 ** Math.min(30, Math.max(0, failures - 1)));
   return base * (0.8 + 0.4 * random());
 }
@@ -39,38 +44,4 @@ export const fixedBackoff = (delayMs: number): BackoffRange => ({ firstMs: delay
 /** Adapts the `Prng` port to the `random` of a backoff. */
 export function jitterFrom(prng: Prng): () => number {
   return () => prng.uint32() / 2 ** 32;
-}
-
-const NO_JITTER = (): number => 0.5;
-
-/**
- * Counts consecutive failures and returns the delay after each. It has no timer, so state machines can use it
- * too.
- */
-export class Backoff {
-  readonly #range: BackoffRange;
-  readonly #random: () => number;
-  #failures = 0;
-
-  /** Without `random` there is no jitter. */
-  constructor(range: BackoffRange, random = NO_JITTER) {
-    this.#range = range;
-    this.#random = random;
-  }
-
-  /** Whether the next delay is the longest. Errors that last this long are worth logging. */
-  get isAtMax(): boolean {
-    return this.#range.firstMs * 2 ** this.#failures >= this.#range.maxMs;
-  }
-
-  /** Counts a failure and returns the delay before the next attempt, in ms. */
-  next(): number {
-    this.#failures += 1;
-    return backoffMs(this.#range, this.#failures, this.#random);
-  }
-
-  /** Called after a success. */
-  reset(): void {
-    this.#failures = 0;
-  }
 }

@@ -13,6 +13,7 @@ export * from './node-memory.ts';
 export * from './periodic-task.ts';
 export * from './request-memory.ts';
 export * from './retry.ts';
+export * from './retry-timer.ts';
 export * from './scheduled-clock.ts';
 export * from './semaphore.ts';
 export * from './silence-timer.ts';

@@ -4,21 +4,20 @@
 // Contract: the first attempt starts synchronously, and a running attempt is never interrupted.
 
 import { isFailure, type Clock, type Failure } from '@tidemark/core';
-import { Backoff, type BackoffRange } from './backoff.ts';
+import { backoffMs, type BackoffPolicy } from './backoff.ts';
 import type { AbortSignalLike } from './cancellation.ts';
-import { sleep, type Sleeper } from './sleeper.ts';
+import { sleep, type SleeperLike } from './sleeper.ts';
 
-export interface RetryPolicy<E = Failure> extends BackoffRange {
-  /** The source of jitter, uniform over [0, 1). Default: no jitter. */
-  readonly random?: () => number;
+export interface RetryPolicy<E = Failure> extends BackoffPolicy {
   /** Default: all errors are retriable. It may throw to give up with a different error. */
   readonly isRetriable?: (error: E) => boolean;
   /** Retry for at least this long, in ms: the first error after this time is final. Default: no limit. */
   readonly timeoutMs?: number;
   /**
-   * Give up before this monotonic time: an error is final if its backoff would reach it. Default: no limit.
+   * Give up before this monotonic time: an error is final if its backoff would reach it. A function is called
+   * after each error. Default: no limit.
    */
-  readonly deadlineMs?: number;
+  readonly deadlineMs?: number | (() => number);
   /** Called for each error that is retried. */
   readonly onRetry?: (error: E) => void;
   /**
@@ -32,7 +31,7 @@ export interface RetryPolicy<E = Failure> extends BackoffRange {
  * are not retried.
  */
 export async function retry<T>(
-  sleeper: Sleeper,
+  sleeper: SleeperLike,
   policy: RetryPolicy,
   attempt: () => Promise<T | Failure>,
 ): Promise<T | Failure> {
@@ -75,18 +74,21 @@ export async function retryOnThrow<T>(
  * brief failures out of the log.
  */
 export async function retryUntilDone<T>(
-  sleeper: Sleeper,
-  policy: BackoffRange & Pick<RetryPolicy, 'random'>,
+  sleeper: SleeperLike,
+  policy: BackoffPolicy,
   attempt: (isPersistent: boolean) => Promise<T | false>,
 ): Promise<T | false> {
-  const backoff = new Backoff(policy, policy.random);
-  while (!sleeper.isClosed) {
-    const result = await attempt(backoff.isAtMax);
+  for (let failures = 0; !sleeper.isClosed;) {
+    const result = await attempt(isAtMax(policy, failures));
     if (result !== false) return result;
-    await sleeper.sleep(backoff.next());
+    await sleeper.sleep(backoffMs(policy, ++failures, policy.random));
   }
   return false;
 }
+
+/** Whether the delay after one more failure is the longest. */
+const isAtMax = ({ firstMs, maxMs }: BackoffPolicy, failures: number): boolean =>
+  firstMs * 2 ** failures >= maxMs;
 
 /**
  * The returned function gives the delay after each error of one operation, in ms, or undefined if the error
@@ -95,12 +97,13 @@ export async function retryUntilDone<T>(
 function retryDelays<E>(clock: Clock, policy: RetryPolicy<E>): (error: E) => number | undefined {
   const { timeoutMs = Infinity, deadlineMs = Infinity } = policy;
   const endMs = clock.monotonicMs() + timeoutMs;
-  const backoff = new Backoff(policy, policy.random);
+  let failures = 0;
   return (error) => {
     if (policy.isRetriable?.(error) === false || clock.monotonicMs() >= endMs) return undefined;
-    const isPersistent = backoff.isAtMax;
-    const delayMs = backoff.next();
-    if (clock.monotonicMs() + delayMs >= deadlineMs) return undefined;
+    const isPersistent = isAtMax(policy, failures);
+    const delayMs = backoffMs(policy, ++failures, policy.random);
+    const lastMs = typeof deadlineMs === 'number' ? deadlineMs : deadlineMs();
+    if (clock.monotonicMs() + delayMs >= lastMs) return undefined;
     policy.onRetry?.(error);
     if (isPersistent) policy.onPersistentError?.(error);
     return delayMs;

@@ -26,6 +26,20 @@ export function sleep(clock: Clock, ms: number, signal?: AbortSignalLike): Promi
   });
 }
 
+/** What a retry needs in order to wait. Its delays never reject, and may end early. */
+export type SleeperLike = Pick<Sleeper, 'clock' | 'isClosed' | 'sleep'>;
+
+/** Returns a sleeper that is closed once `signal` aborts. It has a listener only during a delay. */
+export function sleeperUntil(clock: Clock, signal: AbortSignalLike): SleeperLike {
+  return {
+    clock,
+    get isClosed() {
+      return signal.aborted;
+    },
+    sleep: (ms) => sleep(clock, ms, signal).catch(() => undefined),
+  };
+}
+
 /** The delays of one component. `close` ends them all without an error, so check `isClosed` after each. */
 export class Sleeper {
   readonly clock: Clock;

@@ -1,21 +1,28 @@
 import { expect } from 'chai';
-import { Backoff, retry, retryOnThrow, retryUntilDone, Sleeper, type RetryPolicy } from '@tidemark/async';
+import {
+  backoffMs,
+  retry,
+  retryOnThrow,
+  RetryTimer,
+  RetryTimers,
+  retryUntilDone,
+  Sleeper,
+  sleeperUntil,
+  type RetryPolicy,
+} from '@tidemark/async';
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import { ManualClock, settled } from './manual-clock.ts';
 
 const RANGE = { firstMs: 10, maxMs: 40 };
 
 describe('a backoff', () => {
-  it('doubles up to its maximum, and starts over after a reset', () => {
-    const backoff = new Backoff(RANGE);
-    expect(Array.from({ length: 4 }, () => backoff.next())).to.deep.equal([10, 20, 40, 40]);
-    backoff.reset();
-    expect(backoff.next()).to.equal(10);
+  it('doubles up to its maximum', () => {
+    expect([1, 2, 3, 4].map((failures) => backoffMs(RANGE, failures))).to.deep.equal([10, 20, 40, 40]);
   });
 
   it('varies by up to 20 % with jitter', () => {
-    expect(new Backoff(RANGE, () => 0).next()).to.equal(8);
-    expect(new Backoff(RANGE, () => 0.999).next()).to.be.closeTo(12, 0.01);
+    expect(backoffMs(RANGE, 1, () => 0)).to.equal(8);
+    expect(backoffMs(RANGE, 1, () => 0.999)).to.be.closeTo(12, 0.01);
   });
 });
 
@@ -56,6 +63,7 @@ for (const style of ['retry', 'retryOnThrow'] as const) {
       ['stops at an error that is not retriable', { isRetriable: () => false }, [0], 'error 1'],
       ['stops at the first error after the timeout', { timeoutMs: 30 }, [0, 10, 30], 'error 3'],
       ['does not back off until the deadline', { deadlineMs: 30 }, [0, 10], 'error 2'],
+      ['takes the deadline from a function', { deadlineMs: () => 30 }, [0, 10], 'error 2'],
     ] as const) {
       it(behavior, async () => {
         const { clock, attemptsMs, result } = await start(rules, 4);
@@ -108,5 +116,81 @@ describe('retryUntilDone', () => {
     await settled();
     sleeper.close();
     expect([await waiting, await run(), attempts]).to.deep.equal([false, false, 1]);
+  });
+
+  it('ends without an error when the signal of its sleeper aborts', async () => {
+    const [clock, stop] = [new ManualClock(), new AbortController()];
+    const result = retryUntilDone(sleeperUntil(clock, stop.signal), RANGE, () => Promise.resolve(false));
+    await settled();
+    stop.abort();
+    expect([await result, clock.timerCount]).to.deep.equal([false, 0]);
+  });
+});
+
+describe('a retry timer', () => {
+  const start = (resetAfterMs = Infinity) => {
+    const clock = new ManualClock();
+    const dueMs: number[] = [];
+    const timer = new RetryTimer(clock, { ...RANGE, resetAfterMs }, () => dueMs.push(clock.monotonicMs()));
+    const fail = async (hintMs?: number): Promise<void> => {
+      timer.backOff(hintMs);
+      await clock.advance(100);
+    };
+    return { clock, dueMs, timer, fail };
+  };
+
+  it('counts failures during a backoff as one, starts over after a reset, and follows a hint', async () => {
+    const { dueMs, timer, fail } = start();
+    timer.backOff();
+    await fail();
+    await fail();
+    timer.reset();
+    await fail();
+    await fail(77);
+    expect(dueMs).to.deep.equal([10, 120, 210, 377]);
+  });
+
+  it('starts over after a time without failures', async () => {
+    const { clock, dueMs, fail } = start(95);
+    await fail();
+    await fail();
+    await clock.advance(100);
+    await fail();
+    expect(dueMs).to.deep.equal([10, 120, 310]);
+  });
+
+  it('keeps its failures when it is cancelled, and stays silent once it is closed', async () => {
+    const { dueMs, timer, fail } = start();
+    timer.backOff();
+    timer.cancel();
+    await fail();
+    timer.backOff();
+    timer.close();
+    await fail();
+    expect(dueMs).to.deep.equal([20]);
+  });
+
+  it('sets no timer for an owner that polls', async () => {
+    const clock = new ManualClock();
+    const timer = new RetryTimer(clock, RANGE);
+    timer.backOff();
+    await clock.advance(9);
+    expect([timer.isWaiting, timer.remainingMs, clock.timerCount]).to.deep.equal([true, 1, 0]);
+    await clock.advance(1);
+    expect(timer.isWaiting).to.equal(false);
+  });
+
+  it('backs off for each key separately', async () => {
+    const clock = new ManualClock();
+    const timers = new RetryTimers<number>(clock, RANGE, () => undefined);
+    for (const key of [1, 2]) timers.backOff(key);
+    await clock.advance(10);
+    timers.reset(2);
+    for (const key of [1, 2]) timers.backOff(key);
+    await clock.advance(10);
+    expect([1, 2, 3].map((key) => timers.isWaiting(key))).to.deep.equal([true, false, false]);
+    timers.close();
+    timers.backOff(3);
+    expect(clock.timerCount).to.equal(0);
   });
 });

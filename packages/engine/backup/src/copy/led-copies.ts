@@ -2,7 +2,7 @@
 // backup. Requests are idempotent: a repeated request reports the status of the copies that the first request
 // started.
 
-import { settledWithin } from '@tidemark/async';
+import { retryUntilDone, settledWithin } from '@tidemark/async';
 import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import { logCopyCodec } from '@tidemark/controller';
 import { isFailure, ObjectStoreError, TidemarkError } from '@tidemark/core';
@@ -17,11 +17,11 @@ import { PartitionCopier, type CopyOrder } from './partition-copier.ts';
 import type { Transfers } from './transfers.ts';
 
 /**
- * How often a partition's copy is attempted while the store is unavailable. A backup makes thousands of store
- * requests, so a single failed request must not fail the backup.
+ * While the store is unavailable, a copy is repeated until this backoff reaches its maximum, which makes
+ * three attempts. A backup makes thousands of store requests, so a single failed request must not fail the
+ * backup.
  */
-const MAX_ATTEMPTS = 3;
-const RETRY_BACKOFF_MS = 200;
+const RETRY = { firstMs: 200, maxMs: 800 };
 
 const requestedCopyCodec = struct({
   ...partitionId,
@@ -172,14 +172,14 @@ export class LedCopies {
   }
 
   async #copy(copier: PartitionCopier, order: CopyOrder): Promise<CopyStatus> {
-    for (let attempt = 1; ; attempt++) {
+    const status = await retryUntilDone<CopyStatus>(this.#context.sleeper, RETRY, async (isPersistent) => {
       try {
         return { copy: await copier.copy(order) };
       } catch (cause) {
         const isRetriable = cause instanceof ObjectStoreError && cause.code === 'unavailable';
-        if (!isRetriable || attempt === MAX_ATTEMPTS) return { error: toFailure(cause).message };
-        await this.#context.sleeper.sleep(attempt * RETRY_BACKOFF_MS);
+        return isRetriable && !isPersistent ? false : { error: toFailure(cause).message };
       }
-    }
+    });
+    return status === false ? { error: 'the broker is shutting down' } : status;
   }
 }

@@ -1,7 +1,7 @@
 // What the share groups of one `__consumer_offsets` partition need from other brokers: share states are
 // created before members get partitions, and deleted with the group.
 
-import type { Sleeper } from '@tidemark/async';
+import { type Sleeper } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
 import type { DeleteGroupRequest, GroupId, GroupShard, ShareGroupTopic } from '@tidemark/group';
@@ -12,7 +12,7 @@ import type { ResolvedStartOffset } from './share-start-offset-resolver.ts';
 import type { ShareOffsets, SharePartitionRef } from './share-state-port.ts';
 
 /** How soon to try again to create a share state, in ms. Leaders of new topics need a moment. */
-const RETRY_MS = 100;
+const POLL_MS = 100;
 
 /** The progress of a share group in one partition, or the error of its lookup. */
 export interface SharePartitionOffset {
@@ -65,7 +65,6 @@ export class ShareGroups {
     this.#options = options;
     this.#initializer = new ShareInitializer({
       ...options,
-      retryMs: RETRY_MS,
       uninitialized: (groupId) => shard.uninitializedShares(groupId),
       initialize: (partition) => ports.initialize(partition),
       report: (groupId, partitions) =>
@@ -89,7 +88,7 @@ export class ShareGroups {
     const marked = await submit({ ...change, change: 'deleting' });
     if (!marked.ok) return marked;
     // Wait for running initializations, which could otherwise create states after this deletion.
-    while (this.#initializer.isRunning(groupId) && isActive()) await sleeper.sleep(RETRY_MS);
+    while (this.#initializer.isRunning(groupId) && isActive()) await sleeper.sleep(POLL_MS);
     const results = await Promise.all(
       partitions.flatMap(({ topicId, partitions: indexes }) =>
         indexes.map((index) => ports.delete({ groupId, topicId, partition: index as PartitionIndex })),

@@ -2,7 +2,7 @@
 // wait for each other, and partitions that fail are tried again until they are deleted or this broker stops
 // coordinating the group.
 
-import { Backoff, type Sleeper } from '@tidemark/async';
+import { retryUntilDone, type Sleeper } from '@tidemark/async';
 import type { Failure, PartitionIndex } from '@tidemark/core';
 import type { GroupId, ShareGroupTopic, UninitializedShare, UninitializedShares } from '@tidemark/group';
 import type { SharePartitionRef } from './share-state-port.ts';
@@ -12,8 +12,6 @@ export type UninitializedPartition = Omit<UninitializedShare, 'partition'> &
 
 export interface ShareInitializerOptions {
   readonly sleeper: Sleeper;
-  /** Delay before the second attempt, in ms. It doubles with each further one, up to `MAX_RETRY_MS`. */
-  readonly retryMs: number;
   /** Whether the partition is served and writable. */
   readonly isActive: () => boolean;
   /** Returns the uninitialized share partitions of one group, or of all groups. */
@@ -29,7 +27,8 @@ export interface ShareInitializerOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
-const MAX_RETRY_MS = 5_000;
+/** The backoff is long, because each attempt already retries its writes. */
+const RETRY = { firstMs: 100, maxMs: 5_000 };
 
 export class ShareInitializer {
   readonly #options: ShareInitializerOptions;
@@ -56,28 +55,34 @@ export class ShareInitializer {
   }
 
   async #initialize(groupId: GroupId): Promise<void> {
-    const { sleeper, retryMs, isActive, uninitialized, initialize, report } = this.#options;
-    try {
-      const backoff = new Backoff({ firstMs: retryMs, maxMs: MAX_RETRY_MS });
+    const { sleeper, isActive, uninitialized } = this.#options;
+    const isDone = await retryUntilDone(sleeper, RETRY, async () => {
       while (isActive()) {
         const [shares] = uninitialized(groupId);
-        if (shares === undefined) return;
-        const { partitions, stateEpoch } = shares;
-        const failures = await Promise.all(
-          partitions.map((each) =>
-            initialize({ ...each, groupId, stateEpoch, partition: each.partition as PartitionIndex }),
-          ),
-        );
-        const ready = partitions.filter((_, at) => failures[at] === undefined);
-        const topics = ready.map(({ topicId, topic, partition }) => {
-          return { topicId, topic, partitions: [partition] };
-        });
-        const isReported = ready.length > 0 && (await report(groupId, topics)).ok;
-        if (!isReported || ready.length < partitions.length) await sleeper.sleep(backoff.next());
+        if (shares === undefined) break;
+        if (!(await this.#create(shares))) return false;
       }
-    } finally {
       // Reset in the same turn in which the loop ended, so that a later commit starts it again.
       this.#running.delete(groupId);
-    }
+      return true;
+    });
+    if (!isDone) this.#running.delete(groupId);
+  }
+
+  /** Resolves with whether all states were created and reported. */
+  async #create({ groupId, partitions, stateEpoch }: UninitializedShares): Promise<boolean> {
+    const { initialize, report } = this.#options;
+    const failures = await Promise.all(
+      partitions.map((each) =>
+        initialize({ ...each, groupId, stateEpoch, partition: each.partition as PartitionIndex }),
+      ),
+    );
+    const ready = partitions.filter((_, at) => failures[at] === undefined);
+    const topics = ready.map(({ topicId, topic, partition }) => ({
+      topicId,
+      topic,
+      partitions: [partition],
+    }));
+    return ready.length > 0 && (await report(groupId, topics)).ok && ready.length === partitions.length;
   }
 }

@@ -2,7 +2,7 @@
 // has no members. It recounts when the group's state is replaced, or when the rules that select its records
 // change.
 
-import { BACKOFF, Backoff, Sleeper } from '@tidemark/async';
+import { BACKOFF, retryUntilDone, Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import {
@@ -205,23 +205,22 @@ export class PartitionBacklog {
 
   async #run(): Promise<void> {
     const { clock, groupId, partition, onError } = this.#options;
-    const backoff = new Backoff(BACKOFF.background);
     let quietSinceMs = clock.monotonicMs();
-    // Yield first, because this object can be created while the partition is still in the middle of becoming
-    // the leader.
-    await this.#sleeper.sleep(0);
-    while (!this.#sleeper.isClosed) {
+    const update = async (): Promise<boolean> => {
       const error = (await this.#load()) ?? (await (this.#loaded?.indexer.update() ?? WRITE_FAILED));
       this.#error = error;
-      if (error === undefined) backoff.reset();
       if (error === undefined || clock.monotonicMs() - quietSinceMs >= LOG_INTERVAL_MS) {
         quietSinceMs = clock.monotonicMs();
         if (error !== undefined)
           onError(error, `counting the backlog of share group ${groupId} in ${partition.log.name}`);
       }
-      const isReading = this.#loaded?.indexer.isComplete === false;
-      await this.#sleeper.sleep(error !== undefined ? backoff.next() : isReading ? 1 : UPDATE_MS);
-    }
+      return error === undefined;
+    };
+    // Yield first, because this object can be created while the partition is still in the middle of becoming
+    // the leader.
+    await this.#sleeper.sleep(0);
+    while (await retryUntilDone(this.#sleeper, BACKOFF.background, update))
+      await this.#sleeper.sleep(this.#loaded?.indexer.isComplete === false ? 1 : UPDATE_MS);
   }
 
   /**

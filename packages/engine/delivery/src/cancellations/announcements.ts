@@ -5,7 +5,7 @@
 // the job was not cancelled. If the broker never reports, this class looks the outcome up. A job gets one
 // `cancelled` event, even if several brokers cancel it.
 
-import { Backoff, Semaphore } from '@tidemark/async';
+import { retryUntilDone, Semaphore } from '@tidemark/async';
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import { encodeJobEvent, jobEventTypeOf, type IdentifiedJobEvent, type JobEvent } from '@tidemark/queue';
 import { copyFlowHeaders, type JobPosition, type RecordCursor, type RecordHeader } from '@tidemark/record';
@@ -199,14 +199,17 @@ export class Announcements {
 
   async #checkAll(): Promise<void> {
     const { sleeper } = this.#options;
-    const backoff = new Backoff(CHECK);
     this.#isChecking = true;
     while (this.#open.size > 0 && !sleeper.isClosed) {
-      const announcements = [...this.#open.values()];
-      await sleeper.sleep(backoff.next());
-      if (await this.#reader.catchUp(CATCH_UP_MS))
-        await Promise.all(announcements.map((each) => this.#checks.run(() => this.#check(each))));
-      if (!announcements.some((each) => this.#isOpen(each))) backoff.reset();
+      // An announcement is checked only after it has been open for a whole backoff.
+      let due: OpenAnnouncement[] | undefined;
+      await retryUntilDone(sleeper, CHECK, async () => {
+        if (due !== undefined && (await this.#reader.catchUp(CATCH_UP_MS)))
+          await Promise.all(due.map((each) => this.#checks.run(() => this.#check(each))));
+        if (due?.some((each) => this.#isOpen(each)) === false) return true;
+        due = [...this.#open.values()];
+        return false;
+      });
     }
     this.#isChecking = false;
   }

@@ -4,7 +4,7 @@
 // individual record, that record is set aside and retried later, so that it does not block the rest. If the
 // topic accepts no writes at all, all dead letters wait.
 
-import { Backoff, type Sleeper } from '@tidemark/async';
+import { backoffMs, retryUntilDone, type Sleeper } from '@tidemark/async';
 import { failure, invariant, type Clock, type ErrorName, type Failure, type TopicName } from '@tidemark/core';
 import type { DeadLetter, SharePartition } from '@tidemark/queue';
 import type { FailedWrite } from '@tidemark/replica';
@@ -66,11 +66,8 @@ export class PendingDeadLetters {
   /** Rejected dead letters whose next attempt is due, in reverse order. */
   #due: DeadLetter[] = [];
   #rejection: Failure | undefined;
-  /**
-   * Backoff between the rounds that retry rejected dead letters. It is reset when no rejected dead letter is
-   * left.
-   */
-  readonly #roundBackoff = new Backoff(RETRY_REJECTED);
+  /** The rounds that have retried rejected dead letters since there last were none. */
+  #roundCount = 0;
   /** Time spent on write attempts that had a rejection, since the last retry round began. */
   #rejectingMs = 0;
   #isRoundScheduled = false;
@@ -127,7 +124,7 @@ export class PendingDeadLetters {
     }
     if (this.#rejected.length === 0) {
       this.#rejection = undefined;
-      this.#roundBackoff.reset();
+      this.#roundCount = 0;
     }
     this.#isRunning = false;
   }
@@ -138,8 +135,9 @@ export class PendingDeadLetters {
    */
   async #write(letters: readonly DeadLetter[]): Promise<void> {
     const { records, origin, writer, sleeper, clock } = this.#options;
-    const backoff = new Backoff(RETRY);
-    for (let at = 0, next = 0; at < letters.length && !sleeper.isClosed;) {
+    let [at, next] = [0, 0];
+    /** Returns false if it has made no progress and must back off. */
+    const attempt = async (isPersistent: boolean): Promise<boolean> => {
       const first = letters[at]!;
       // Skip the records before the start offset, which were deleted from the log in the meantime.
       next = Math.max(next, first.firstOffset, records.startOffset);
@@ -147,9 +145,10 @@ export class PendingDeadLetters {
       if (topic === undefined) records.dropDeadLetters(next, first.lastOffset);
       if (topic === undefined || next > first.lastOffset) {
         at += 1;
-        continue;
+        return true;
       }
       const tried = letters.slice(at, at + MAX_LETTERS);
+      const from = next;
       const startedMs = clock.monotonicMs();
       let unwritten: FailedWrite | undefined;
       let hasRejection = false;
@@ -171,25 +170,27 @@ export class PendingDeadLetters {
           break;
         }
         next = lastOffset + 1;
-        backoff.reset();
         this.#blocked = undefined;
       }
       if (hasRejection) this.#rejectingMs += clock.monotonicMs() - startedMs;
-      if (unwritten !== undefined) await this.#wait(unwritten, backoff);
+      if (unwritten?.type === 'throttled') {
+        this.#block(THROTTLED);
+        await sleeper.sleep(Math.min(unwritten.throttleMs, RETRY.maxMs));
+      } else if (unwritten !== undefined && next === from) {
+        if (unwritten.type !== 'retriable' || isPersistent) this.#block(unwritten.error);
+        return false;
+      }
       // Yield to the event loop. A rejection needs no I/O, so a long series of rejections would block it.
-      else if (hasRejection) await sleeper.sleep(0);
-    }
+      if (hasRejection) await sleeper.sleep(0);
+      return true;
+    };
+    while (at < letters.length && !sleeper.isClosed) await retryUntilDone(sleeper, RETRY, attempt);
     this.#blocked = undefined;
   }
 
-  #wait(unwritten: FailedWrite, backoff: Backoff): Promise<void> {
-    if (unwritten.type !== 'retriable' || backoff.isAtMax) {
-      this.#blocked = unwritten.type === 'throttled' ? THROTTLED : unwritten.error;
-      this.#log(this.#blocked, 'they are paused');
-    }
-    const delayMs =
-      unwritten.type === 'throttled' ? Math.min(unwritten.throttleMs, RETRY.maxMs) : backoff.next();
-    return this.#options.sleeper.sleep(delayMs);
+  #block(error: Failure): void {
+    this.#blocked = error;
+    this.#log(error, 'they are paused');
   }
 
   #setAside(letter: DeadLetter, offset: number, error: Failure): void {
@@ -210,7 +211,7 @@ export class PendingDeadLetters {
   async #retryRejected(): Promise<void> {
     const { sleeper } = this.#options;
     this.#isRoundScheduled = true;
-    await sleeper.sleep(this.#roundBackoff.next());
+    await sleeper.sleep(backoffMs(RETRY_REJECTED, ++this.#roundCount));
     await sleeper.sleep(Math.min(REJECTED_WAIT_FACTOR * this.#rejectingMs, MAX_REJECTED_WAIT_MS));
     this.#isRoundScheduled = false;
     this.#rejectingMs = 0;

@@ -4,7 +4,7 @@
 // failed append, and the log is read to find out whether that append has landed. Calls retry until the
 // sleeper is closed or the queue is deleted. Only `isCommitted` may run concurrently with another call.
 
-import { BACKOFF, Backoff, retry, type Sleeper } from '@tidemark/async';
+import { BACKOFF, retry, retryUntilDone, type Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Clock, type ErrorName, type Failure, type TopicId } from '@tidemark/core';
 import type { JobTransaction } from '@tidemark/queue';
 import {
@@ -79,9 +79,11 @@ export class EventLogSession {
   async append(batches: readonly EventBatch[]): Promise<ReadonlyMap<EventBatch, number | Failure> | Failure> {
     const { logs, topicId, source, clock, sleeper } = this.#options;
     const results = new Map<EventBatch, number | Failure>();
-    let backoff: Backoff | undefined;
-    for (let left = batches; left.length > 0; left = left.filter((batch) => !results.has(batch))) {
-      if (sleeper.isClosed) return SESSION_CLOSED;
+    let isInDoubt = false;
+    const outcome = await retryUntilDone(sleeper, RETRY, async () => {
+      const failed = isInDoubt ? await this.#findLanded(batches, results) : undefined;
+      const left = batches.filter((batch) => !results.has(batch));
+      if (failed !== undefined || left.length === 0) return failed ?? results;
       const response = await logs.call(topicId, 'append', {
         writer: { source, session: this.#session },
         batches: left.map(({ events, completion }) => ({
@@ -89,31 +91,36 @@ export class EventLogSession {
           transactionalId: completion?.transaction.transactionalId,
         })),
       });
-      if (!isFailure(response)) {
-        this.endOffset = Math.max(this.endOffset, response.endOffset);
-        this.hasReaders = response.hasReaders;
-        for (const [at, { offset, error }] of response.results.entries())
-          results.set(
-            left[at]!,
-            error === undefined ? offset : failure(error.error as ErrorName, error.message),
-          );
-        break;
-      }
-      await sleeper.sleep((backoff ??= new Backoff(RETRY)).next());
-      const sent = left;
-      const found = (jobOffset: number | undefined, eventOffset: number): void => {
-        const stored = sent.find(({ completion }) => completion?.offset === jobOffset);
+      isInDoubt = isFailure(response);
+      if (isFailure(response)) return false;
+      this.endOffset = Math.max(this.endOffset, response.endOffset);
+      this.hasReaders = response.hasReaders;
+      for (const [at, { offset, error }] of response.results.entries())
+        results.set(
+          left[at]!,
+          error === undefined ? offset : failure(error.error as ErrorName, error.message),
+        );
+      return results;
+    });
+    return outcome === false ? SESSION_CLOSED : outcome;
+  }
+
+  /**
+   * Reopens the session, and adds the batches whose events are in the log to `results`. A batch with only
+   * state records is not detected and is appended again, which is harmless because state records are
+   * idempotent.
+   */
+  #findLanded(
+    batches: readonly EventBatch[],
+    results: Map<EventBatch, number | Failure>,
+  ): Promise<Failure | undefined> {
+    const sent = batches.filter((batch) => !results.has(batch));
+    return this.open(this.endOffset, ({ events }) => {
+      for (const { eventOffset, event, transaction } of events) {
+        const stored = sent.find(({ completion }) => completion?.offset === (transaction && event.offset));
         if (stored !== undefined) results.set(stored, eventOffset);
-      };
-      // Find out from the events which batches have landed. A batch with only state records is not detected
-      // and is appended again, which is harmless because state records are idempotent.
-      const failed = await this.open(this.endOffset, ({ events }) => {
-        for (const { eventOffset, event, transaction } of events)
-          found(transaction && event.offset, eventOffset);
-      });
-      if (failed !== undefined) return failed;
-    }
-    return results;
+      }
+    });
   }
 
   /**

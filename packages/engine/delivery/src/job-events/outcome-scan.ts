@@ -1,7 +1,7 @@
 // Reads the records of jobs from the log, to get the IDs and names for their events. This is needed for jobs
 // that are not cached in `RunningJobs`, such as jobs that this leader has not delivered.
 
-import { BACKOFF, Backoff, type Sleeper } from '@tidemark/async';
+import { BACKOFF, retryUntilDone, type Sleeper } from '@tidemark/async';
 import { isFailure, OffsetSet } from '@tidemark/core';
 import type { JobOutcome } from '@tidemark/queue';
 import type { RecordCursor } from '@tidemark/record';
@@ -30,7 +30,8 @@ export class OutcomeScan {
   #current: (JobOutcome & { readonly order: number })[] = [];
   readonly #endOffset: number;
   readonly #offsets: OffsetSet;
-  readonly #backoff = new Backoff(BACKOFF.failover);
+  /** Whether reads have failed for so long that the scan skips records, until a read succeeds. */
+  #isSkipping = false;
   #offset = 0;
 
   /** `selection` says which records are jobs. */
@@ -61,7 +62,14 @@ export class OutcomeScan {
    * job.
    */
   async step(visit: OutcomeVisitor): Promise<void> {
-    const { clock, sleeper } = this.#source;
+    await retryUntilDone(this.#source.sleeper, BACKOFF.failover, (isPersistent) =>
+      this.#read(visit, isPersistent),
+    );
+  }
+
+  /** Resolves with whether the scan has advanced. */
+  async #read(visit: OutcomeVisitor, isPersistent: boolean): Promise<boolean> {
+    const { clock } = this.#source;
     const from = this.#offset;
     const range = {
       selection: COMMITTED_RECORDS,
@@ -75,12 +83,12 @@ export class OutcomeScan {
       for (const record of records.jobs()) this.#visit(record.offset, record, visit);
       return 'continue';
     });
+    this.#isSkipping = isFailure(scanned) && (this.#isSkipping || isPersistent);
     if (!isFailure(scanned)) this.#offset = Math.max(this.#offset, scanned.nextOffset);
     // After repeated read errors, continue without the record, because one corrupt record must not block the
     // queue.
-    else if (this.#backoff.isAtMax && !this.isDone) this.#visit(this.#next(this.#offset), undefined, visit);
-    if (this.#offset === from) await sleeper.sleep(this.#backoff.next());
-    else if (!isFailure(scanned)) this.#backoff.reset();
+    else if (this.#isSkipping && !this.isDone) this.#visit(this.#next(this.#offset), undefined, visit);
+    return this.#offset > from;
   }
 
   #visit(offset: number, record: RecordCursor | undefined, visit: OutcomeVisitor): void {

@@ -12,7 +12,7 @@
 //
 // Contract: nothing is loaded for a partition until its IDs are used.
 
-import { Backoff, BACKOFF, retry, Sleeper, withTimeout } from '@tidemark/async';
+import { BACKOFF, backoffMs, retry, Sleeper, withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
 import {
   failure,
@@ -152,7 +152,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     const startedMs = clock.monotonicMs();
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
-    const backoff = new Backoff(BACKOFF.conflict);
+    // `retry` does not fit here, because the caller finds a lost claim only after `acquire` has returned it.
+    let failures = 0;
     let claimed: Set<string> | undefined;
     const release = (): void => {
       if (claimed !== undefined) led.claims.delete(claimed);
@@ -169,7 +170,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
               `the job IDs for ${name} could not be checked: ${error.message}`,
             );
           }
-          await led.sleeper.sleep(backoff.next());
+          await led.sleeper.sleep(backoffMs(BACKOFF.conflict, ++failures));
           if (led.sleeper.isClosed) return movedError(partition);
         }
         claimed = new Set(request.ids.values());

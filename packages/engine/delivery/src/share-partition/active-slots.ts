@@ -6,6 +6,7 @@
 // only after the end of its lock is persisted. That write fails on a deposed leader, which therefore cannot
 // free the slots of locks that its successor has restored.
 
+import { fixedBackoff, RetryTimer } from '@tidemark/async';
 import type { SlotRequest } from '@tidemark/coordinators';
 import { isFailure, type Clock, type Failure, type Timer } from '@tidemark/core';
 import type { ReadRecords, SharePartitionId } from '@tidemark/queue';
@@ -45,7 +46,7 @@ export interface ActiveSlotsOptions {
  * request each. Afterwards it returns the free slots, to give other partitions a turn.
  */
 const REUSE_MS = 100;
-const RETRY_MS = 100;
+const RETRY = fixedBackoff(100);
 
 export class ActiveSlots {
   readonly #options: ActiveSlotsOptions;
@@ -62,12 +63,16 @@ export class ActiveSlots {
    * arrives.
    */
   #pending: SlotRequest | undefined;
-  #retryTimer: Timer | undefined;
+  readonly #retry: RetryTimer;
   #waitingSinceMs: number | undefined;
   #isClosed = false;
 
   constructor(options: ActiveSlotsOptions) {
     this.#options = options;
+    this.#retry = new RetryTimer(options.clock, RETRY, () => {
+      this.update();
+      options.onChange();
+    });
   }
 
   /** How many more records may be locked now. Infinity without a limit. */
@@ -93,7 +98,7 @@ export class ActiveSlots {
   }
 
   get #canRequest(): boolean {
-    return this.#isCoordinated && (this.#pending ?? this.#retryTimer) === undefined && !this.#isClosed;
+    return this.#isCoordinated && this.#pending === undefined && !this.#retry.isWaiting && !this.#isClosed;
   }
 
   get #neededCount(): number {
@@ -149,7 +154,7 @@ export class ActiveSlots {
   close({ isDeleted }: { readonly isDeleted: boolean }): void {
     this.#isClosed = true;
     this.#reuseTimer?.cancel();
-    this.#retryTimer?.cancel();
+    this.#retry.close();
     if (isDeleted && this.#isCoordinated) void this.#options.slots.request(this.#newRequest(0, 0, 0));
   }
 
@@ -175,11 +180,7 @@ export class ActiveSlots {
     if (this.#isClosed) return;
     if (isFailure(grantedCount)) {
       this.#reportedCount = undefined;
-      this.#retryTimer = clock.setTimer(RETRY_MS, () => {
-        this.#retryTimer = undefined;
-        this.update();
-        onChange();
-      });
+      this.#retry.backOff();
       return;
     }
     // If `update` amended the request, that amendment may have been lost, so the coordinator's count is

@@ -6,6 +6,7 @@
 // the rate limiter when a member has started a record, or will not start it. Without a report, the limiter
 // assumes the latest possible start.
 
+import { fixedBackoff, RetryTimer } from '@tidemark/async';
 import type { PermitResponse } from '@tidemark/coordinators';
 import { DeadlineTimer, isFailure, type Clock, type Failure, type Timer } from '@tidemark/core';
 import { PERMIT_TTL_MS, type Acknowledgement, type AcquiredRange, type ReadRecords } from '@tidemark/queue';
@@ -80,7 +81,7 @@ const START_MS = 1_000;
  * the rate limiter a write.
  */
 const BATCH_MS = 100;
-const RETRY_MS = 100;
+const RETRY = fixedBackoff(100);
 
 export class DeliveryThrottle {
   readonly #options: DeliveryThrottleOptions;
@@ -93,13 +94,14 @@ export class DeliveryThrottle {
   #grant: Grant | undefined;
   #returnTimer: Timer | undefined;
   #isRequesting = false;
-  /** Backoff timer after a failed or denied permit request. No request is sent while it is set. */
-  #retryTimer: Timer | undefined;
+  /** Backoff timer after a failed or denied permit request. No request is sent while it runs. */
+  readonly #retry: RetryTimer;
   #waitingSinceMs: number | undefined;
   #isClosed = false;
 
   constructor(options: DeliveryThrottleOptions) {
     this.#options = options;
+    this.#retry = new RetryTimer(options.clock, RETRY, options.onChange);
     this.#settings = options.settings();
     this.#startTimer = new DeadlineTimer(options.clock, () => this.#assumeStarts());
   }
@@ -111,7 +113,7 @@ export class DeliveryThrottle {
   get isOpen(): boolean {
     const { isPaused, rateLimit } = this.#settings;
     if (isPaused === true) return false;
-    return rateLimit === undefined || (!this.#isRequesting && this.#retryTimer === undefined);
+    return rateLimit === undefined || (!this.#isRequesting && !this.#retry.isWaiting);
   }
 
   get isLimited(): boolean {
@@ -230,13 +232,14 @@ export class DeliveryThrottle {
       before.rateLimit?.windowMs === now.rateLimit?.windowMs;
     if (isSame) return;
     this.returnPermits();
-    this.#endRetryWait();
+    this.#retry.cancel();
+    this.#options.onChange();
   }
 
   close(): void {
     this.#isClosed = true;
     this.returnPermits();
-    this.#retryTimer?.cancel();
+    this.#retry.close();
     this.#startTimer.cancel();
   }
 
@@ -249,9 +252,8 @@ export class DeliveryThrottle {
     const response = await permits.request({ groupId, count, waitedMs });
     this.#isRequesting = false;
     if (isFailure(response) || response.count === 0) {
-      if (this.#isClosed) return;
-      const retryMs = isFailure(response) || limit !== this.#settings.rateLimit ? RETRY_MS : response.retryMs;
-      this.#retryTimer = clock.setTimer(retryMs, () => this.#endRetryWait());
+      const hasHint = !isFailure(response) && limit === this.#settings.rateLimit;
+      this.#retry.backOff(hasHint ? response.retryMs : undefined);
       return;
     }
     this.#waitingSinceMs = undefined;
@@ -272,12 +274,6 @@ export class DeliveryThrottle {
     this.#returnTimer = clock.setTimer(RETURN_UNUSED_MS, end);
     if (this.#isClosed || !this.isLimited) end();
     else onChange();
-  }
-
-  #endRetryWait(): void {
-    this.#retryTimer?.cancel();
-    this.#retryTimer = undefined;
-    this.#options.onChange();
   }
 
   #assumeStarts(): void {

@@ -3,7 +3,7 @@
 // acknowledged heartbeat was sent, so this node considers itself isolated no later than the controller
 // considers it dead.
 
-import { Backoff, jitterFrom, type ListeningClock } from '@tidemark/async';
+import { jitterFrom, RetryTimer, type ListeningClock } from '@tidemark/async';
 import type { DiskSpace, HeartbeatResponse, MetadataImage } from '@tidemark/controller';
 import {
   type BrokerEpoch,
@@ -79,7 +79,7 @@ interface Waiter {
 export class BrokerLifecycle {
   readonly #options: BrokerLifecycleOptions;
   readonly #registering: BrokerRegistration;
-  readonly #backoff: Backoff;
+  readonly #retry: RetryTimer;
   readonly #waiters: Waiter[] = [];
   #stopWatching: (() => void) | undefined;
   #stopListening: (() => void) | undefined;
@@ -96,8 +96,6 @@ export class BrokerLifecycle {
    * should follow promptly.
    */
   #hasUpdates = false;
-  /** The last heartbeat failed. The next one waits for the backoff. */
-  #isFailing = false;
   #isReady = false;
   #shutdown: { readonly done: Promise<boolean>; readonly settle: (controlled: boolean) => void } | undefined;
   #shutdownMs = -Infinity;
@@ -110,10 +108,9 @@ export class BrokerLifecycle {
 
   constructor(options: BrokerLifecycleOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(
-      { firstMs: options.retryBackoffMs, maxMs: MAX_RETRY_BACKOFF_MS },
-      jitterFrom(options.prng),
-    );
+    const maxMs = Math.min(MAX_RETRY_BACKOFF_MS, options.heartbeatIntervalMs);
+    const policy = { firstMs: options.retryBackoffMs, maxMs, random: jitterFrom(options.prng) };
+    this.#retry = new RetryTimer(options.clock, policy, () => void this.#beat().catch(options.onFatal));
     const onRetry = (cause: Failure): void => this.#reportRetry(cause, 'register');
     this.#registering = new BrokerRegistration({ ...options, onRetry });
   }
@@ -242,6 +239,7 @@ export class BrokerLifecycle {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#retry.close();
     this.#stopWatching?.();
     this.#stopListening?.();
     for (const { reject } of this.#waiters.splice(0)) reject(cause);
@@ -285,11 +283,12 @@ export class BrokerLifecycle {
   #prompt(afterLastMs: number): void {
     if (this.#isClosed || !this.#isStarted) return;
     if (this.#inFlight) this.#hasUpdates = true;
-    else if (!this.#isFailing || afterLastMs === 0)
+    else if (this.#retry.failures === 0 || afterLastMs === 0)
       this.#schedule(this.#lastSentMs + afterLastMs - this.#options.clock.monotonicMs());
   }
 
   #schedule(delayMs: number): void {
+    this.#retry.cancel();
     this.#timer?.cancel();
     this.#timer = this.#options.clock.setTimer(Math.max(0, delayMs), () => {
       this.#beat().catch(this.#options.onFatal);
@@ -335,8 +334,7 @@ export class BrokerLifecycle {
       return;
     }
     this.#reportRetry(cause, 'heartbeat');
-    this.#isFailing = true;
-    this.#schedule(Math.min(this.#backoff.next(), this.#options.heartbeatIntervalMs));
+    this.#retry.backOff();
   }
 
   #onHeartbeatResponse(response: HeartbeatResponse, sentMs: number): void {
@@ -344,8 +342,7 @@ export class BrokerLifecycle {
     this.#lastContactMs = sentMs;
     this.#isReportedFenced = response.fenced;
     if (!response.fenced || !this.#isUnfenced(metadata.image)) this.#informedMs = listening.monotonicMs();
-    this.#isFailing = false;
-    this.#backoff.reset();
+    this.#retry.reset();
     this.#reported = undefined;
     if (this.#shutdown !== undefined && response.shouldShutDown) {
       this.#shutdown.settle(true);

@@ -3,7 +3,7 @@
 // metadata changes or the next due time is reached, at least `MIN_TASK_INTERVAL_MS` after the previous one,
 // and with backoff after a failure.
 
-import { BACKOFF, Backoff, jitterFrom } from '@tidemark/async';
+import { BACKOFF, jitterFrom, RetryTimer } from '@tidemark/async';
 import type { BrokerConfig } from '@tidemark/config';
 import {
   INITIAL_TASK_STATE,
@@ -63,8 +63,8 @@ const MAX_COMMANDS = 1000;
 interface ActiveState {
   state: PeriodicTaskState;
   isWorking: boolean;
-  /** The last round failed or had no effect. The next one waits for the backoff. */
-  isPausing: boolean;
+  /** Delays the next round after one that failed or had no effect. */
+  readonly retry: RetryTimer;
   /**
    * Counts metadata changes and broker sessions that ended early. If it rises during a round, the next round
    * starts as soon as possible.
@@ -77,12 +77,10 @@ interface ActiveState {
 
 export class PeriodicTasks {
   readonly #options: PeriodicTasksOptions;
-  readonly #backoff: Backoff;
   #active: ActiveState | undefined;
 
   constructor(options: PeriodicTasksOptions) {
     this.#options = options;
-    this.#backoff = new Backoff(BACKOFF.background, jitterFrom(options.prng));
   }
 
   /** Undefined unless the tasks are active. */
@@ -100,11 +98,12 @@ export class PeriodicTasks {
    */
   activate(nowMs: number): void {
     this.deactivate();
-    this.#backoff.reset();
+    const { clock, prng, onFatal } = this.#options;
+    const policy = { ...BACKOFF.background, random: jitterFrom(prng) };
     const active: ActiveState = {
       state: INITIAL_TASK_STATE,
       isWorking: false,
-      isPausing: false,
+      retry: new RetryTimer(clock, policy, () => void this.#round(active).catch(onFatal)),
       changes: 0,
       requestedMs: -Infinity,
       timer: undefined,
@@ -117,6 +116,7 @@ export class PeriodicTasks {
   /** Stops submitting commands. A command in flight may still take effect, as with a controller crash. */
   deactivate(): void {
     this.#active?.timer?.cancel();
+    this.#active?.retry.close();
     this.#active?.stopListening();
     this.#active = undefined;
   }
@@ -128,7 +128,7 @@ export class PeriodicTasks {
 
   #processUpdates(active: ActiveState): void {
     active.changes += 1;
-    if (active === this.#active && !active.isWorking && !active.isPausing) {
+    if (active === this.#active && !active.isWorking && !active.retry.isWaiting) {
       this.#arm(active, active.requestedMs + MIN_TASK_INTERVAL_MS);
     }
   }
@@ -159,13 +159,12 @@ export class PeriodicTasks {
     active.isWorking = false;
     if (active !== this.#active) return;
     const soonestMs = active.requestedMs + MIN_TASK_INTERVAL_MS;
+    if (areAllDone) active.state = state;
     // Without a backoff, commands that were rejected or had no effect would be retried immediately in an
     // endless loop.
-    active.isPausing = !areAllDone || (commands.length > 0 && image() === before);
-    if (areAllDone) active.state = state;
-    if (active.isPausing) this.#arm(active, clock.monotonicMs() + this.#backoff.next());
+    if (!areAllDone || (commands.length > 0 && image() === before)) active.retry.backOff();
     else {
-      this.#backoff.reset();
+      active.retry.reset();
       this.#arm(active, active.changes > changes ? soonestMs : Math.max(soonestMs, nextAtMs));
     }
   }

@@ -1,7 +1,7 @@
 // Background work that uses the store. Contract: runs do not overlap, and a failed one is repeated after a
 // backoff.
 
-import { Backoff, jitterFrom, type Semaphore } from '@tidemark/async';
+import { jitterFrom, RetryTimer, type Semaphore } from '@tidemark/async';
 import { ObjectStoreError, TidemarkError } from '@tidemark/core';
 import type { WriterContext } from './writer-context.ts';
 
@@ -27,10 +27,8 @@ const TOLERATED_FAILURES = 2;
 export class RetriedTask {
   readonly #context: TaskContext;
   readonly #options: RetriedTaskOptions;
-  readonly #backoff: Backoff;
-  /** Earliest monotonic time of the next run. Infinity while a run is in progress. */
-  #nextRunMs = -Infinity;
-  #consecutiveFailures = 0;
+  readonly #retry: RetryTimer;
+  #isRunning = false;
   /** The error of the last run. */
   error: Error | undefined;
 
@@ -38,40 +36,37 @@ export class RetriedTask {
     const { taskIntervalMs } = context.settings;
     this.#context = context;
     this.#options = options;
-    this.#backoff = new Backoff(
-      { firstMs: taskIntervalMs / 2, maxMs: MAX_BACKOFF_INTERVALS * taskIntervalMs },
-      jitterFrom(context.prng),
-    );
+    const range = { firstMs: taskIntervalMs / 2, maxMs: MAX_BACKOFF_INTERVALS * taskIntervalMs };
+    this.#retry = new RetryTimer(context.clock, { ...range, random: jitterFrom(context.prng) });
   }
 
   /** The error of the last run, if it has repeated itself or needs an operator. */
   get persistentError(): Error | undefined {
     const isRejected = this.error instanceof ObjectStoreError && this.error.code === 'rejected';
-    return isRejected || this.#consecutiveFailures > TOLERATED_FAILURES ? this.error : undefined;
+    return isRejected || this.#retry.failures > TOLERATED_FAILURES ? this.error : undefined;
   }
 
   /** Starts a run if one is due. */
   poll(): void {
-    const nowMs = this.#context.clock.monotonicMs();
-    if (nowMs < this.#nextRunMs) return;
-    if (this.#options.isDue(nowMs)) this.#run().catch(this.#options.onFatal);
+    if (this.#isRunning || this.#retry.isWaiting) return;
+    if (this.#options.isDue(this.#context.clock.monotonicMs())) this.#run().catch(this.#options.onFatal);
     else this.error = undefined;
   }
 
   async #run(): Promise<void> {
     const { slots, run, onError } = this.#options;
-    this.#nextRunMs = Infinity;
+    if (this.error === undefined) this.#retry.reset();
+    this.#isRunning = true;
     try {
       const hasProgressed = await slots.run(run);
       this.error = undefined;
-      this.#backoff.reset();
-      this.#nextRunMs = -Infinity;
+      this.#isRunning = false;
       if (hasProgressed === true) this.poll();
     } catch (cause) {
       if (!(cause instanceof ObjectStoreError || cause instanceof TidemarkError)) throw cause;
-      this.#consecutiveFailures = this.error === undefined ? 1 : this.#consecutiveFailures + 1;
       this.error = cause;
-      this.#nextRunMs = this.#context.clock.monotonicMs() + this.#backoff.next();
+      this.#isRunning = false;
+      this.#retry.backOff();
       onError(cause);
     }
   }

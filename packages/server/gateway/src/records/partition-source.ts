@@ -5,8 +5,8 @@
 // share one request to the leader. The source applies no ACLs or quotas, so each stream must do that.
 
 import type { BrokerContext, Caller } from '@tidemark/api';
-import { Backoff } from '@tidemark/async';
-import { isFailure, type PartitionIndex, type TidemarkError, type Timer, type TopicId } from '@tidemark/core';
+import { RetryTimer } from '@tidemark/async';
+import { isFailure, type PartitionIndex, type TidemarkError, type TopicId } from '@tidemark/core';
 import type { Partition, PartitionWatcher, PositionLimits, ReaderPosition } from '@tidemark/replica';
 import type { GatewayContext } from '../context.ts';
 import { RETRY_BACKOFF } from '../routed-calls.ts';
@@ -60,7 +60,7 @@ export class PartitionSource implements PartitionWatcher {
   #replica: Partition | undefined;
   #leadership: Leadership | undefined;
   /** It is set while polls fail or cannot wait. No poll starts while the timer runs. */
-  #retry: { readonly backoff: Backoff; timer: Timer | undefined } | undefined;
+  #retry: RetryTimer | undefined;
 
   constructor(context: SourceContext, topicId: TopicId, partition: number) {
     this.#context = context;
@@ -156,7 +156,7 @@ export class PartitionSource implements PartitionWatcher {
 
   #joinPoll(reader: SourceReader): void {
     const leadership = this.#leadership!;
-    if (leadership.leader < 0 || this.#retry?.timer !== undefined) return;
+    if (leadership.leader < 0 || this.#retry?.isWaiting === true) return;
     const position = reader.positionFor(leadership.leaderEpoch);
     const key = keyOf(position);
     if (this.#waiting.get(reader) !== key) this.#leavePoll(reader);
@@ -203,7 +203,7 @@ export class PartitionSource implements PartitionWatcher {
       this.#retryLater([...poll.readers][0]!);
       return;
     }
-    if (this.#retry?.timer === undefined) this.#retry = undefined;
+    if (this.#retry?.isWaiting !== true) this.#retry = undefined;
     this.#findReplica();
     for (const reader of poll.readers) {
       if (!this.#waiting.has(reader)) continue;
@@ -216,11 +216,9 @@ export class PartitionSource implements PartitionWatcher {
   }
 
   #retryLater({ owner }: SourceReader): void {
-    const retry = (this.#retry ??= { backoff: new Backoff(RETRY_BACKOFF, owner.random), timer: undefined });
-    retry.timer ??= this.#context.clock.setTimer(Math.ceil(retry.backoff.next()), () => {
-      retry.timer = undefined;
-      this.onInvalidated();
-    });
+    const policy = { ...RETRY_BACKOFF, random: owner.random };
+    this.#retry ??= new RetryTimer(this.#context.clock, policy, () => this.onInvalidated());
+    this.#retry.backOff();
   }
 
   #readLeader(reader: SourceReader, limits: PositionLimits): Promise<Fetched> {
@@ -250,7 +248,7 @@ export class PartitionSource implements PartitionWatcher {
   #cancelFetches(): void {
     for (const reader of this.#waiting.keys()) this.#leavePoll(reader);
     for (const { fetch } of this.#reads?.values() ?? []) fetch.cancel();
-    this.#retry?.timer?.cancel();
+    this.#retry?.close();
     this.#polls = this.#reads = this.#retry = undefined;
   }
 }

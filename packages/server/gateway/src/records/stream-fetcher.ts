@@ -5,7 +5,7 @@
 // work here.
 
 import { DataMemory, ReadQuota, type Caller } from '@tidemark/api';
-import { Backoff } from '@tidemark/async';
+import { RetryTimer } from '@tidemark/async';
 import {
   BufferLease,
   DeadlineTimer,
@@ -166,7 +166,7 @@ export class StreamFetcher implements FeedOwner {
   /** Starts reads until the window is full. Returns how many it has started. */
   fetch(): number {
     const nowMs = this.#client.context.clock.monotonicMs();
-    this.#retryIfDue(nowMs);
+    this.#retryIfDue();
     this.#grantedBytes = 0;
     if (this.#due.size === 0 || this.awaitsClient) return 0;
     const windowBytes = this.#windowBytes();
@@ -240,6 +240,7 @@ export class StreamFetcher implements FeedOwner {
     invariant(this.fetched.size === 0, 'a closed fetcher holds no batches');
     this.#isClosed = true;
     this.#timer.cancel();
+    this.#failing?.retry.close();
     this.#readAhead.close();
   }
 
@@ -405,30 +406,21 @@ export class StreamFetcher implements FeedOwner {
   }
 
   #retryLater(partition: PartitionFeed): Failing {
-    const nowMs = this.#client.clock.monotonicMs();
+    const policy = { ...RETRY_BACKOFF, random: this.random, resetAfterMs: TOLERATED_STALL_MS };
     const failing = (this.#failing ??= {
       partitions: new Set(),
       stalledSinceMs: new WeakMap(),
-      backoff: new Backoff(RETRY_BACKOFF, this.random),
-      retryAtMs: nowMs,
+      retry: new RetryTimer(this.#client.clock, policy, () => this.#listener.wake()),
     });
-    if (failing.partitions.size === 0) {
-      if (nowMs > failing.retryAtMs + TOLERATED_STALL_MS) failing.backoff.reset();
-      failing.retryAtMs = nowMs + failing.backoff.next();
-    }
+    if (failing.partitions.size === 0) failing.retry.backOff();
     failing.partitions.add(partition);
-    this.#timer.setAt(failing.retryAtMs);
     return failing;
   }
 
   /** The source finds out when a leader is back, once for all streams. */
-  #retryIfDue(nowMs: number): void {
+  #retryIfDue(): void {
     const failing = this.#failing;
-    if (failing === undefined || failing.partitions.size === 0) return;
-    if (nowMs < failing.retryAtMs) {
-      this.#timer.setAt(failing.retryAtMs);
-      return;
-    }
+    if (failing === undefined || failing.partitions.size === 0 || failing.retry.isWaiting) return;
     for (const partition of failing.partitions) partition.source.wait(partition);
     failing.partitions.clear();
   }
@@ -454,10 +446,9 @@ export class StreamFetcher implements FeedOwner {
 }
 
 interface Failing {
-  /** The partitions that wait for `retryAtMs`. */
+  /** The partitions that wait for `retry`. */
   readonly partitions: Set<PartitionFeed>;
   /** The time of the first of a partition's consecutive storage errors. */
   readonly stalledSinceMs: WeakMap<PartitionFeed, number>;
-  readonly backoff: Backoff;
-  retryAtMs: number;
+  readonly retry: RetryTimer;
 }

@@ -5,7 +5,7 @@
 // a resent batch it has already stored. Another broker can therefore resend the same records with different
 // batch boundaries.
 
-import { BACKOFF, Backoff } from '@tidemark/async';
+import { BACKOFF, RetryTimer } from '@tidemark/async';
 import type { TopicImage } from '@tidemark/controller';
 import { failure, invariant, isFailure, outlastsDeadline, releaseBytes, type Failure } from '@tidemark/core';
 import { addSequence } from '@tidemark/replica';
@@ -74,7 +74,7 @@ export class PartitionWriter {
    * record, and doubles with each stored batch.
    */
   #maxRecords = Infinity;
-  #failing: { readonly sinceMs: number; readonly backoff: Backoff } | undefined;
+  #failing: { readonly sinceMs: number; readonly retry: RetryTimer } | undefined;
   #lastCause: Failure | undefined;
   /** While the writer sleeps because of a quota: when it tries again, and when the throttle time ends. */
   #throttled: { readonly retryAtMs: number; readonly untilMs: number } | undefined;
@@ -291,7 +291,7 @@ export class PartitionWriter {
     }
     const sleepMs = Math.min(waitMs, MAX_THROTTLE_MS);
     this.#throttled = { retryAtMs: nowMs + sleepMs, untilMs: nowMs + waitMs };
-    this.#sleep(sleepMs);
+    this.#context.clock.setTimer(sleepMs, () => this.#schedule());
   }
 
   #refuseIfLate(write: PendingWrite, throttledUntilMs: number): void {
@@ -304,17 +304,13 @@ export class PartitionWriter {
     const { clock, recordWriters } = this.#context;
     const failing = (this.#failing ??= {
       sinceMs: clock.monotonicMs(),
-      backoff: new Backoff(BACKOFF.request),
+      retry: new RetryTimer(clock, BACKOFF.request, () => this.#schedule()),
     });
     this.#lastCause = cause;
     this.#hasSyncedMetadata = false;
     if (clock.monotonicMs() - failing.sinceMs >= RETRY_MS || recordWriters.router.isClosed)
       this.#interrupt(cause);
-    else this.#sleep(failing.backoff.next());
-  }
-
-  #sleep(delayMs: number): void {
-    this.#context.clock.setTimer(delayMs, () => this.#schedule());
+    else failing.retry.backOff();
   }
 
   #interrupt(cause: Failure): void {
