@@ -259,12 +259,12 @@ export class LogDirContext implements LogContext {
   }
 
   offloadedEnd(name: string): number {
-    return this.checkpoints.offloadedEnds.get(name) ?? 0;
+    return this.checkpoints.offloadedEnds.get(name);
   }
 
   async raiseOffloadedEnd(name: string, offset: number): Promise<void> {
-    this.checkpoints.offloadedEnds.set(name, Math.max(offset, this.offloadedEnd(name)));
-    await this.#save(this.checkpoints.offloadedEnds);
+    this.checkpoints.offloadedEnds.raise(name, offset);
+    for (const file of this.checkpoints.offloadedEnds.files) await this.#save(file);
   }
 
   clearOffloadedEnd(name: string): void {

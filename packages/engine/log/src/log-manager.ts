@@ -141,7 +141,7 @@ export class LogManager {
       const damaged: string[] = [];
       const checkpoints = await LogDirCheckpoints.load(disk, directory, (path) => {
         damaged.push(path);
-        options.onWarning?.(`${path} cannot be read; its entries are restored from the logs.`);
+        options.onWarning?.(`${path} cannot be read; its entries are restored from other files.`);
       });
       const marker = await takeCleanShutdown(disk, directory);
       logManager = new LogManager(

@@ -76,7 +76,9 @@ export class PartitionDirectories {
   /** Finds the directories, and completes interrupted deletions. */
   async load(): Promise<void> {
     const deleted: string[] = [];
-    for (const { name, kind } of await this.#disk.list(this.#root)) {
+    const entries = await this.#disk.list(this.#root);
+    await this.#checkpoints.offloadedEnds.restore(entries);
+    for (const { name, kind } of entries) {
       if (kind !== 'directory') continue;
       if (parsePartitionName(name) !== undefined) this.#unclaimed.add(name);
       else if (isDeletedDirectoryName(name) && (await this.#hasOnlyLogFiles(name))) deleted.push(name);

@@ -5,7 +5,7 @@
 // not open are kept.
 
 import { Mutex } from '@tidemark/async';
-import { DiskError, type Disk, type TopicId } from '@tidemark/core';
+import { DiskError, TidemarkError, type Disk, type TopicId } from '@tidemark/core';
 import { readWholeFile, replaceFile } from './atomic-file.ts';
 import {
   decodeAppendedCheckpoint,
@@ -140,6 +140,7 @@ const FLUSHED_FILE = 'flushed-offset-checkpoint';
 const LOG_START_FILE = 'log-start-offset-checkpoint';
 const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
 const OFFLOADED_FILE = 'offloaded-offset-checkpoint';
+const OFFLOADED_COPY = `${OFFLOADED_FILE}.copy`;
 const COMPACTED_FILE = 'compacted-offset-checkpoint';
 const CLEANER_FILE = 'cleaner-offset-checkpoint';
 
@@ -148,6 +149,50 @@ const CLEANER_FILE = 'cleaner-offset-checkpoint';
  * log end, so the cleaner treats the whole log as dirty, which is always safe.
  */
 const UNKNOWN_FIRST_DIRTY = Number.MAX_SAFE_INTEGER;
+
+/**
+ * The logs cannot restore their offloaded offsets, and no default is safe, so these are kept in two files.
+ * The higher offset wins if the files differ.
+ */
+class OffloadedEnds {
+  /** The files are saved in this order. */
+  readonly files: OffsetCheckpoint[];
+  readonly #openCopy: (exists: boolean) => Promise<OffsetCheckpoint>;
+
+  constructor(file: OffsetCheckpoint, openCopy: (exists: boolean) => Promise<OffsetCheckpoint>) {
+    this.files = [file];
+    this.#openCopy = openCopy;
+  }
+
+  /**
+   * Restores each file from the other. `entries` is the listing of the folder. Rejects with
+   * KAFKA_STORAGE_ERROR if a file is damaged and the other cannot replace it.
+   */
+  async restore(entries: readonly { readonly name: string }[]): Promise<void> {
+    const existing = entries.filter(({ name }) => name === OFFLOADED_FILE || name === OFFLOADED_COPY);
+    this.files.unshift(await this.#openCopy(existing.some(({ name }) => name === OFFLOADED_COPY)));
+    if (existing.length > 0 && this.files.filter(({ isDamaged }) => isDamaged).length === existing.length) {
+      throw new TidemarkError(
+        'KAFKA_STORAGE_ERROR',
+        `Neither ${OFFLOADED_FILE} nor ${OFFLOADED_COPY} in the log directory can be read, so this node could skip records that are only in the object store. If the cluster has never lost metadata, delete both files. Otherwise, replace the disk (docs/operations/disk-failures.md).`,
+      );
+    }
+    for (const file of this.files) for (const name of file.names()) this.raise(name, 0);
+  }
+
+  get(name: string): number {
+    return Math.max(...this.files.map((file) => file.get(name) ?? 0));
+  }
+
+  raise(name: string, offset: number): void {
+    const highest = Math.max(offset, this.get(name));
+    for (const file of this.files) file.set(name, highest);
+  }
+
+  delete(name: string): void {
+    for (const file of this.files) file.delete(name);
+  }
+}
 
 export class LogDirCheckpoints {
   readonly recoveryPoints: OffsetCheckpoint;
@@ -169,7 +214,7 @@ export class LogDirCheckpoints {
    * For each log, the offset below which a gap can stand for records that are only in tiered storage
    * (`LogThinning.offloadedEnd`). Kafka has no such file.
    */
-  readonly offloadedEnds: OffsetCheckpoint;
+  readonly offloadedEnds: OffloadedEnds;
   /** The topic ID of each partition directory that this folder has created. Kafka has no such file. */
   readonly topicIds: Checkpoint<TopicId>;
 
@@ -198,7 +243,7 @@ export class LogDirCheckpoints {
 
   /**
    * Reads all checkpoint files. A damaged file is reported to `onDamaged` and treated as empty. Each log then
-   * relies on the files in its own directory.
+   * relies on the files in its own directory. Call `offloadedEnds.restore` before any other use.
    */
   static async load(
     disk: Disk,
@@ -223,7 +268,11 @@ export class LogDirCheckpoints {
       highWatermarks: await load(HIGH_WATERMARK_FILE, readNumber),
       firstDirty: await load(CLEANER_FILE, readNumber),
       compactedEnds: await load(COMPACTED_FILE, readNumber),
-      offloadedEnds: await load(OFFLOADED_FILE, readNumber),
+      offloadedEnds: new OffloadedEnds(await load(OFFLOADED_FILE, readNumber), async (exists) =>
+        exists
+          ? load(OFFLOADED_COPY, readNumber)
+          : new Checkpoint(disk, directory, OFFLOADED_COPY, new Map<string, number>()),
+      ),
       topicIds: await load(TOPIC_ID_FILE, readTopicId, decodeAppendedCheckpoint),
     });
   }
@@ -286,7 +335,7 @@ export class LogDirCheckpoints {
     return [
       this.firstDirty,
       this.compactedEnds,
-      this.offloadedEnds,
+      ...this.offloadedEnds.files,
       this.flushedOffsets,
       this.recoveryPoints,
       this.logStarts,
