@@ -58,6 +58,30 @@ describe('a controller command', () => {
     });
   }
 
+  it('is not sent at all if its client has left or its deadline has passed', async () => {
+    const group = await three();
+    for (const origin of [{ isClosed: true }, { isClosed: false, deadlineMs: group.clock.monotonicMs() }]) {
+      for (const id of [1, 2, 3]) {
+        const response = group.node(id).submit(creation('late'), TIMEOUT_MS, origin);
+        expect(outcome(await group.clock.settle(response))).to.equal('REQUEST_TIMED_OUT');
+      }
+    }
+    await group.createTopic(1, 'next');
+    expect(group.topics(await leaderOf(group))).to.deep.equal(['next']);
+  });
+
+  it('does not wait for a leader beyond the deadline of its client', async () => {
+    const group = await three();
+    const [follower] = await group.followers();
+    const node = group.node(follower!);
+    for (const id of [1, 2, 3]) if (id !== follower) group.network.block(id as NodeId, follower as NodeId);
+    await group.until(() => node.quorum.leader === undefined);
+    const origin = { isClosed: false, deadlineMs: group.clock.monotonicMs() + 500 };
+    group.clock.setTimer(500, () => group.network.heal());
+    const response = node.submit(creation('late'), TIMEOUT_MS, origin);
+    expect(outcome(await group.clock.settle(response))).to.equal('NOT_CONTROLLER');
+  });
+
   it('has an unknown outcome if its leader fails and it cannot be repeated', async () => {
     const group = await three();
     for (const name of ['kept', 'gone']) await group.createTopic(1, name);

@@ -8,9 +8,10 @@ import type { ApiCall } from '../request.ts';
 import type { QuorumContext } from './quorum/quorum-context.ts';
 import { requestTimeoutOf } from './request-timeout.ts';
 
+/** The command is not sent after `call` has ended or its deadline has passed. */
 export async function submitToController<C extends ControllerCommand>(
   context: Pick<QuorumContext, 'clock' | 'metadata'>,
-  call: ApiCall,
+  call: ApiCall | undefined,
   command: C,
   timeoutMs: number,
 ): Promise<ResponseTo<C> | Failure> {

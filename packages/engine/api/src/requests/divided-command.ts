@@ -72,9 +72,9 @@ export async function submitDivided<Entry extends object, const Command extends 
   for (const [number, { indexes }] of parts.entries()) {
     if (number > 0) await work.pause();
     const leftMs = Math.ceil(deadlineMs - clock.monotonicMs());
-    if (number > 0 && (call.isClosed || leftMs <= 0)) break;
+    if (call.isClosed || leftMs <= 0) break;
     const own = indexes.map((at) => entries[at] as Entry);
-    const response = failed ?? (await submitToController(context, call, command(own), Math.max(1, leftMs)));
+    const response = failed ?? (await submitToController(context, call, command(own), leftMs));
     if (isFailure(response)) failed = response;
     const decided = isFailure(response) ? own.map(() => response) : results(response);
     for (const [position, at] of indexes.entries()) outcomes[at] = decided[position]!;

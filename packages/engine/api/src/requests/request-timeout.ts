@@ -1,5 +1,5 @@
-// Limits the time until a response. The pending work is not cancelled: a change can still be committed after
-// the timeout.
+// Limits the time until a response. A change that the controller has already accepted can still be committed
+// after the timeout.
 
 import { withTimeout } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';

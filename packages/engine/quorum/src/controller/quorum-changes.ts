@@ -40,10 +40,10 @@ export class QuorumChanges {
     let proposed = quorum.proposeVoters(this.#withFormerAddress(change));
     // Retry while the new voter is still catching up. An `update` is not retried here, because its sender
     // retries it.
-    while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE' && clock.monotonicMs() < deadlineMs) {
+    while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE') {
       if (this.#sleeper.isClosed || change.type === 'update') break;
       await this.#sleeper.sleep(this.#options.retryBackoffMs);
-      if (origin?.isClosed === true) break;
+      if (origin?.isClosed === true || clock.monotonicMs() >= deadlineMs) break;
       proposed = quorum.proposeVoters(this.#withFormerAddress(change));
     }
     if (!proposed.ok) return proposed;

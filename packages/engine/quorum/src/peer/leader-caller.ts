@@ -28,12 +28,14 @@ export interface LeaderCallerOptions {
 export interface CallOrigin {
   /** True if the client has disconnected or stopped waiting. */
   readonly isClosed: boolean;
+  /** When the client stops waiting, in ms on the monotonic clock. */
+  readonly deadlineMs?: number | undefined;
 }
 
 export interface LeaderCall<R> {
   /**
-   * The client request behind this call. Retries stop once it is closed, because a late retry could undo a
-   * change that the client has requested since, perhaps through another node.
+   * The client request behind this call. No attempt begins after its end or its deadline, because a late
+   * one could undo a change that the client has requested since, perhaps through another node.
    */
   readonly origin?: CallOrigin | undefined;
   /** Timeout of one attempt in ms. By default, an attempt may use all the remaining time. */
@@ -73,7 +75,10 @@ export class LeaderCaller {
   /** Sends the request to the leader and retries until the timeout, as far as that is safe. */
   async call<R extends object>(timeoutMs: number, call: LeaderCall<R>): Promise<R | Failure> {
     const { clock, retryBackoffMs } = this.#options;
-    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    // The time that is left travels with each attempt, so the leader drops one that arrives too late.
+    const deadlineMs = Math.min(clock.monotonicMs() + timeoutMs, call.origin?.deadlineMs ?? Infinity);
+    const isOver = (): boolean => call.origin?.isClosed === true || clock.monotonicMs() >= deadlineMs;
+    if (isOver()) return notSent;
     /**
      * The error of an earlier attempt whose outcome is unknown. It takes precedence over later errors, which
      * would wrongly tell the caller that the request had no effect.
@@ -95,7 +100,7 @@ export class LeaderCaller {
         if (typeof inDoubt === 'function') doubt = undefined;
       }
       await this.#sleeper.sleep(retryBackoffMs);
-      if (call.origin?.isClosed === true) return doubt ?? response;
+      if (isOver()) return doubt ?? response;
     }
   }
 
@@ -172,6 +177,10 @@ export class LeaderCaller {
   }
 }
 
+const notSent = failure(
+  'REQUEST_TIMED_OUT',
+  'The request ended before it was sent to the active controller.',
+);
 const replaced = failure(
   'REQUEST_TIMED_OUT',
   'The active controller changed before it responded. Check the metadata to see whether the command took effect.',

@@ -58,7 +58,7 @@ export const createPartitions = defineRequest({
       return made;
     });
     if (response === 'late') {
-      const error = errorDetail('REQUEST_TIMED_OUT', 'the partitions are still being created');
+      const error = errorDetail('REQUEST_TIMED_OUT', 'the partitions may have been created');
       return { results: topics.map(({ name }) => ({ name, error })) };
     }
     return {

@@ -103,24 +103,24 @@ async function create(
   call: ApiCall,
 ): Promise<CreateTopicsResponse> {
   if (topics.length === 0) return { results: [] };
-  const created = await withRequestTimeout(context.clock, timeoutMs, async () => {
-    const creator = call.caller.principal;
-    const owner = topics.some(({ configs }) => UNROUTABLE_TOPIC_CONFIG in configs)
+  const command = {
+    type: 'createTopics',
+    topics: await longWork(context, call.caller).map(topics, newTopic),
+    validateOnly,
+    creator: call.caller.principal,
+    owner: topics.some(({ configs }) => UNROUTABLE_TOPIC_CONFIG in configs)
       ? callerAsOwner(context, call.caller)
-      : undefined;
-    const command = {
-      type: 'createTopics',
-      topics: await longWork(context, call.caller).map(topics, newTopic),
-      validateOnly,
-      creator,
-      owner,
-    } as const;
-    return checkNoRestoreAwaited(context) ?? submitNewTopics(context, call, command, timeoutMs);
-  });
+      : undefined,
+  } as const;
+  const created =
+    checkNoRestoreAwaited(context) ??
+    (await withRequestTimeout(context.clock, timeoutMs, () =>
+      submitNewTopics(context, call, command, timeoutMs),
+    ));
   if (created === 'late') {
     const error = errorDetail(
       'REQUEST_TIMED_OUT',
-      'the topics are still being created; describe them to check',
+      'the topics may have been created; describe them to check',
     );
     return { results: topics.map(({ name }) => ({ name, error })) };
   }

@@ -57,7 +57,7 @@ export const deleteTopics = defineRequest({
         timeoutMs: request.timeoutMs,
       }),
     );
-    const late = failure('REQUEST_TIMED_OUT', 'the topic is still being deleted');
+    const late = failure('REQUEST_TIMED_OUT', 'the topic may have been deleted');
     const results = response === 'late' ? wanted.map((each) => (isFailure(each) ? each : late)) : response;
     return {
       results: results.map((result, at) => {

@@ -14,6 +14,9 @@ import { submitToController } from '../controller-submit.ts';
 import { catchUp } from '../linearizable-reads.ts';
 import { chargeMutations, onQueue } from './queue-requests.ts';
 
+/** This timeout is short, because a late attempt could delete the bindings of a new queue with that name. */
+const CLEANUP_MS = 2_000;
+
 export const removeQueue = defineRequest({
   name: 'RemoveQueue',
   cost: perEntry,
@@ -44,7 +47,7 @@ async function remove(
   // Errors of the remaining steps are ignored: the queue is already deleted, so a retry by the client would
   // only fail to find it.
   await waitForBrokersToApply(context, call);
-  await removeGroup(context, queue, call);
+  await removeGroup(context, queue);
   return undefined;
 }
 
@@ -71,8 +74,9 @@ function checkNotDenied(
  * but gets no records, and its coordinator deletes it and the bindings after the workers have left. A
  * coordinator that is not available now deletes the group when it has loaded it.
  */
-async function removeGroup(context: NodeContext, { name, id }: QueueImage, call: ApiCall): Promise<void> {
+async function removeGroup(context: NodeContext, { name, id }: QueueImage): Promise<void> {
   if (!isBrokerContext(context) || (await context.removeQueueGroup({ name, id })) !== undefined) return;
+  // The client cannot repeat this step, so it also runs if the client has left.
   if (context.metadata.image.boundTopics(name).length > 0)
-    await submitToController(context, call, { type: 'deleteGroupBindings', groupId: name }, 0);
+    await submitToController(context, undefined, { type: 'deleteGroupBindings', groupId: name }, CLEANUP_MS);
 }
