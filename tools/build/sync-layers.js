@@ -87,5 +87,5 @@ if (stale.length > 0) {
   process.stderr.write(
     `${stale.join(', ')}: out of date with tools/build/layers.js\nrun: node tools/build/sync-layers.js\n`,
   );
-  process.exit(1);
+  process.exitCode = 1;
 }

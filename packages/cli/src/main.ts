@@ -22,11 +22,11 @@ const interruption = new Interruption(() => {
 });
 
 // The reader of stdout has exited (`| head`). Streaming commands finish their work, and others exit
-// immediately.
+// without finishing it.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   if (streaming) interruption.request('EPIPE');
-  else process.exit(exitCodes.ok);
+  else void waitUntilWritten(process.stderr).then(() => process.exit(exitCodes.ok));
 });
 process.stderr.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
@@ -39,5 +39,5 @@ const exitCode = await runCommandLine(
   interruption,
 );
 // Wait until the output has been written, then exit even if connections or timers are still open.
-await waitUntilWritten(process.stdout);
+await Promise.all([stdout, stderr].map(waitUntilWritten));
 process.exit(exitCode);

@@ -66,7 +66,8 @@ export async function runProgram(program: Program, args = process.argv.slice(2))
   const isError = code === EXIT.usage || (code !== EXIT.ok && program.kind === 'benchmarks');
   if (line !== undefined) (isError ? progress : print)(line);
   // Exiting discards the output that a pipe has not taken yet.
-  await new Promise((resolve) => process.stdout.write('', resolve));
+  for (const stream of [process.stdout, process.stderr])
+    await new Promise((resolve) => stream.write('', resolve));
   process.exit(code);
 }
 
