@@ -1,6 +1,8 @@
 // What all examples share: the channel, retries, and streams with heartbeats.
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { checkServerIdentity } from 'node:tls';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 
@@ -15,11 +17,31 @@ const options = { includeDirs: [PROTOS], longs: Number, defaults: true, oneofs: 
 const files = ['tidemark/v1/records.proto', 'tidemark/v1/queues.proto'];
 const { tidemark } = grpc.loadPackageDefinition(loadSync(files, options));
 
+/**
+ * grpc-js sends an IP address as the TLS server name, which Node 26 refuses. These options send a placeholder
+ * instead, and require a certificate for one of the addresses.
+ */
+function tlsOptionsFor(target) {
+  const addresses = target.replace(/^(ipv[46]:|dns:\/*)/, '').split(',');
+  const hosts = addresses.map((address) => address.replace(/:\d+$|[[\]]/g, ''));
+  if (!hosts.every(isIP)) return {};
+  function checkAddresses(_placeholder, certificate) {
+    const errors = hosts.map((host) => checkServerIdentity(host, certificate));
+    return errors.includes(undefined) ? undefined : errors[0];
+  }
+  return {
+    verifyOptions: { checkServerIdentity: checkAddresses },
+    channelOptions: { 'grpc.ssl_target_name_override': 'tidemark.invalid' },
+  };
+}
+
 function connect() {
   const { BROKER_ADDRESS = '127.0.0.1:9290', BROKER_CA_FILE, BROKER_USER, BROKER_PASSWORD } = process.env;
+  const { verifyOptions, channelOptions } = tlsOptionsFor(BROKER_ADDRESS);
   let credentials = grpc.credentials.createInsecure();
   if (BROKER_CA_FILE || BROKER_USER) {
-    credentials = grpc.credentials.createSsl(BROKER_CA_FILE ? readFileSync(BROKER_CA_FILE) : null);
+    const authorities = BROKER_CA_FILE ? readFileSync(BROKER_CA_FILE) : null;
+    credentials = grpc.credentials.createSsl(authorities, null, null, verifyOptions);
   }
   if (BROKER_USER) {
     const header = new grpc.Metadata();
@@ -31,6 +53,7 @@ function connect() {
     credentials = grpc.credentials.combineChannelCredentials(credentials, login);
   }
   const channel = new grpc.Channel(BROKER_ADDRESS, credentials, {
+    ...channelOptions,
     'grpc.service_config': readFileSync(`${PROTOS}/tidemark/v1/service-config.json`, 'utf8'),
     'grpc.max_receive_message_length': maxMessageBytes,
     'grpc.use_local_subchannel_pool': 1, // A new channel gets new connections.

@@ -8,13 +8,19 @@ import { PASSWORD, startProxiedBroker } from './proxied-broker.ts';
 export async function startFixture(folder: string, startProgram: StartProgram) {
   const broker = await startProxiedBroker(folder);
   const { proxy, address } = await broker.openProxy();
-  const variables = { BROKER_ADDRESS: address, BROKER_CA_FILE: broker.caFile, BROKER_USER: 'ann' };
+  const variables = {
+    BROKER_ADDRESS: address,
+    BROKER_CA_FILE: broker.caFile,
+    BROKER_USER: 'ann',
+    BROKER_PASSWORD: PASSWORD,
+  };
   const programs: Program[] = [];
   return {
     ...broker,
     proxy,
-    start: (command: string, password = PASSWORD): Program => {
-      programs.push(startProgram(command.split(' '), { ...variables, BROKER_PASSWORD: password }));
+    address,
+    start: (command: string, changes: Partial<typeof variables> = {}): Program => {
+      programs.push(startProgram(command.split(' '), { ...variables, ...changes }));
       return programs.at(-1)!;
     },
     async stop(): Promise<void> {
@@ -81,7 +87,7 @@ export const checks: Checks = {
     producer.write(withKey(['x'.repeat(2000)]));
     expect(await producer.end()).to.equal(1);
     expect(producer.stderr).to.contain('MESSAGE_TOO_LARGE');
-    const stranger = start('consume billing small', 'wrong');
+    const stranger = start('consume billing small', { BROKER_PASSWORD: 'wrong' });
     expect(await stranger.end()).to.equal(1);
     expect(stranger.stderr).to.match(/unauthenticated/i);
   },

@@ -23,7 +23,7 @@ export const QUICK_COORDINATORS = {
 
 export async function startProxiedBroker(folder: string, settings: Readonly<Record<string, string>> = {}) {
   const authority = new Authority(folder, 'ca');
-  const identity = authority.issue({ commonName: 'broker', names: ['localhost'] });
+  const identity = authority.issue({ commonName: 'broker', names: ['localhost', '127.0.0.1'] });
   const issuer = await Issuer.create();
   writeFileSync(join(folder, 'keys.json'), issuer.keySet);
   const [port] = await freePorts(1);

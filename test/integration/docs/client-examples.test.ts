@@ -32,6 +32,23 @@ describe('the guide to clients', () => {
 
     for (const [title, check] of Object.entries(checks)) it(title, () => check(fixture!));
 
+    it('uses TLS with an IP address, but only if the certificate contains it', async () => {
+      const { address, cli, start } = fixture!;
+      await cli('topic create addressed -p 1');
+      const sendTo = (host: string) =>
+        start('send addressed ann order', { BROKER_ADDRESS: address.replace('localhost', host) });
+      for (const host of ['127.0.0.1', 'ipv4:0.0.0.0:1,127.0.0.1']) {
+        const sender = sendTo(host);
+        expect(await sender.end(), sender.stderr).to.equal(0);
+        // Before Node 26, an IP address as the server name causes only this warning.
+        expect(sender.stderr).not.to.contain('DEP0123');
+      }
+      // This address also leads to the local host.
+      const refused = sendTo('0.0.0.0');
+      await refused.until(() => refused.stderr.includes('ERR_TLS_CERT_ALTNAME_INVALID'));
+      await refused.end('SIGKILL');
+    });
+
     it('runs each job once although its result is lost, and reports a failure', async () => {
       const { openAddress, proxy, start } = fixture!;
       await using tidemark = connect(openAddress);
