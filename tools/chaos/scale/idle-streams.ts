@@ -20,6 +20,8 @@ const IDS = [1, 2, 3];
 const MIB = 1024 * 1024;
 const SETTLE_MS = 6_000;
 const TIMEOUT_MS = 60_000;
+const RETRY_MS = 1_000;
+const WARM_UP = { identities: 20, topics: 1 };
 const COLLECT_GARBAGE = new URL('../soak/collect-garbage.js', import.meta.url).href;
 
 const OPTIONS = {
@@ -36,15 +38,22 @@ export const scenario = defineScenario({
 });
 
 class Streams {
-  readonly errors: string[] = [];
+  readonly #errors: string[] = [];
+  refusals = 0;
   /** The number of responses of each `kind`. */
   readonly received = new Map<string | undefined, number>();
 
-  /** Resolves at the first response. */
+  throwIfFailed(): void {
+    if (this.#errors.length > 0)
+      throw new Error(`${this.#errors.length} streams have failed, the first with: ${this.#errors[0]!}`);
+  }
+
+  /** Resolves at the first response. Tries again while the node is too busy to start the call. */
   open<Request>(
     channel: Channel,
     method: CallDefinition<Request, { readonly kind?: string }> & { readonly requestStream: boolean },
     first: NoInfer<Request>,
+    deadlineMs = performance.now() + TIMEOUT_MS,
   ): Promise<void> {
     return new Promise((resolve) => {
       const stream = channel.stream(method);
@@ -52,19 +61,22 @@ class Streams {
         this.received.set(kind, (this.received.get(kind) ?? 0) + 1);
         resolve();
       });
-      stream.on('error', (error) => resolve(void this.errors.push(error.message)));
+      stream.on('error', ({ message }) => {
+        // A lack of memory has the same status, but must fail the run.
+        if (message.includes('has not started the call') && performance.now() < deadlineMs) {
+          this.refusals++;
+          resolve(pause(RETRY_MS).then(() => this.open(channel, method, first, deadlineMs)));
+        } else resolve(void this.#errors.push(message));
+      });
       stream.write(first);
       if (!method.requestStream) stream.end();
     });
   }
 }
 
-async function run({
-  identities,
-  topics,
-  together,
-  seconds,
-}: OptionValues<typeof OPTIONS>): Promise<Verdict> {
+type Options = OptionValues<typeof OPTIONS>;
+
+async function run(options: Options): Promise<Verdict> {
   const cluster = await Cluster.start({
     ...COMPOSE_NODE,
     hasHttp: true,
@@ -75,8 +87,40 @@ async function run({
       `--import=${COLLECT_GARBAGE}`,
     ],
   });
-  const topic = (at: number): string => `topic-${at % topics}`;
-  const queue = (at: number): string => `queue-${at % topics}`;
+  // The first streams make a node load and compile code and create its internal topics. That takes about
+  // 15 MiB once, which no stream is charged for, so it must precede the first measurement.
+  const warmUp = await prepareLoad(cluster, 'warm', { ...options, ...WARM_UP });
+  await warmUp.open();
+  await warmUp.deliver();
+  warmUp.close();
+
+  const measure = (name: string) => report(cluster, name, options.seconds);
+  const load = await prepareLoad(cluster, 'idle', options);
+  print(row('ADDED', 'CHARGED MiB', 'HEAP MiB', 'BUFFERS MiB', 'RSS MiB', 'CPU ms/s'));
+  const before = await measure('nothing');
+  await load.open(measure);
+  const startedMs = performance.now();
+  await load.deliver();
+  print(
+    `A record for each topic and queue was delivered in ${Math.round(performance.now() - startedMs)} ms.`,
+  );
+  // The heap stays about 10 MiB higher for some seconds after the deliveries.
+  await pause(2 * SETTLE_MS);
+  const { heapMb, chargedMb, rssMb } = await measure('records');
+  load.close();
+  await measure('all closed');
+  await cluster.dispose();
+  const grownMb = heapMb - before.heapMb;
+  return {
+    passed: rssMb < COMPOSE_MEMORY_MB && grownMb <= chargedMb,
+    detail: `the heap grew by ${grownMb.toFixed(1)} MiB for ${chargedMb.toFixed(1)} MiB of charges, and RSS was ${rssMb.toFixed(0)} of ${COMPOSE_MEMORY_MB} MiB`,
+  };
+}
+
+/** Creates topics and queues whose names begin with `prefix`. Each step throws if a stream has failed. */
+async function prepareLoad(cluster: Cluster, prefix: string, { identities, topics, together }: Options) {
+  const topic = (at: number): string => `${prefix}-topic-${at % topics}`;
+  const queue = (at: number): string => `${prefix}-queue-${at % topics}`;
   const admin = new Admin({ brokers: cluster.addresses() });
   for (let at = 0; at < topics; at++) {
     await admin.topics.create({ name: topic(at), partitions: 3 });
@@ -84,7 +128,7 @@ async function run({
   }
   await admin.close();
   const connect = (clientId: string) => new Channel(cluster.node(1).address, { clientId });
-  const channels = Array.from({ length: identities }, (_, at) => connect(`service-${at}`));
+  const channels = Array.from({ length: identities }, (_, at) => connect(`${prefix}-service-${at}`));
   const streams = new Streams();
   const { ConsumeRecords, ProduceRecordStream, ProduceRecords, ReadRecords } = recordService;
   const { AddJobs, ProcessJobs, WatchJobs } = queueService;
@@ -107,7 +151,7 @@ async function run({
         1,
         (channel, at) =>
           streams.open(channel, ConsumeRecords, {
-            join: { group: `group-${at}`, topics: [topic(at)], start: { earliest: {} } },
+            join: { group: `${prefix}-group-${at}`, topics: [topic(at)], start: { earliest: {} } },
           }),
       ],
       ['watchers', 1, (channel, at) => streams.open(channel, WatchJobs, { queue: queue(at) })],
@@ -118,48 +162,40 @@ async function run({
       ],
     ];
 
-  print(row('ADDED', 'CHARGED MiB', 'HEAP MiB', 'BUFFERS MiB', 'RSS MiB', 'CPU ms/s'));
-  const before = await report(cluster, 'nothing', seconds);
-  for (const [name, perIdentity, open] of kinds) {
-    const count = perIdentity * identities;
-    const openedMs = performance.now();
-    let next = 0;
-    const openNext = async (): Promise<void> => {
-      while (next < count) await open(channels[next % identities]!, next++);
-    };
-    await Promise.all(Array.from({ length: together }, openNext));
-    print(
-      `Opening took ${Math.round(performance.now() - openedMs)} ms, and ${streams.errors.length} streams have failed.`,
-    );
-    await report(cluster, `${count} ${name}`, seconds);
-  }
-  if (streams.errors.length > 0) {
-    print(`${streams.errors.length} streams have failed, the first with: ${streams.errors[0]!}`);
-    return { passed: false };
-  }
-
-  const writer = connect('writer');
-  const startedMs = performance.now();
-  const [value, options] = [Buffer.alloc(1_000), { timeoutMs: TIMEOUT_MS }];
-  for (let at = 0; at < topics; at++) {
-    await writer.unary(ProduceRecords, { topic: topic(at), records: [{ value }] }, options);
-    await writer.unary(AddJobs, { queue: queue(at), jobs: [{ data: value }] }, options);
-  }
-  const hasArrived = () =>
-    streams.received.get('records') === 3 * identities && streams.received.get('job') === topics;
-  await until(hasArrived, TIMEOUT_MS);
-  print(
-    `A record for each topic and queue was delivered in ${Math.round(performance.now() - startedMs)} ms.`,
-  );
-  const after = await report(cluster, 'records', seconds);
-  const passed =
-    streams.errors.length === 0 &&
-    after.rssMb < COMPOSE_MEMORY_MB &&
-    after.heapMb - before.heapMb <= after.chargedMb;
-  for (const channel of [...channels, writer]) channel.close();
-  await report(cluster, 'all closed', seconds);
-  await cluster.dispose();
-  return { passed };
+  return {
+    async open(afterKind?: (name: string) => Promise<unknown>): Promise<void> {
+      for (const [name, perIdentity, open] of kinds) {
+        const count = perIdentity * identities;
+        const startedMs = performance.now();
+        let next = 0;
+        const openNext = async (): Promise<void> => {
+          while (next < count) await open(channels[next % identities]!, next++);
+        };
+        await Promise.all(Array.from({ length: together }, openNext));
+        const tookMs = Math.round(performance.now() - startedMs);
+        print(`Opening ${count} ${name} took ${tookMs} ms. Calls refused so far: ${streams.refusals}.`);
+        await afterKind?.(`${count} ${name}`);
+        streams.throwIfFailed();
+      }
+    },
+    async deliver(): Promise<void> {
+      const writer = connect('writer');
+      const [value, options] = [Buffer.alloc(1_000), { timeoutMs: TIMEOUT_MS }];
+      for (let at = 0; at < topics; at++) {
+        await writer.unary(ProduceRecords, { topic: topic(at), records: [{ value }] }, options);
+        await writer.unary(AddJobs, { queue: queue(at), jobs: [{ data: value }] }, options);
+      }
+      writer.close();
+      await until(() => {
+        streams.throwIfFailed();
+        return streams.received.get('records') === 3 * identities && streams.received.get('job') === topics;
+      }, TIMEOUT_MS);
+    },
+    close(): void {
+      streams.throwIfFailed();
+      for (const channel of channels) channel.close();
+    },
+  };
 }
 
 /** Prints the figures of all nodes, and returns those of the first. */
