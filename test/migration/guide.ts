@@ -17,7 +17,7 @@ exec java -Dlog4j2.configurationFile="$TIDEMARK/tools/bench/kafka/log4j2.propert
 /** Ends a command that hangs. */
 const MAX_COMMAND_MS = 1_800_000;
 
-export interface Outcome {
+interface Outcome {
   readonly code: number | null;
   readonly lines: readonly string[];
 }

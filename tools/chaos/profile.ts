@@ -19,7 +19,7 @@ const profiles = {
   },
 } satisfies Readonly<Record<string, { settings: Settings; clientConfig: Settings }>>;
 
-export type ProfileName = keyof typeof profiles;
+type ProfileName = keyof typeof profiles;
 
 export const profileOption = option
   .choice(['default', 'fast'], 'timeouts that detect failures')

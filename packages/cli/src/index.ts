@@ -21,7 +21,6 @@ export * from './output/quantity.ts';
 export * from './output/report.ts';
 export * from './output/wrap.ts';
 export * from './output/yaml.ts';
-export type { ProgramHost } from './program/command.ts';
 export { fileParameters } from './program/file-parameters.ts';
 export { moveGlobalOptions } from './program/global-options.ts';
 export { makeProgram } from './program/program.ts';

@@ -1,7 +1,7 @@
 // All kinds of client behind one interface, for guarantees.test.ts. Each uses only its own API.
 import type { QueueUser } from '../queues/queue-users.ts';
 
-export type Acks = 'all' | 'leader';
+type Acks = 'all' | 'leader';
 
 /** Registers what to close after the test. */
 export type Defer = (close: () => unknown) => void;

@@ -1,6 +1,6 @@
 // The loads of the overload test. Each name is also a kind of calls of its generator.
 
-export interface CallLoad {
+interface CallLoad {
   /** `go` is `tools/bench/load/streams`, and `node` is `node-generator.ts`. */
   readonly generator: 'go' | 'node';
   /** If this is false, any number of the load's own calls may fail, as long as it harms no other client. */

@@ -2,7 +2,7 @@
 import { count, offeredRate, successRate, type Counts, type Tally } from '@tidemark/bench';
 
 export const LIGHT_DEADLINE_MS = 1_000;
-export const MAX_RETURN_SECONDS = 25;
+const MAX_RETURN_SECONDS = 25;
 const MIN_LIGHT_SHARE = 0.99;
 const MIN_OFFERED_SHARE = 0.9;
 const MAX_MEMORY_BYTES = 2 ** 30;
@@ -38,7 +38,7 @@ export interface RestartOutcome {
   readonly after: Leadership;
 }
 
-export const total = (counts: Counts): number => Object.values(counts).reduce((sum, each) => sum + each, 0);
+const total = (counts: Counts): number => Object.values(counts).reduce((sum, each) => sum + each, 0);
 
 /** The share of the capacity that must succeed. There is no target beyond five times the capacity. */
 function requiredShare(factor: number): number {

@@ -5,7 +5,7 @@ import { messageOf } from '@tidemark/harness';
 import { handlers } from '../../../packages/server/kafka/src/requests/index.ts';
 import { RawClient } from '../../../packages/server/kafka/test/raw-client.ts';
 
-export const nameOf = ({ path }: MethodSchema): string => path.slice(path.lastIndexOf('/') + 1);
+const nameOf = ({ path }: MethodSchema): string => path.slice(path.lastIndexOf('/') + 1);
 export const METHODS = new Map(methodSchemas().map((method) => [nameOf(method), method]));
 export const APIS = new Map([...handlers.values()].map(({ api }) => [api.name, api]));
 

@@ -7,7 +7,7 @@ import { LocalCluster } from '@tidemark/launcher';
 import { processOptions } from '../../../test/integration/start-server.ts';
 import { COMPOSE_NODE } from '../compose-node.ts';
 
-export interface Turn {
+interface Turn {
   readonly cpuMs: number;
   /** The process ID, and the start and end in the time of its CPU profile. */
   readonly place: string;

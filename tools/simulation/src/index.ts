@@ -30,11 +30,7 @@ export {
   type CrashPointOptions,
   type CrashPointReport,
 } from './log-crash/crash-points.ts';
-export {
-  exploreFaultPoints,
-  type FaultPointOptions,
-  type FaultPointReport,
-} from './log-crash/fault-points.ts';
+export { exploreFaultPoints } from './log-crash/fault-points.ts';
 export * from './cluster/checkers/client-history.ts';
 export * from './cluster/checkers/cluster-checks.ts';
 export * from './cluster/faults/faults.ts';
@@ -54,14 +50,13 @@ export {
   exploreCompactionFaults,
   exploreCompactionPoints,
   type CompactionPointOptions,
-  type CompactionPointReport,
 } from './log-crash/compaction-points.ts';
-export { anomalyNames, type AnomalyName, type HistoryReport, type LostRecords } from './history/anomaly.ts';
-export { HistoryChecker, type HistoryRules } from './history/history-checker.ts';
+export { anomalyNames, type AnomalyName, type HistoryReport } from './history/anomaly.ts';
+export { HistoryChecker } from './history/history-checker.ts';
 export {
   historyLine,
   parseHistoryLine,
   applyHistoryEvent,
   type HistoryEvent,
 } from './history/history-event.ts';
-export { fileDamages, type FileDamage } from './ports/file-damage.ts';
+export { fileDamages } from './ports/file-damage.ts';

@@ -152,7 +152,7 @@ export interface ConfigAltered {
 }
 
 /** The leader's view of a follower. */
-export interface FollowerInfo {
+interface FollowerInfo {
   readonly brokerId: number;
   /** The follower's log end offset, or -1 if unknown. */
   readonly logEndOffset: number;

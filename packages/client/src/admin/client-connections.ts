@@ -6,7 +6,7 @@ import type { UnreachableBroker } from './admin-types.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 
 /** The record bytes that a connection has written to and read from one topic since it was opened. */
-export interface ConnectionTopic {
+interface ConnectionTopic {
   /**
    * The topic name. Only the first 32 topics are listed by name; an entry with an empty name sums up the
    * rest.

@@ -18,7 +18,7 @@ export type GroupStateName =
 /**
  * `consumer` is the protocol of KIP-848. Members of a `share` group can read the same partitions (KIP-932).
  */
-export type GroupType = 'classic' | 'consumer' | 'share' | (string & {});
+type GroupType = 'classic' | 'consumer' | 'share' | (string & {});
 
 export interface GroupListing {
   readonly groupId: string;

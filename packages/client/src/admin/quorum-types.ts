@@ -11,7 +11,7 @@ export interface AdminReadOptions {
 
 export type NodeRole = 'broker' | 'controller';
 
-export interface EndpointInfo {
+interface EndpointInfo {
   /** Listener name: CLIENT, KAFKA, PEER, HTTP, CONSOLE or CLIENT_<SUFFIX>. */
   readonly name: string;
   readonly host: string;
@@ -96,7 +96,7 @@ export interface VoterReference {
   readonly directoryId?: string | undefined;
 }
 
-export type HealthSeverityName = 'critical' | 'warning';
+type HealthSeverityName = 'critical' | 'warning';
 
 export interface HealthReasonInfo {
   readonly severity: HealthSeverityName;

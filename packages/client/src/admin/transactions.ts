@@ -10,7 +10,7 @@ import type { AdminContext } from './admin-context.ts';
 import type { UnreachableBroker } from './admin-types.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 
-export type TransactionStateName =
+type TransactionStateName =
   | 'Empty'
   | 'Ongoing'
   | 'Prepared'

@@ -17,16 +17,16 @@ export interface TrafficRates {
 /** `bytes` is the sum of both directions. */
 export type TrafficOrder = 'bytes' | 'bytes-in' | 'bytes-out' | 'records-in' | 'records-out';
 
-export interface TopicTraffic extends TrafficRates {
+interface TopicTraffic extends TrafficRates {
   readonly topic: string;
 }
 
-export interface PartitionTraffic extends TrafficRates {
+interface PartitionTraffic extends TrafficRates {
   readonly topic: string;
   readonly partition: number;
 }
 
-export interface ClientTraffic extends TrafficRates {
+interface ClientTraffic extends TrafficRates {
   /** The user, e.g. `User:ann`. */
   readonly principal: string;
   /** `client.id`; empty if the client has none. */
@@ -34,9 +34,9 @@ export interface ClientTraffic extends TrafficRates {
 }
 
 /** All clients of a user, combined. */
-export type UserTraffic = Omit<ClientTraffic, 'clientId'>;
+type UserTraffic = Omit<ClientTraffic, 'clientId'>;
 /** All clients with the same `client.id`, combined across users. */
-export type ClientIdTraffic = Omit<ClientTraffic, 'principal'>;
+type ClientIdTraffic = Omit<ClientTraffic, 'principal'>;
 
 export interface TrafficByGrouping {
   readonly topics: TopicTraffic;

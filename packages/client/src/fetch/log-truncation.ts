@@ -65,7 +65,7 @@ export class LogTruncationError extends TidemarkError implements LogTruncation {
 }
 
 /** Describes the truncation in one sentence, without a suggested fix. */
-export function describeTruncation(truncation: LogTruncation): string {
+function describeTruncation(truncation: LogTruncation): string {
   const { topic, partition, position, positionEpoch, divergentOffset, isOtherTopic } = truncation;
   if (isOtherTopic === true) {
     return `${partitionName(topic, partition)}: the topic was deleted and created again, and position ${position} belongs to the old one`;

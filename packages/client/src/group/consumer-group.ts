@@ -32,7 +32,7 @@ import { Subscription } from './subscription.ts';
 import { TransactionalOffsets } from './transactional-offsets.ts';
 
 /** Access to the rest of a batch that is read record by record. */
-export interface PartitionReader {
+interface PartitionReader {
   /** Offset of the next record for the application; -1 if unknown. */
   position(partition: ConsumerPartition): number;
   putBack(partition: ConsumerPartition): void;

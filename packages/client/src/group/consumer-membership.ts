@@ -34,7 +34,7 @@ const RESTART_EPOCH = -2;
  * Options for a hosted member: a static member that a broker runs on behalf of a remote client. The client
  * can move to another broker at any time.
  */
-export interface HostedMember {
+interface HostedMember {
   readonly memberId: string;
   readonly sessionTimeoutMs: number;
   /**

@@ -23,7 +23,7 @@ import {
 } from './compound-options.ts';
 
 /** Options that apply to all jobs and workers of the queue. An option that is left out keeps its value. */
-export interface StoredQueueOptions extends SimpleQueueOptions, CompoundQueueOptions {}
+interface StoredQueueOptions extends SimpleQueueOptions, CompoundQueueOptions {}
 
 export interface NewQueueOptions extends StoredQueueOptions {
   /**

@@ -2,7 +2,7 @@
 // short-lived topics would eventually request more than a broker returns at once.
 
 /** How long an unused topic stays in metadata requests; Kafka's metadata.max.idle.ms. */
-export const MAX_IDLE_MS = 5 * 60_000;
+const MAX_IDLE_MS = 5 * 60_000;
 
 export class TrackedTopics {
   /** When each topic was last used. */

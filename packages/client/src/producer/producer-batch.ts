@@ -51,7 +51,7 @@ export const isCancelled = (callback: CancellableCallback | undefined): boolean 
  * The records of a batch whose deadlines lie within this many ms expire together, so that the batch is not
  * rebuilt for each of them.
  */
-export const EXPIRY_STEP_MS = 20;
+const EXPIRY_STEP_MS = 20;
 
 /** Replaces the callback of a record that has failed before the rest of its batch. */
 const ALREADY_FAILED: DeliveryCallback = () => undefined;

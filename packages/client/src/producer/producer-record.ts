@@ -10,7 +10,7 @@ import {
 } from '@tidemark/record';
 import { createPropertyCheck } from '../settings/option-checks.ts';
 
-export type HeaderValue = Uint8Array | string | null;
+type HeaderValue = Uint8Array | string | null;
 type HeaderList = readonly { readonly key: string; readonly value: HeaderValue }[];
 type HeaderMap = Readonly<Record<string, HeaderValue>>;
 /** An ordered list that may repeat names, or a plain object. */

@@ -72,7 +72,7 @@ export const clockOf = ({ clock }: Pick<ClientOptions, 'clock'>): Clock => clock
  * The options with which a client creates another one. Settings that only one kind of client has are left
  * out.
  */
-export function sharedOptions(options: ClientOptions): ClientOptions {
+function sharedOptions(options: ClientOptions): ClientOptions {
   const { brokers, namespace, tokenProvider, clock, random, channel, transport, skipTopicCreation } = options;
   const config = Object.entries(options.config ?? {}).filter(([name]) => name in clientConfigs.specs);
   return {

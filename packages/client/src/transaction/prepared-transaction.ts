@@ -10,7 +10,7 @@ import type { CommitTransactionOptions } from './transaction.ts';
 export type PreparedOutcome = 'abort' | 'commit' | 'unknown';
 
 /** A prepared transaction whose producer has not ended it. */
-export interface UndecidedTransaction {
+interface UndecidedTransaction {
   /** `PreparedTransaction.token` */
   readonly token: string;
   readonly transactionalId: string;

@@ -51,7 +51,7 @@ import type {
   SyncGroupRequestOutput,
 } from '@tidemark/messages';
 
-export const detailOf = (name: ErrorName, message: string = errorTable[name].message) => ({
+const detailOf = (name: ErrorName, message: string = errorTable[name].message) => ({
   name,
   message,
   code: errorTable[name].code,

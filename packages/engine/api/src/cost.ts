@@ -20,7 +20,7 @@ export type Cost<Request = unknown> = (request: Request, context: CostContext) =
 /** The promises, timers and closures of a handler that waits, and a response without lists. */
 export const HANDLER_BYTES = 6 * 1024;
 /** An entry with a result of its own, including a promise and an error text. */
-export const RESULT_BYTES = 1536;
+const RESULT_BYTES = 1536;
 /** An entry that is only converted, or whose result is a few numbers. */
 export const ITEM_BYTES = 320;
 /** The description of a partition with its lists of replicas. */

@@ -11,7 +11,7 @@ export interface RequestLogger {
 }
 
 /** Counters of one kind of request. */
-export interface RequestCounters {
+interface RequestCounters {
   /** Record bytes received and sent. */
   requestBytes: number;
   responseBytes: number;

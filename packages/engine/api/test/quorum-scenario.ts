@@ -45,7 +45,7 @@ export const replica = (nodeId: number): ReplicaKey => ({
   directoryId: directory(nodeId),
 });
 
-export const voter = (nodeId: number): Voter => ({
+const voter = (nodeId: number): Voter => ({
   ...replica(nodeId),
   endpoint: { host: `host-${nodeId}`, port: 9291 },
 });
@@ -63,7 +63,7 @@ export const progress = (
   state: 'replicating',
 });
 
-export interface ScenarioPartition {
+interface ScenarioPartition {
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
   readonly leader: number;

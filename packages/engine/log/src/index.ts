@@ -1,8 +1,7 @@
 export { readWholeFile, replaceFile } from './disk/atomic-file.ts';
 export type { AppendBatch, AppendInfo, AppendOptions, AppendResult } from './append/appender.ts';
 export type { CleanableRange } from './compaction/cleanable-range.ts';
-export { defaultCleanerSettings, type CleanerSettings } from './compaction/cleaner-settings.ts';
-export type { CleanShutdown } from './recovery/clean-shutdown.ts';
+export { defaultCleanerSettings } from './compaction/cleaner-settings.ts';
 export type { LogDirEvents, LogDirSettings } from './log-dir-context.ts';
 export type { CleaningReport } from './compaction/log-compaction.ts';
 export {
@@ -19,29 +18,20 @@ export {
   isCausedByOpenFailure,
 } from './disk/disk-failure.ts';
 export type { SpaceLevel, SpaceStatus } from './disk/disk-space.ts';
-export type { LogDamage } from './log-state.ts';
 export { LogManager, type LogManagerOptions } from './log-manager.ts';
 export type { HostedPartition } from './partition-directories.ts';
 export { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 export type { CommittedBatches, CommittedResult } from './read/committed-reader.ts';
 export type { ReadBatches, ReadOptions, ReadResult } from './read/log-reader.ts';
 export { PartitionLog } from './partition-log.ts';
-export { parsePartitionName, type PartitionName } from './partition-name.ts';
 export { decodeProducerSnapshot } from './producer/producer-snapshot.ts';
-export {
-  addSequence,
-  sequenceDistance,
-  type ProducerBatch,
-  type ProducerEntry,
-} from './producer/producer-sequences.ts';
-export type { ProducerMarker } from './producer/producer-state.ts';
+export { addSequence, sequenceDistance } from './producer/producer-sequences.ts';
 export { findRecordByTime, largestRecordTime, type TimestampedOffset } from './read/record-time.ts';
 export { LeaderEpochCache } from './recovery/leader-epoch-cache.ts';
 export { isExpired } from './retention/retention.ts';
-export { countWorthThinning, presentAfter, type ThinningSets } from './retention/thinning-plan.ts';
+export { countWorthThinning, presentAfter } from './retention/thinning-plan.ts';
 export type { SearchPlan } from './search/log-search.ts';
 export type { IndexingOptions } from './search/search-index-builder.ts';
-export type { RecoveryReport } from './recovery/recovery.ts';
 export {
   ABORTED_TRANSACTION_BYTES,
   readAbortedTransaction,

@@ -21,8 +21,8 @@ export * from './produce/transaction-participants.ts';
 export * from './produce/transactions.ts';
 export { findTopicIn } from './hosted-partitions.ts';
 export type { ReplicationSettings } from './replication/replication-settings.ts';
-export { RecordSearch, type RecordSearchOptions, type RecordSearchRequest } from './search/record-search.ts';
-export type { FoundRecord, SearchPage } from './search/search-page.ts';
+export { RecordSearch, type RecordSearchRequest } from './search/record-search.ts';
+export type { FoundRecord } from './search/search-page.ts';
 export { batchedCalls } from './calls/batched-calls.ts';
 export {
   brokerCalls,
@@ -65,7 +65,6 @@ export { LeadingReplica } from './replication/leading-replica.ts';
 export { CpuThrottle } from './search/cpu-throttle.ts';
 export { checkAccessMode, checkReadable } from './access-mode.ts';
 export { intersectSelectors } from './routing/group-selectors.ts';
-export type { PartitionRoute } from './routing/partition-route.ts';
 export type * from './remote-tier.ts';
 export type { UnifiedLog } from './unified-log.ts';
 export { applyLocalRetention } from './local-retention.ts';

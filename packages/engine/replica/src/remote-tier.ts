@@ -14,7 +14,7 @@ export interface PendingRead extends CommittedBatches {
  * An empty result, because the reader has reached its limit of concurrent downloads. The reader repeats this
  * read after it has consumed one of them.
  */
-export interface PostponedRead extends CommittedBatches {
+interface PostponedRead extends CommittedBatches {
   readonly isPostponed: true;
 }
 

@@ -30,7 +30,7 @@ export interface ReplicaLimits {
   readonly maxPartitionsPerStream: number;
 }
 
-export interface ReplicaIntervals {
+interface ReplicaIntervals {
   /** `log.retention.check.interval.ms` */
   readonly retentionMs: number;
   /** `log.cleaner.backoff.ms`; Infinity if `log.cleaner.enable` is false. */
@@ -42,7 +42,7 @@ export interface ReplicaIntervals {
 }
 
 /** Source of the metadata image, implemented by the controller side of the runtime. */
-export interface MetadataSource {
+interface MetadataSource {
   readonly image: MetadataImage;
   /** Calls the listener after every change, in order. Returns an unsubscribe function. */
   onImage(listener: (image: MetadataImage, previous: MetadataImage) => void): () => void;

@@ -88,7 +88,7 @@ export interface ProduceRequest {
 }
 
 /** The result of a successful append. */
-export interface AppendReceipt {
+interface AppendReceipt {
   readonly baseOffset: Offset;
   /** -1 if the topic uses CreateTime. */
   readonly logAppendTimeMs: TimestampMs;
@@ -224,13 +224,7 @@ export interface ReplicaFetchResult {
 export type OffsetQuery =
   | { readonly kind: 'timestamp'; readonly timestampMs: TimestampMs }
   | { readonly kind: SpecialOffset };
-export type SpecialOffset =
-  | 'start'
-  | 'end'
-  | 'max-timestamp'
-  | 'local-start'
-  | 'last-uploaded'
-  | 'next-upload';
+type SpecialOffset = 'start' | 'end' | 'max-timestamp' | 'local-start' | 'last-uploaded' | 'next-upload';
 
 export interface ListOffsetsPartition {
   readonly address: PartitionAddress;
@@ -276,7 +270,7 @@ export interface DeleteRecordsOutcome extends PartitionAddress {
 }
 
 /** A follower's state as known by the leader. */
-export interface FollowerDescription {
+interface FollowerDescription {
   readonly broker: BrokerId;
   /** The follower's log end offset, or -1 if the leader does not know it. */
   readonly logEndOffset: number;
@@ -287,7 +281,7 @@ export interface FollowerDescription {
   readonly lagMs: number;
 }
 
-export interface LeaderDescription {
+interface LeaderDescription {
   readonly role: 'leader';
   /** Log end offset at the start of this leadership. Records below it were appended by earlier leaders. */
   readonly epochStartOffset: Offset;
@@ -310,7 +304,7 @@ export interface FollowingDescription {
 }
 
 /** The partition is between two roles, and waits until its log has no write or truncation in progress. */
-export interface RoleTransitionDescription {
+interface RoleTransitionDescription {
   readonly role: 'changing';
 }
 

@@ -57,7 +57,7 @@ const RUN_MS = 2;
 /** Work counts with at least this time, so that flows take turns even on a clock that stands still. */
 const MIN_WORK_MS = 0.01;
 /** This many responses take about as long as a turn. */
-export const RESPONSES_PER_TURN = 200;
+const RESPONSES_PER_TURN = 200;
 
 /** A call is refused on arrival if the queue of its flow is older than this part of the call's timeout. */
 const QUEUE_PART = 1 / 20;

@@ -170,7 +170,7 @@ export class FieldReader {
 }
 
 /** The values of a codec, from which tests derive generators. */
-export type FieldValues =
+type FieldValues =
   | { readonly kind: 'integer'; readonly minimum: number; readonly maximum: number }
   | { readonly kind: 'double' | 'text' | 'topic name' | 'uuid' | 'bytes' | 'text map' }
   | { readonly kind: 'constant'; readonly value: unknown }

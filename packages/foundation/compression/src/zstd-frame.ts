@@ -12,7 +12,7 @@ const MAX_BLOCK_BYTES = 128 * 1024;
  */
 const MAX_FRAMES = 1000;
 
-export interface ZstdFrames {
+interface ZstdFrames {
   readonly kind: 'frames';
   /** Maximum decompressed size of all frames, in bytes. */
   readonly maxBytes: number;

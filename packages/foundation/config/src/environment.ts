@@ -2,7 +2,7 @@
 // names, `.` becomes `_`, `_` becomes `__` and `-` becomes `___`. `<NAME>_FILE` is the path of a file that
 // contains a secret.
 
-export const ENVIRONMENT_PREFIX = 'TIDEMARK_';
+const ENVIRONMENT_PREFIX = 'TIDEMARK_';
 
 /** `log.segment.bytes` -> `TIDEMARK_LOG_SEGMENT_BYTES`. */
 export function environmentName(configName: string): string {

@@ -11,12 +11,9 @@ export {
   configDescriptors,
   type ConfigEntry,
   type ConfigKeys,
-  type ConfigRule,
-  type ConfigSetting,
   type ConfigTable,
   configTable,
   specOf,
-  type IgnoredSetting,
 } from './config.ts';
 export * from './descriptor.ts';
 export * from './environment.ts';
@@ -28,7 +25,7 @@ export { hostDirectoryName, hostNodeId, nodeIdsWithDirectory } from './broker/ho
 export { MAX_HOST_BROKERS } from './broker/host-configs.ts';
 export * from './broker/listeners.ts';
 export * from './no-limit.ts';
-export { hasOtherNodes, nodeRole, type NodeRole, type QuorumMembership } from './broker/node-role.ts';
+export { hasOtherNodes, nodeRole } from './broker/node-role.ts';
 export * from './broker/quorum-voters.ts';
 export * from './problem.ts';
 export * from './security/principal-mapping.ts';

@@ -45,12 +45,7 @@ export const offset = (value: number): Offset =>
   checked(value, Number.MAX_SAFE_INTEGER, 'an offset') as Offset;
 export const leaderEpoch = (value: number): LeaderEpoch =>
   checked(value, MAX_INT32, 'a leader epoch') as LeaderEpoch;
-export const partitionEpoch = (value: number): PartitionEpoch =>
-  checked(value, MAX_INT32, 'a partition epoch') as PartitionEpoch;
-export const term = (value: number): Term => checked(value, MAX_INT32, 'a term') as Term;
 export const brokerId = (value: number): BrokerId => checked(value, MAX_INT32, 'a broker id') as BrokerId;
-export const brokerEpoch = (value: number): BrokerEpoch =>
-  checked(value, Number.MAX_SAFE_INTEGER, 'a broker epoch') as BrokerEpoch;
 export const partitionIndex = (value: number): PartitionIndex =>
   checked(value, MAX_INT32, 'a partition index') as PartitionIndex;
 export const producerId = (value: number): ProducerId =>
@@ -65,7 +60,7 @@ export const producerEpoch = (value: number): ProducerEpoch =>
 export const FIRST_INTERNAL_PRODUCER_ID = 2 ** 52;
 
 /** Kafka's rule for topic names (`org.apache.kafka.common.internals.Topic`). */
-export const TOPIC_NAME_PATTERN = /^[a-zA-Z0-9._-]{1,249}$/;
+const TOPIC_NAME_PATTERN = /^[a-zA-Z0-9._-]{1,249}$/;
 
 export function isTopicName(text: string): text is TopicName {
   return TOPIC_NAME_PATTERN.test(text) && text !== '.' && text !== '..';

@@ -12,7 +12,7 @@ interface Slot {
   readonly text: string;
 }
 
-export class UuidCache {
+class UuidCache {
   /**
    * Cached text forms, indexed by a hash of the UUID's bytes. A new UUID replaces the previous UUID in its
    * slot.

@@ -6,7 +6,7 @@ import { applyArithmeticOperator, textToNumber, type Numeric } from './numbers.t
 import { textToBoolean, type TextView } from './text-view.ts';
 import { FALSE, TRUE, type Predicate } from './three-valued-logic.ts';
 
-export interface HeaderOperand {
+interface HeaderOperand {
   readonly kind: 'header';
   readonly text: TextView;
   /**

@@ -9,7 +9,7 @@ import { filterLimits, type FilterSyntaxError } from './token-reader.ts';
 import { excerpt } from './tokens.ts';
 
 /** The header with the tag of a record, which is the name of RocketMQ's property. */
-export const TAG_HEADER = 'TAGS';
+const TAG_HEADER = 'TAGS';
 
 const SEPARATOR = '||';
 

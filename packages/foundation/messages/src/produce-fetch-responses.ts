@@ -45,12 +45,7 @@ export interface ProduceStreamResponseData {
   readonly response: ProduceResponseData;
 }
 
-export interface FetchedHeaderData {
-  readonly key: string;
-  readonly value: Uint8Array | null;
-}
-
-export interface AbortedTransactionData {
+interface AbortedTransactionData {
   readonly producerId: number;
   readonly firstOffset: number;
 }

@@ -24,7 +24,7 @@ export interface ShareAcknowledgeResponseData {
   readonly throttleMs?: number;
 }
 
-export interface AcquiredRecordsData {
+interface AcquiredRecordsData {
   readonly firstOffset: number;
   readonly lastOffset: number;
   /** 1 for the first delivery. */

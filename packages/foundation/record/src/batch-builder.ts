@@ -27,7 +27,7 @@ import { headersBytes, byteView, writeHeaders, type RecordHeader } from './recor
 import { varintBytes, varlongBytes, writeVarint, writeVarlong } from './varint.ts';
 
 /** The batch length field is an int32, so this is the upper bound for all limits. */
-export const MAX_BATCH_BYTES = 2 ** 31 - 1;
+const MAX_BATCH_BYTES = 2 ** 31 - 1;
 const NO_HEADERS: readonly RecordHeader[] = [];
 
 export interface BatchBuilderOptions {

@@ -1,14 +1,10 @@
-export { AbortedFilter, type AbortedStart } from './aborted-filter.ts';
+export { AbortedFilter } from './aborted-filter.ts';
 export {
   BATCH_HEADER_BYTES,
   BATCH_MAGIC,
-  BATCH_OVERHEAD_BYTES,
-  batchAttributes,
   batchBaseOffset,
   batchBaseSequence,
-  batchBaseTimestamp,
   batchCompression,
-  batchCrc,
   batchCrcIsValid,
   batchIsControl,
   batchIsTransactional,
@@ -28,7 +24,6 @@ export {
   rewriteMaxTimestamp,
   rewriteTimestampToLogAppendTime,
   type BatchHeader,
-  type TimestampType,
 } from './batch-header.ts';
 export {
   batchHasDeleteHorizon,
@@ -45,12 +40,7 @@ export {
   type CompactedRecord,
   type CompactionRules,
 } from './batch-compaction.ts';
-export {
-  BatchBuilder,
-  MAX_BATCH_BYTES,
-  type BatchBuilderOptions,
-  type BuildOptions,
-} from './batch-builder.ts';
+export { BatchBuilder, type BuildOptions } from './batch-builder.ts';
 export { keyedRecords, type BatchKeys } from './batch-keys.ts';
 export { runBatchTask, type BatchTask, type BatchTaskName, type BatchTaskResult } from './batch-tasks.ts';
 export {
@@ -62,7 +52,6 @@ export {
 export {
   decompressBorrowed,
   compressionCode,
-  compressionFromCode,
   compressionTypes,
   type Codecs,
   type CompressionCodec,
@@ -79,7 +68,6 @@ export {
   decodeEndTxnMarker,
   encodeEndTxnMarker,
   type ControlRecordType,
-  type EndTxnBatchOptions,
   type EndTxnMarker,
 } from './control-record.ts';
 export { crc32c, crc32cOfParts } from './crc32c.ts';
@@ -90,7 +78,6 @@ export {
 } from './dead-letter-headers.ts';
 export { murmur2, partitionForKey } from './murmur2.ts';
 export { RecordCursor, type RecordCursorOptions } from './record-cursor.ts';
-export { MIN_RECORD_BYTES } from './record-frame.ts';
 export type { HeaderVisitor, RecordHeader } from './record-header.ts';
 export type { SearchTerm } from './search-term.ts';
 export {
@@ -100,7 +87,7 @@ export {
   XERIAL_BLOCK_BYTES,
   type SnappyBlockCodec,
 } from './xerial.ts';
-export type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
+export type { ValidatedBatch, ValidationRules } from './validation-rules.ts';
 export * from './schedule-headers.ts';
 export * from './job-headers.ts';
 export * from './job-id.ts';

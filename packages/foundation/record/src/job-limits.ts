@@ -18,7 +18,7 @@ export const JOB_LIMITS = {
   progressBurst: 10,
 } as const;
 
-export const LOG_LIMIT_LINE = `Further lines are dropped: an attempt can log ${JOB_LIMITS.logLines} lines and ${JOB_LIMITS.logBytes / 1024} KiB.`;
+const LOG_LIMIT_LINE = `Further lines are dropped: an attempt can log ${JOB_LIMITS.logLines} lines and ${JOB_LIMITS.logBytes / 1024} KiB.`;
 
 export class ReportLimits {
   #lineCount = 0;

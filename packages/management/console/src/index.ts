@@ -1,4 +1,4 @@
-export type { ConsoleAuthentication, ConsoleOptions } from './console-options.ts';
+export type { ConsoleAuthentication } from './console-options.ts';
 export { ConsoleServer } from './console-server.ts';
 export type { ConsoleApi } from './endpoints/index.ts';
 export type { ApiError } from './errors.ts';

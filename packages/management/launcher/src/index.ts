@@ -16,6 +16,5 @@ export {
   ServerProcess,
   type ListenerAddresses,
   type LogLine,
-  type ServerOptions,
   type ServerSettings,
 } from './server-process.ts';

@@ -21,16 +21,14 @@ export {
   type DeadLetterTopic,
   type DeadLetterRow,
 } from './dead-letters/dead-letter-list.ts';
-export { type DeadLetter, type IsTopicDeleted } from './dead-letters/dead-letters.ts';
 export { inspectBacklog } from './backlog/backlog.ts';
 export { BACKLOG_CAUSE_TYPES, type Backlog, type BacklogCause } from './backlog/backlog-types.ts';
 export { groupScope } from './backlog/group-scope.ts';
 export { listGroupJobs } from './backlog/job-list.ts';
 export { largestBacklogs } from './backlog/largest-backlogs.ts';
-export { type PausedDeadLetters } from './dead-letters/paused-dead-letters.ts';
 export { requireDeadLetterTopic } from './dead-letters/dead-letters.ts';
 export { redeliverRecords } from './dead-letters/redeliver-records.ts';
-export { type GroupChange, type GroupRates } from './groups/group-changes.ts';
+export { type GroupRates } from './groups/group-changes.ts';
 export { deleteTopicOffsets } from './groups/offset-deletion.ts';
 export { skipGroupRecord } from './groups/record-skip.ts';
 export { memberName, rebalanceText, diagnoseGroup, type GroupDiagnosis } from './groups/group-diagnosis.ts';
@@ -44,7 +42,6 @@ export {
   type LagPrecision,
   type GroupPartitionRow,
   type GroupStatus,
-  type TopicLag,
 } from './groups/group-status.ts';
 export { GroupWatch, type GroupObservation } from './groups/group-watch.ts';
 export {
@@ -58,17 +55,10 @@ export { bindingsIn, formatBinding, listBindings, type BindingSet } from './grou
 export { formatAcl, checkAcl } from './manifest/acl-entry.ts';
 export { clusterManifest, manifestChanges } from './manifest/cluster-manifest.ts';
 export { applyChanges } from './manifest/manifest-apply.ts';
-export { type ManifestChange, type ManifestAction } from './manifest/manifest-change.ts';
-export { type ManifestPlan } from './manifest/manifest-plan.ts';
-export { MAX_MANIFEST_BYTES, parseManifest, type TopicManifest, type Manifest } from './manifest/manifest.ts';
+export { type ManifestChange } from './manifest/manifest-change.ts';
+export { MAX_MANIFEST_BYTES, parseManifest, type Manifest } from './manifest/manifest.ts';
 export { omittedRetention, unattendedChanges, unattendedConflicts } from './manifest/unattended-plan.ts';
-export {
-  balanceLeaderPlan,
-  leaderChanges,
-  type BrokerStates,
-  type PartitionWithLeader,
-  type LeaderChange,
-} from './moves/leader-plan.ts';
+export { balanceLeaderPlan, leaderChanges, type LeaderChange } from './moves/leader-plan.ts';
 export { planLeaderRebalance, changeLeaders } from './moves/leader-rebalance.ts';
 export {
   fetchPartitionPlacements,
@@ -79,18 +69,12 @@ export {
   followMoves,
   type MovePreview,
   type SizedPartition,
-  type MovePlan,
-  type FollowMovesOptions,
-  type MoveOptions,
-  type MoveResult,
 } from './moves/partition-moves.ts';
 export {
   parseReassignment,
   reassignmentFile,
   proposeReassignment,
   type PlannedPartition,
-  type PartitionPlacement,
-  type MoveThrottle,
 } from './moves/reassignment-plan.ts';
 export { removeThrottle } from './moves/reassignment-throttle.ts';
 export {
@@ -101,7 +85,6 @@ export {
   type MoveRow,
   type ReassignmentOptions,
 } from './moves/reassignment.ts';
-export { type BrokerLocation, type WeightedPartition } from './moves/rebalance-plan.ts';
 export {
   planRebalance,
   planEvacuation,
@@ -115,12 +98,7 @@ export {
   type OperationContext,
 } from './operation-context.ts';
 export { OperationError, type OperationProblem } from './operation-error.ts';
-export {
-  startingOffset,
-  type OffsetSpec,
-  type PartitionRange,
-  type StartingOffset,
-} from './partitions/offset-spec.ts';
+export { startingOffset, type OffsetSpec } from './partitions/offset-spec.ts';
 export { explainPartition } from './partition-explanation/partition-explanation.ts';
 export type {
   ExplainedReplica,
@@ -136,19 +114,13 @@ export {
   formatRecordAddress,
   type RecordAddress,
 } from './partitions/partition-names.ts';
-export {
-  noSuchPartition,
-  selectPartitions,
-  type TopicSelector,
-  type PartitionOffsetRange,
-} from './partitions/partition-selection.ts';
+export { noSuchPartition, selectPartitions, type TopicSelector } from './partitions/partition-selection.ts';
 export {
   unstablePartitions,
   findBlockedReads,
   findUnstablePartitions,
   type OpenTransaction,
   type UnstablePartition,
-  type PartitionEnd,
 } from './partitions/unstable-partitions.ts';
 export { changeQueueOptions, formatQueueFlags, parseQueueFlags } from './queues/queue-flags.ts';
 export { jobOfRecord, keyBlockOf, searchJob } from './queues/job-search.ts';
@@ -168,33 +140,23 @@ export {
   parseReceiptLine,
   type ReceiptLine,
 } from './receipts/receipt-line.ts';
-export {
-  RECEIPT_VERDICTS,
-  type LogReader,
-  type LogBounds,
-  type RecordChecksums,
-  type ReceiptVerdict,
-  type VerifyFinding,
-  type VerifierOptions,
-  type VerifyResult,
-} from './receipts/receipt-verifier.ts';
-export { ReceiptWindows, type NumberedReceipt, type WindowLimits } from './receipts/receipt-windows.ts';
+export { RECEIPT_VERDICTS, type VerifyFinding } from './receipts/receipt-verifier.ts';
+export { ReceiptWindows, type NumberedReceipt } from './receipts/receipt-windows.ts';
 export { RecordChecksum } from './receipts/record-checksum.ts';
 export { verifyReceipts, type VerifySummary } from './receipts/verify-receipts.ts';
-export { deletionNote, type PartitionStart } from './records/deleted-records.ts';
+export { deletionNote } from './records/deleted-records.ts';
 export {
   type ConsumerGroupProgress,
   type ShareGroupProgress,
   type GroupProgress,
   type TraceGap,
 } from './records/group-progress.ts';
-export { type ScannedRecord } from './records/partition-scan.ts';
-export { browseRecords, type BrowseCursor, type BrowseOptions } from './records/record-browsing.ts';
+export { browseRecords, type BrowseCursor } from './records/record-browsing.ts';
 export { deliveryStates, recordDeliveries } from './records/record-delivery.ts';
 export { lookUpRecords } from './records/record-lookup.ts';
 export { isCopiedHeader, sendRecord } from './records/send-record.ts';
 export { withinBrokerTimeout } from './records/partition-bounds.ts';
-export { readRecord, noRecordError, type StoredRecord } from './records/read-record.ts';
+export { readRecord, noRecordError } from './records/read-record.ts';
 export {
   resolveReadRanges,
   requirePartitions,
@@ -225,8 +187,8 @@ export { namespaceContents, type NamespaceContents } from './security/namespace-
 export { generatePasswords, setPasswords, type GeneratedPassword } from './security/passwords.ts';
 export { describeSettings, planSettingChange } from './settings/settings.ts';
 export { planRecordDeletion, type PlannedRecordDeletion } from './topics/record-deletion.ts';
-export { prepareTopicCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';
-export { inspectTopic, type PartitionRow, type TopicInspection } from './topics/topic-inspection.ts';
+export { prepareTopicCopy, copyRecords } from './topics/topic-copy.ts';
+export { inspectTopic, type PartitionRow } from './topics/topic-inspection.ts';
 export { awaitPartitionCount } from './topics/topic-propagation.ts';
 export { summarizeTopics, type TopicSummary } from './topics/topic-summaries.ts';
 export { topicRow, topicOverview, type ListedTopic } from './topics/topic-overview.ts';

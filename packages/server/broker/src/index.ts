@@ -1,5 +1,5 @@
-export { startBroker, type BrokerOptions, type RunningBroker } from './process/start-broker.ts';
-export { runServer, type ServerOptions } from './process/server-main.ts';
+export { startBroker, type RunningBroker } from './process/start-broker.ts';
+export { runServer } from './process/server-main.ts';
 export { checkBucket } from './process/bucket-check.ts';
 export { withMemoryDefaults } from './process/memory-defaults.ts';
 export { memoryLimitBytes } from './process/memory-limit.ts';
@@ -17,11 +17,4 @@ export { type RecoveryPlan } from '@tidemark/quorum';
 export { OfflineDataDirectory, type DirectoryMetadataCopy } from './disk/offline-data-directory.ts';
 export { NodeClock } from './process/node-clock.ts';
 export { NodeDisk } from './disk/node-disk.ts';
-export { NodePrng } from './process/node-prng.ts';
-export { VERSION } from '@tidemark/core';
-export {
-  dumpSegmentFile,
-  SEGMENT_FILE_EXTENSIONS,
-  type SegmentDumpEntry,
-  type SegmentDumpOptions,
-} from './disk/segment-dump.ts';
+export { dumpSegmentFile, SEGMENT_FILE_EXTENSIONS, type SegmentDumpEntry } from './disk/segment-dump.ts';

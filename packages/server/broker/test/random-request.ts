@@ -72,7 +72,7 @@ function inScope(name: string, scope: string): string {
 }
 
 /** The mulberry32 generator. Returns numbers from 0 (inclusive) to 1 (exclusive). */
-export function random(seed: number): () => number {
+function random(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;

@@ -1,2 +1,2 @@
-export { FolderStore, type FolderStoreOptions } from './folder/folder-store.ts';
+export { FolderStore } from './folder/folder-store.ts';
 export { openObjectStore } from './open-object-store.ts';

@@ -7,11 +7,10 @@ export {
   type CommandType,
   type ControllerCommand,
   type ControllerResponses,
-  type DecodedCommand,
   type ResponseTo,
 } from './controller-command.ts';
 export type * from './commands/registry.ts';
-export { type CommandContext, type CommandInput, type CommandResult } from './commands/command.ts';
+export { type CommandResult } from './commands/command.ts';
 export { Controller } from './controller.ts';
 export { generateTopicId } from './commands/create-topics.ts';
 export { partitionsToElect } from './commands/elect-leaders.ts';
@@ -26,12 +25,9 @@ export {
   decodeMetadataRecord,
   encodeMetadataRecord,
   recordSchemas,
-  type DecodedMetadataRecord,
   type MetadataRecord,
-  type PartitionRecord,
-  type PartitionChangeRecord,
 } from './metadata-record.ts';
-export { NO_LEADER, type Endpoint, type LeaderId, type LeaderRecoveryState } from './field-codecs.ts';
+export { NO_LEADER, type Endpoint, type LeaderId } from './field-codecs.ts';
 export type { DamagedReplica, DiskSpace, OfflineReplica } from './field-codecs.ts';
 export {
   awaitedReplicas,
@@ -62,23 +58,13 @@ export {
   type TopicImage,
 } from './image/metadata-image.ts';
 export { checkImageInvariants } from './image/image-invariants.ts';
-export { formatLevels, metadataVersionTooLowMessage, type VersionedFormat } from './metadata-version.ts';
+export { formatLevels, type VersionedFormat } from './metadata-version.ts';
 export { namespaceNotFound, partitionCountOf, topicsInNamespace } from './namespaces/namespace-rules.ts';
-export { type Namespace, namespaceLimitNames, type NamespaceLimits } from './namespaces/namespace-tables.ts';
+export { namespaceLimitNames, type NamespaceLimits } from './namespaces/namespace-tables.ts';
 export { PersistentMap } from './image/persistent-map.ts';
-export {
-  changePartition,
-  preferredLeader,
-  type PartitionRules,
-  type RequestedPartitionChange,
-} from './partitions/partition-change.ts';
+export { changePartition, preferredLeader } from './partitions/partition-change.ts';
 export { MAX_RECONCILED_PARTITIONS } from './partitions/partition-reconciliation.ts';
-export {
-  leaderCandidates,
-  type ReplicaCounts,
-  type ReplicaIndex,
-  type TopicCounts,
-} from './image/replica-index.ts';
+export { type ReplicaIndex } from './image/replica-index.ts';
 export { placeReplicas } from './partitions/replica-placer.ts';
 export * from './partitions/reassignment.ts';
 export * from './placement/queue-pairs.ts';
@@ -89,7 +75,6 @@ export { MAX_REPAIR_MOVES } from './repair/repair-round.ts';
 export type { RepairStatus } from './repair/replica-repair.ts';
 export {
   acceptedScramCredentials,
-  aclKey,
   CLUSTER_RESOURCE,
   havePermissionsChanged,
   IP_QUOTA,
@@ -103,12 +88,9 @@ export {
   scramKey,
   type AccessImage,
   type AclBinding,
-  type ClientQuota,
-  type PreviousScramCredential,
   type QuotaEntity,
   type QuotaName,
   type ScramCredential,
-  type ScramName,
 } from './access.ts';
 export { checkGroupFilter, parseGroupFilter } from './group-filter.ts';
 export {
@@ -155,7 +137,6 @@ export {
   type Backup,
   type InternalBatch,
   type LogCopy,
-  type OpenTransaction,
   type RestoredCopy,
   type RestoredPartition,
   type RestoredTail,

@@ -31,14 +31,13 @@ export type ClassicGroupStateName =
  * Allowed previous states of each state, as in Kafka's `ClassicGroupState`, except that a dead group cannot
  * become dead again.
  */
-export const validPreviousStates: Readonly<Record<ClassicGroupStateName, readonly ClassicGroupStateName[]>> =
-  {
-    Empty: ['PreparingRebalance'],
-    PreparingRebalance: ['Empty', 'CompletingRebalance', 'Stable'],
-    CompletingRebalance: ['PreparingRebalance'],
-    Stable: ['CompletingRebalance'],
-    Dead: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],
-  };
+const validPreviousStates: Readonly<Record<ClassicGroupStateName, readonly ClassicGroupStateName[]>> = {
+  Empty: ['PreparingRebalance'],
+  PreparingRebalance: ['Empty', 'CompletingRebalance', 'Stable'],
+  CompletingRebalance: ['PreparingRebalance'],
+  Stable: ['CompletingRebalance'],
+  Dead: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],
+};
 
 /** `ConsumerProtocol.PROTOCOL_TYPE`: groups with subscriptions that the coordinator can decode. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer';

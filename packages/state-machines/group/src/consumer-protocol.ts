@@ -6,7 +6,7 @@ import { type Failure, failure, type PartitionIndex, type TopicPartition } from 
 
 const { array, int32, optional, optionalBytes, string, struct } = storedTypes;
 
-export const CONSUMER_PROTOCOL_VERSION = 3;
+const CONSUMER_PROTOCOL_VERSION = 3;
 
 export interface Subscription {
   readonly topics: readonly string[];

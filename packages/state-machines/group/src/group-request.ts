@@ -204,7 +204,7 @@ export type SyncResponse =
 
 export type GroupResult = { readonly ok: true } | Failure;
 
-export type LeaveResponse =
+type LeaveResponse =
   | {
       readonly ok: true;
       readonly members: readonly {
@@ -216,7 +216,7 @@ export type LeaveResponse =
   | Failure;
 
 /** Results of offset commits, deletions and refreshes, in request order. */
-export type OffsetsResponse =
+type OffsetsResponse =
   | {
       readonly ok: true;
       readonly partitions: readonly (TopicPartition & { readonly outcome: GroupResult })[];

@@ -51,7 +51,7 @@ export interface MemberSettings {
   readonly maxSize: number;
 }
 
-export interface ConsumerGroupSettings extends MemberSettings {
+interface ConsumerGroupSettings extends MemberSettings {
   /** `group.consumer.migration.policy` */
   readonly migrationPolicy: MigrationPolicy;
 }
@@ -60,7 +60,7 @@ export interface ConsumerGroupSettings extends MemberSettings {
  * Whether a group with members can change from the classic to the consumer protocol (upgrade) and back
  * (downgrade).
  */
-export type MigrationPolicy = 'bidirectional' | 'upgrade' | 'downgrade' | 'disabled';
+type MigrationPolicy = 'bidirectional' | 'upgrade' | 'downgrade' | 'disabled';
 
 /** Kafka's defaults where Kafka has the setting. */
 export const defaultGroupSettings: GroupSettings = {

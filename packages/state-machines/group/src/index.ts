@@ -1,7 +1,7 @@
 export { CONSUMER_PROTOCOL_TYPE, type ClassicGroupStateName } from './classic-group.ts';
 export { type ConsumerGroupState } from './consumer/consumer-group.ts';
 export * from './consumer/consumer-group-record.ts';
-export { type ConsumerHeartbeat, type ConsumerHeartbeatResponse } from './consumer/consumer-request.ts';
+export { type ConsumerHeartbeatResponse } from './consumer/consumer-request.ts';
 export * from './consumer/partition-key.ts';
 export { serverAssignors } from './consumer/group-reconciliation.ts';
 export * from './consumer/server-assignor.ts';
@@ -32,7 +32,7 @@ export { rangeAssignor } from './assignors/range.ts';
 export { roundRobinAssignor } from './assignors/round-robin.ts';
 export { cooperativeStickyAssignor, stickyAssignor } from './assignors/sticky.ts';
 export { decodeStickyUserData, encodeStickyUserData } from './assignors/sticky-user-data.ts';
-export type { FetchedOffset, FetchedOffsets } from './handlers/fetch-offsets.ts';
+export type { FetchedOffsets } from './handlers/fetch-offsets.ts';
 export { blockedByMembers } from './handlers/seek.ts';
 export { restoredGroupRecord } from './restored-groups.ts';
 export { SettledOffsets } from './settled-offsets.ts';

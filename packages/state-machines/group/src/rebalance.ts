@@ -171,7 +171,7 @@ export function renewDeadlines(group: ClassicGroup, { nowMs }: ShardTime, settin
   group.syncDeadlineMs = notBefore(group.syncDeadlineMs, rebalanceTimeoutMs);
 }
 
-export function respondToJoin(member: GroupMember, response: JoinResponse, context: GroupContext): void {
+function respondToJoin(member: GroupMember, response: JoinResponse, context: GroupContext): void {
   if (member.parkedJoin === undefined) return;
   context.replies.push({ type: 'join', requestId: member.parkedJoin, response });
   member.parkedJoin = undefined;

@@ -28,7 +28,7 @@ export function countRecords(ranges: readonly OffsetRange[]): number {
  * - `alone`: like `confirm`, and the member processes only one `alone` record at a time. This applies to a
  *   suspect from its third attempt on, and on its last attempt.
  */
-export type StartReportMode = 'report' | 'confirm' | 'alone';
+type StartReportMode = 'report' | 'confirm' | 'alone';
 
 /** Records that were delivered to a member. */
 export interface AcquiredRange extends OffsetRange {

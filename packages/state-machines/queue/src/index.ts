@@ -1,21 +1,13 @@
 export type { AcknowledgeType, Acknowledgement, JobTransaction } from './acknowledgement.ts';
 export { countRecords } from './acquisition.ts';
-export type {
-  AcquiredRange,
-  DeliverableBatch,
-  OffsetRange,
-  ReadRecords,
-  StartReportMode,
-} from './acquisition.ts';
+export type { AcquiredRange, DeliverableBatch, OffsetRange, ReadRecords } from './acquisition.ts';
 export type { DeadLetter } from './dead-letters.ts';
-export type { ExpiringRecords } from './expirations.ts';
 export type { InspectedRecords } from './record-inspection.ts';
 export { JobStates, type JobDescription, type JobState } from './job-states.ts';
 export { OpenDeadLetters, deadLetterSourceKey, type DeadLetterSource } from './open-dead-letters.ts';
-export type { KeyedRecords } from './key-order.ts';
-export { DEFAULT_PRIORITY, type PrioritizedRecords } from './prioritized-records.ts';
+export { DEFAULT_PRIORITY } from './prioritized-records.ts';
 export { PERMIT_TTL_MS, RateWindow, type RateLimit } from './rate-window.ts';
-export { SlotTable, type HeldSlots, type SlotRequestId } from './slot-table.ts';
+export { SlotTable, type SlotRequestId } from './slot-table.ts';
 export type { StoredSlots } from './state/slots-record.ts';
 export type { DescribedRecordState, RecordDescription } from './record-description.ts';
 export type { RecordPolicy, RecordsWithPolicies } from './record-policies.ts';
@@ -23,7 +15,6 @@ export type { MemberLeaveReason } from './record-transitions.ts';
 export { SharePartition, type SharePartitionStatus } from './share-partition.ts';
 export { allStateBatches, type PagedState } from './state/paged-state.ts';
 export {
-  deadLetterReasons,
   includesOffset,
   mergeBatches,
   mergeChanges,
@@ -32,7 +23,6 @@ export {
   type ShareState,
   type ShareStateChange,
   type StateBatch,
-  type StoredRecordState,
 } from './state/share-state.ts';
 export {
   decodeShareStateRecord,
@@ -40,7 +30,6 @@ export {
   type SharePartitionId,
   type ShareSnapshot,
   type ShareStateRecord,
-  type ShareUpdate,
 } from './state/share-state-record.ts';
 export type * from './state/share-state-request.ts';
 export {
@@ -50,7 +39,7 @@ export {
   type ShareStateOutput,
   type ShareStateShardTypes,
 } from './state/share-state-shard.ts';
-export { decodePage, type StatePage } from './state/state-page.ts';
+export { decodePage } from './state/state-page.ts';
 export type { StoredRateWindow } from './state/rate-window-record.ts';
 export type { SharePartitionSettings } from './share-partition-settings.ts';
 export { RevokedLocks } from './revoked-locks.ts';

@@ -4,13 +4,10 @@ export * from './message.ts';
 export * from './message-codec.ts';
 export * from './observer.ts';
 export * from './options.ts';
-export { type ProgressState } from './progress.ts';
 export { Raft, type AcceptedProposal as RaftProposed, type RaftStatus } from './raft.ts';
 export { type RaftLogState, type TermStart } from './raft-log.ts';
 export {
-  type ConfirmedRead,
   type EntryRead,
-  type FailedRead,
   type HardState,
   type InstallSnapshot,
   type Ready,

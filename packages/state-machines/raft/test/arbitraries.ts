@@ -27,7 +27,7 @@ const directoryId = fc
 const bytes = fc.uint8Array({ maxLength: 300 });
 const position: fc.Arbitrary<LogPosition> = fc.record({ endOffset: offset, term });
 const snapshot: fc.Arbitrary<SnapshotId> = position;
-export const replica: fc.Arbitrary<ReplicaKey> = fc.record({ nodeId, directoryId });
+const replica: fc.Arbitrary<ReplicaKey> = fc.record({ nodeId, directoryId });
 const endpoint = fc.record({ host: fc.string({ unit: 'grapheme', maxLength: 50 }), port: number(65_535) });
 export const voters: fc.Arbitrary<VoterSet> = fc
   .uniqueArray(fc.record({ nodeId, directoryId, endpoint }), {

@@ -34,7 +34,7 @@ export function imageBytes(image: Image): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(image).padEnd(100, ' '));
 }
 
-export function imageFrom(chunks: readonly Uint8Array[]): Image {
+function imageFrom(chunks: readonly Uint8Array[]): Image {
   const decoder = new TextDecoder();
   const text = chunks.map((chunk) => decoder.decode(chunk, { stream: true })).join('');
   return JSON.parse(text) as Image;

@@ -36,7 +36,7 @@ export const timing: RaftTiming = {
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
 /** The directory id of a node's n-th disk. */
-export function directoryId(node: number, disk: number): string {
+function directoryId(node: number, disk: number): string {
   return `${LETTERS[disk]!}${String(node)}`.padEnd(22, 'A');
 }
 

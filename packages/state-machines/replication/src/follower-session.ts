@@ -39,7 +39,7 @@ export interface SubscriptionRequest extends Omit<FollowerSubscription, 'slot' |
 }
 
 /** A response of the leader with the position that it belongs to. */
-export interface PartitionResponse<P> {
+interface PartitionResponse<P> {
   readonly partition: P;
   readonly requested: RequestedPosition;
   readonly response: SlotResponse;

@@ -34,7 +34,7 @@ export interface IsrProposal {
 }
 
 /** The partition state after a proposal. Compatible with the controller's `AlteredPartition`. */
-export interface AlteredIsr {
+interface AlteredIsr {
   readonly ok: true;
   readonly isr: readonly BrokerId[];
   readonly leaderEpoch: LeaderEpoch;

@@ -90,7 +90,7 @@ export interface SlotBatches {
  * A fragment of batches that are sent in several messages. The follower prepends the bytes to the slot's next
  * {@link SlotBatches}. A piece can end in the middle of a batch.
  */
-export interface SlotPiece extends Pick<SlotBatches, 'parts' | 'sizeBytes'> {
+interface SlotPiece extends Pick<SlotBatches, 'parts' | 'sizeBytes'> {
   readonly type: 'piece';
 }
 

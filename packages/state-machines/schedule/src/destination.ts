@@ -41,7 +41,7 @@ export interface DeliveryProgress {
   readonly producerId?: ProducerId | undefined;
 }
 
-export const NO_DELIVERY_PROGRESS: DeliveryProgress = {
+const NO_DELIVERY_PROGRESS: DeliveryProgress = {
   accepted: { leaderEpoch: -1 as LeaderEpoch, offset: -1 as Offset },
   producerEpoch: 0 as ProducerEpoch,
   nextSequence: 0,

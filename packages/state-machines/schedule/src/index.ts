@@ -6,12 +6,11 @@ export type * from './schedule-request.ts';
 export {
   ScheduleShard,
   type ScheduledDelivery,
-  type ScheduleEvents,
   type ScheduleOutput,
   type ScheduleShardTypes,
 } from './schedule-shard.ts';
 export type { WaitingRecord } from './waiting-records.ts';
-export { CronSchedule, type ParsedCron } from './cron-schedule.ts';
+export { CronSchedule } from './cron-schedule.ts';
 export type { RecurringPause, RecurringRecord } from './recurring-records.ts';
 export {
   decodePayload,
@@ -24,5 +23,5 @@ export {
   type Forwarding,
   type RequestedRecord,
 } from './staged-records.ts';
-export { firstDue, type WaitingView } from './first-due.ts';
+export { firstDue } from './first-due.ts';
 export { SCHEDULED_RECORD_BYTES } from './destination.ts';

@@ -39,7 +39,7 @@ import type { DeliveryProgress, SourcePosition, Destination } from './destinatio
  * The stored form of a scheduled record that waits for its due time. It replaces any waiting record with the
  * same offset.
  */
-export interface WaitingContents {
+interface WaitingContents {
   /** The position of the record in the log of its topic. */
   readonly source: SourcePosition;
   readonly dueMs: TimestampMs;
@@ -55,7 +55,7 @@ interface OfRecurring {
 }
 
 /** The stored definition of a recurring record. It replaces any recurring record with the same name. */
-export interface RecurringContents {
+interface RecurringContents {
   readonly expression: string;
   readonly timeZone: string;
   /** When the record is first due. Later due times are stored in `occurrence` records. */

@@ -1,16 +1,10 @@
 export { NEEDS_PRODUCER_ID } from './decision.ts';
 export { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './record-codec.ts';
-export {
-  hasPartition,
-  listPartitions,
-  NO_PARTITIONS,
-  type TransactionPartitions,
-} from './transaction-partitions.ts';
+export { listPartitions, NO_PARTITIONS, type TransactionPartitions } from './transaction-partitions.ts';
 export type * from './transaction-request.ts';
 export {
   TransactionShard,
   type ListedTransaction,
-  type TransactionEvents,
   type TransactionOutput,
   type TransactionFilter,
   type TransactionSettings,

@@ -42,7 +42,7 @@ export const NO_PRODUCER_EPOCH = -1 as ProducerEpoch;
  * The last epoch that producers use. The one above is left for the coordinator, which fences a producer with
  * it.
  */
-export const LAST_PRODUCER_EPOCH = 2 ** 15 - 2;
+const LAST_PRODUCER_EPOCH = 2 ** 15 - 2;
 
 export interface Transaction {
   readonly producerId: ProducerId;

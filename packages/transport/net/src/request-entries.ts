@@ -6,7 +6,7 @@
 // its results are large, like the configs of existing topics.
 
 /** The heap that one request may need on a small node, in bytes. */
-export const REQUEST_HEAP_BYTES = 32 * 1024 * 1024;
+const REQUEST_HEAP_BYTES = 32 * 1024 * 1024;
 const HEAP_SHARE = 1 / 12;
 /** The most that we have measured for an entry with its own result, including a promise and an error text. */
 const ANSWERED_ENTRY_BYTES = 2 * 1024;

@@ -3,8 +3,8 @@
 import type { LineProcess } from './line-process.ts';
 
 /** The capacity of a cluster is the rate that this many callers reach in a loop. */
-export const CALLERS = 64;
-export const DEADLINE_MS = 2_000;
+const CALLERS = 64;
+const DEADLINE_MS = 2_000;
 
 /** Either callers wait for each response, or `rate` calls per second start whatever becomes of them. */
 export type Phase = ({ readonly callers: number } | { readonly rate: number }) & {

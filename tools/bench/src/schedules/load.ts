@@ -28,7 +28,7 @@ export interface ScheduleFigures {
 
 const TOPIC = 'scheduled';
 const OTHERS = 'others';
-export const PARTITIONS = 6;
+const PARTITIONS = 6;
 export const VALUE_BYTES = 100;
 /** Time to schedule all records before the first one is due. */
 export const leadMs = ({ records }: ScheduleLoad): number => Math.max(30_000, Math.ceil(records / 10));

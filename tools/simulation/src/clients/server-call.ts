@@ -46,7 +46,7 @@ export const INSTANT_TURNS: RequestTurns = {
   later: (start) => start(),
 };
 
-export const OK_STATUS: CallStatus = { code: status.OK, details: '' };
+const OK_STATUS: CallStatus = { code: status.OK, details: '' };
 
 export function messageBytes(message: Gathered): Buffer {
   const bytes = Buffer.alloc(message.byteLength);

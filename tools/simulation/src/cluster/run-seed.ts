@@ -46,14 +46,14 @@ import type { NodeFactory, SimulatedNode } from './nodes/simulated-node.ts';
 import type { RunStats } from './run-stats.ts';
 
 /** Injected, so that code that only needs a cluster does not load clients, gRPC and a server. */
-export type ClientLoadFactory = (
+type ClientLoadFactory = (
   world: SimWorld,
   options: ClientLoadOptions,
   prng: SimPrng,
 ) => Pick<ClientLoad, 'start' | 'stopFaults' | 'missing' | 'check' | 'runTrial' | 'deliveries'>;
 
 /** Injected for the same reason. */
-export type KafkaLoadFactory = (
+type KafkaLoadFactory = (
   world: SimWorld,
   history: RecordHistory,
   options: KafkaLoadOptions,

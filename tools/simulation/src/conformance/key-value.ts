@@ -27,7 +27,7 @@ export interface CrashableKeyValueStore {
   readonly survivor: (seed: number) => KeyValueStore;
 }
 
-export const FULL_KEY_RANGE: KeyValueRange = {
+const FULL_KEY_RANGE: KeyValueRange = {
   from: Uint8Array.of(),
   to: new Uint8Array(64).fill(0xff),
 };

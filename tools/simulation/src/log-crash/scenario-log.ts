@@ -7,14 +7,14 @@ import { SimPrng } from '../ports/sim-prng.ts';
 import { parseBatches, type LogView } from './log-checks.ts';
 import { scenarioCodecs } from './scenario-batches.ts';
 
-export const SCENARIO_PARTITION = 'story-0';
-export const SCENARIO_FOLDER = 'logs';
+const SCENARIO_PARTITION = 'story-0';
+const SCENARIO_FOLDER = 'logs';
 const TOPIC_ID = 'c3RvcnktdG9waWMtaWQtMQ' as TopicId;
 const READ_BYTES = 64 * 1024;
 
 export type FlushPolicy = LogConfig['flushPolicy'];
 
-export const scenarioConfig = (flushPolicy: FlushPolicy): LogConfig => ({
+const scenarioConfig = (flushPolicy: FlushPolicy): LogConfig => ({
   ...defaultLogConfig,
   segmentBytes: 12 * 1024,
   indexIntervalBytes: 700,

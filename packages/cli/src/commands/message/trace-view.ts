@@ -69,7 +69,7 @@ const groupColumns: readonly Column<GroupProgress>[] = [
 const consumerText = ({ committedOffset }: ConsumerGroupProgress): string =>
   committedOffset < 0 ? 'no committed offset' : `committed offset ${committedOffset}`;
 
-export function formatShareProgress(group: ShareGroupProgress): string {
+function formatShareProgress(group: ShareGroupProgress): string {
   const { state, deliveryCount, untilTimestampMs, deadLetter } = group;
   const until = isoTime(untilTimestampMs ?? -1);
   switch (state) {

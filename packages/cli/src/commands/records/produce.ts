@@ -25,7 +25,7 @@ import { deliveryTime } from '../schedule/schedule.ts';
 import { ReceiptFile } from './receipt-file.ts';
 
 /** Fields of copied records that `--ignore` can drop, so that the target topic determines them. */
-export type IgnoredField = 'partition' | 'timestamp';
+type IgnoredField = 'partition' | 'timestamp';
 
 export interface ProduceOptions {
   readonly file?: string;

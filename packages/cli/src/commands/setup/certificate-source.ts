@@ -34,7 +34,7 @@ export interface CertificateSource {
  * Matches the nodes' certificates from the cluster's authority, so a new host needs no change on the others.
  */
 export const ISSUED_NODE_PRINCIPALS = 'User:CN=node-*';
-export const OWN_CERTIFICATES_HINT = 'see docs/operations/production.md#use-your-own-certificates';
+const OWN_CERTIFICATES_HINT = 'see docs/operations/production.md#use-your-own-certificates';
 
 /** Returns a replacement for `ISSUED_NODE_PRINCIPALS` that has no subject in common with any earlier one. */
 export const newNodePrincipals = (): string => `User:CN=${randomBytes(4).toString('hex')}-node-*`;

@@ -33,7 +33,7 @@ export interface DeliveryRange extends RecordDelivery {
 }
 
 /** The records of one message, in at least one range. */
-export interface MessageDelivery {
+interface MessageDelivery {
   readonly ranges: readonly DeliveryRange[];
 }
 

@@ -36,7 +36,7 @@ export function checkPartitionCount({ partitions }: { readonly partitions: reado
   );
 }
 
-export type CheckResult<T> = { readonly ok: true; readonly value: T } | Failure;
+type CheckResult<T> = { readonly ok: true; readonly value: T } | Failure;
 
 export function checkTopicName(text: string): TopicName | Failure {
   if (isTopicName(text)) return text;

@@ -1,14 +1,4 @@
-export {
-  CoordinatedPartition,
-  type CoordinatorState,
-  type WithoutRequestId,
-} from './coordinated-partition.ts';
-export { Coordinator, type CoordinatorConfig, type CoordinatorStatus } from './coordinator.ts';
-export {
-  defaultCoordinatorLimits,
-  type CoordinatedPartitionOptions,
-  type CoordinatorLimits,
-  type CoordinatorOptions,
-} from './coordinator-options.ts';
-export { coordinatorOf, InternalTopic, type InternalTopicSettings } from './internal-topic.ts';
-export { type PendingResponse } from './pending-requests.ts';
+export { CoordinatedPartition } from './coordinated-partition.ts';
+export { Coordinator } from './coordinator.ts';
+export { defaultCoordinatorLimits, type CoordinatorLimits } from './coordinator-options.ts';
+export { coordinatorOf, InternalTopic } from './internal-topic.ts';

@@ -2,18 +2,11 @@ export {
   GroupCoordinator,
   type PendingGroupResponse,
   type GroupCoordinatorOptions,
-  type GroupCoordinatorSources,
   type GroupResponseOf,
 } from './group-coordinator.ts';
-export { type ResolvedOffset, type ResolvedOffsets } from './offset-topics.ts';
+export { type ResolvedOffset } from './offset-topics.ts';
 export { memberOverrides, shareOffsetResetPolicy } from './group-config.ts';
-export {
-  ShareStartOffsetResolver,
-  type ResolvedStartOffset,
-  type ShareStartOffsetQuery,
-  type ShareStartOffsetResolverOptions,
-} from './share-start-offset-resolver.ts';
-export type { UninitializedPartition } from './share-initializer.ts';
+export { ShareStartOffsetResolver, type ResolvedStartOffset } from './share-start-offset-resolver.ts';
 export type { ShareStatePort } from './share-state-port.ts';
 export { offsetsTopicSettings } from './offsets-topic.ts';
 export { consumerLag, type ConsumerLag } from './consumer-lag.ts';

@@ -1,2 +1,2 @@
 export { StateLimiter } from './state-limiter.ts';
-export { type HeldState, StateMemory, type StateUsage } from './state-memory.ts';
+export { type HeldState, StateMemory } from './state-memory.ts';

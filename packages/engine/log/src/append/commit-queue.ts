@@ -9,7 +9,7 @@ import type { LogState } from '../log-state.ts';
 import type { Segment, SegmentMark } from '../segment/segment.ts';
 
 /** Consecutive parts for one segment. */
-export interface SegmentWrite {
+interface SegmentWrite {
   readonly segment: Segment;
   readonly position: number;
   readonly parts: Uint8Array[];

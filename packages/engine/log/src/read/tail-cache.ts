@@ -232,7 +232,7 @@ export class TailCache {
  * The complete batches in `bytes`, from the one that contains `offset` on, that end below `limit` and fit
  * into `maxBytes`.
  */
-export function sliceBatches(
+function sliceBatches(
   bytes: Uint8Array,
   offset: number,
   limit: number,

@@ -18,7 +18,7 @@ export interface DiskProbeOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
-export const DISK_PROBE_NAME = '.disk-probe';
+const DISK_PROBE_NAME = '.disk-probe';
 const PROBES_PER_TIMEOUT = 10;
 
 export class DiskProbe {

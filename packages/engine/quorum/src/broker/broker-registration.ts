@@ -33,7 +33,7 @@ export interface BrokerMetadata {
 }
 
 /** The data that a broker registers with. */
-export interface BrokerIdentity {
+interface BrokerIdentity {
   readonly clusterId: string;
   readonly brokerId: BrokerId;
   readonly endpoints: readonly Endpoint[];

@@ -55,7 +55,7 @@ export interface PeriodicTasksOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
-export const MIN_TASK_INTERVAL_MS = 5;
+const MIN_TASK_INTERVAL_MS = 5;
 /** Limit of commands in one round. The next round handles the rest. */
 const MAX_COMMANDS = 1000;
 

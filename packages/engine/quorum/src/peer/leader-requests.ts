@@ -112,7 +112,7 @@ function decodeCommandRequest(body: Uint8Array): {
   return { term, command: decoded.command };
 }
 
-export function encodeOffset(offset: Offset): Uint8Array {
+function encodeOffset(offset: Offset): Uint8Array {
   const writer = new FieldWriter();
   offsetCodec.write(writer, offset);
   return writer.finish();

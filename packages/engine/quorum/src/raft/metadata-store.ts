@@ -52,7 +52,7 @@ const HARD_STATE_KEY = Uint8Array.of(0x68);
 const RECOVERY_STATE_KEY = Uint8Array.of(0x72);
 const IMAGE_STATE_KEY = Uint8Array.of(0x73);
 /** Key range of the image entries; see the controller's `imageEntries`. */
-export const IMAGE_RANGE = { from: Uint8Array.of(0x69), to: Uint8Array.of(0x6a) } as const;
+const IMAGE_RANGE = { from: Uint8Array.of(0x69), to: Uint8Array.of(0x6a) } as const;
 
 const term = integer<Term>(2 ** 31 - 1);
 const hardStateCodec = struct<HardState>({ term, vote: optional(replicaCodec) });

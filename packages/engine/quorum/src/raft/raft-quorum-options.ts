@@ -33,7 +33,7 @@ export type MetadataLog = Pick<
 >;
 
 /** Receives committed entries and events of the quorum. */
-export interface QuorumListener {
+interface QuorumListener {
   /** Called synchronously, in offset order, once for each offset. Includes entries of Raft itself. */
   committed(entries: readonly Entry[]): void;
   /** Replaces everything applied with a snapshot. Must resolve when the snapshot is stored. */

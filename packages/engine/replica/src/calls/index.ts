@@ -1,8 +1,2 @@
 export { batchedCalls } from './batched-calls.ts';
-export {
-  brokerCalls,
-  leaderOf,
-  RETRIABLE_AT_COORDINATOR,
-  type BrokerCalls,
-  type CallContext,
-} from './broker-calls.ts';
+export { brokerCalls, leaderOf, type BrokerCalls, type CallContext } from './broker-calls.ts';

@@ -26,7 +26,7 @@ export interface WatchablePartition {
   unwatch(watcher: PartitionWatcher): void;
 }
 
-export type WakeReason = 'data-available' | 'invalidated' | 'timed-out' | 'cancelled' | 'full';
+type WakeReason = 'data-available' | 'invalidated' | 'timed-out' | 'cancelled' | 'full';
 
 export interface DelayedFetch {
   readonly woken: Promise<WakeReason>;

@@ -15,7 +15,7 @@ import type { ReplicaVerifier } from './replica-verifier.ts';
 import type { ReplicationSettings } from './replication-settings.ts';
 
 /** Quotas shared by all throttled replicas of this broker (KIP-73). */
-export interface ReplicationQuotas {
+interface ReplicationQuotas {
   /** For data sent as the leader. */
   readonly leader: TokenBucket;
   /** For data received as a follower. */

@@ -41,12 +41,6 @@ export const int32 = fixed<number>(
   (w, value) => w.int32(value),
   0,
 );
-export const uint32 = fixed<number>(
-  'uint32',
-  (r) => r.uint32(),
-  (w, value) => w.uint32(value),
-  0,
-);
 export const int64 = fixed<number>(
   'int64',
   (r) => r.int64(),

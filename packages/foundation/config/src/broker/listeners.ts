@@ -31,14 +31,14 @@ export interface Listener extends ListenerAddress {
 /** The part of a listener's name before `_`: CLIENT_HOST has the kind CLIENT. */
 export const listenerKind = (name: string): string => name.split('_', 1)[0]!;
 
-export type ParsedListener =
+type ParsedListener =
   | { readonly ok: true; readonly listener: ListenerAddress }
   | { readonly ok: false; readonly cause: string; readonly remedy: string };
 
 const SYNTAX = /^([\w-]+):\/\/(\[[0-9a-fA-F:.]+\]|[^:/\s]*):(\d{1,5})$/;
 const EXAMPLE = 'Use NAME://host:port, for example CLIENT://0.0.0.0:9290.';
 
-export function parseListener(text: string): ParsedListener {
+function parseListener(text: string): ParsedListener {
   const match = SYNTAX.exec(text);
   if (match === null) {
     return { ok: false, cause: `${JSON.stringify(text)} is not a listener`, remedy: EXAMPLE };

@@ -13,7 +13,7 @@ import {
 } from './quorum-voters.ts';
 
 /** The configured role of a node in the metadata quorum. The metadata log can change it later. */
-export type QuorumMembership =
+type QuorumMembership =
   /** The only voter, because no voters are configured, and no bootstrap server but this node. */
   | 'alone'
   /** One of the initial voters. */

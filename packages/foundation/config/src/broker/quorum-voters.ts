@@ -12,16 +12,16 @@ export interface ConfiguredVoter {
 }
 
 /** The maximum number of voters, equal to `MAX_VOTERS` in the raft package. */
-export const MAX_CONFIGURED_VOTERS = 9;
+const MAX_CONFIGURED_VOTERS = 9;
 
-export type ParsedVoter =
+type ParsedVoter =
   | { readonly ok: true; readonly voter: ConfiguredVoter }
   | { readonly ok: false; readonly cause: string; readonly remedy: string };
 
 const SYNTAX = /^(\d{1,10})@(\[[0-9a-fA-F:.]+\]|[^:/@\s]+):(\d{1,5})$/;
 const MAX_NODE_ID = 2 ** 31 - 1;
 
-export function parseVoter(text: string): ParsedVoter {
+function parseVoter(text: string): ParsedVoter {
   const match = SYNTAX.exec(text);
   if (match === null) {
     const cause = `${JSON.stringify(text)} is not a voter`;

@@ -170,7 +170,7 @@ const producerSpecs = {
   }),
 };
 export type ProducerSpecs = typeof producerSpecs;
-export type ProducerConfig = Config<ProducerSpecs>;
+type ProducerConfig = Config<ProducerSpecs>;
 
 const canBeIdempotent = (config: ProducerConfig) =>
   (config.get('acks') === 'all' || config.get('acks') === '-1') &&

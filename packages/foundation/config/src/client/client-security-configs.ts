@@ -2,7 +2,7 @@
 // works.
 
 import { scramMechanisms } from '@tidemark/core';
-import type { Config, ConfigRule } from '../config.ts';
+import type { ConfigRule } from '../config.ts';
 import { oneOf, password, string } from '../descriptor.ts';
 import { isSasl, isTls, securityProtocols } from '../security/security-protocol.ts';
 import { unsupportedTlsHints, tlsSpecs } from '../security/tls-configs.ts';
@@ -18,7 +18,7 @@ const badJaas = {
  * Returns the credentials in a JAAS line, or undefined if it is invalid. Quotes and backslashes in values are
  * escaped with a backslash.
  */
-export function jaasLogin(line: string): { readonly user: string; readonly password: string } | undefined {
+function jaasLogin(line: string): { readonly user: string; readonly password: string } | undefined {
   const valueOf = (name: string): string | undefined =>
     new RegExp(`\\b${name}\\s*=\\s*"((?:[^"\\\\]|\\\\.)*)"`).exec(line)?.[1]?.replaceAll(/\\(.)/g, '$1');
   const user = valueOf('username');
@@ -71,7 +71,6 @@ export const clientSecuritySpecs = {
   }),
   ...tlsSpecs(scope),
 };
-export type ClientSecurityConfig = Config<typeof clientSecuritySpecs>;
 
 export const unsupportedClientSecurityHints: Readonly<Record<string, string>> = unsupportedTlsHints;
 

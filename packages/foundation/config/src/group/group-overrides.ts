@@ -57,7 +57,7 @@ function shareResetProblem(value: ConfigValue) {
 }
 
 /** Group settings that do not override a broker setting. */
-export const groupOnlySpecs = {
+const groupOnlySpecs = {
   'share.auto.offset.reset': string('latest', {
     ...ofGroup,
     check: shareResetProblem,

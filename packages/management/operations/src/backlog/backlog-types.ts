@@ -7,7 +7,7 @@ import type { RecordAddress } from '../partitions/partition-names.ts';
 import type { UnstablePartition } from '../partitions/unstable-partitions.ts';
 
 export type GroupKind = 'consumer' | 'queue' | 'share';
-export type JobTotals = Readonly<Record<JobState, number>>;
+type JobTotals = Readonly<Record<JobState, number>>;
 
 export interface GroupPartition extends TopicPartition {
   /** Broker ID of the leader, or -1 if the partition has no leader. */

@@ -70,10 +70,7 @@ async function consumedPartitions(admin: Admin, group: GroupInfo): Promise<reado
 }
 
 /** Returns the partitions of the topics with their leaders, ordered by topic. Deleted topics are left out. */
-export async function partitionsOf(
-  admin: Admin,
-  topics: readonly string[],
-): Promise<readonly GroupPartition[]> {
+async function partitionsOf(admin: Admin, topics: readonly string[]): Promise<readonly GroupPartition[]> {
   if (topics.length === 0) return [];
   const described = await admin.topics.describeMany([...new Set(topics)].sort());
   return described.flatMap(({ name: topic, partitions, error }) => {

@@ -56,7 +56,7 @@ export function brokerDisks(
 }
 
 /** Sorts the largest topics first. */
-export function topicSizes({ replicas }: Pick<ReplicasDescription, 'replicas'>): readonly TopicSize[] {
+function topicSizes({ replicas }: Pick<ReplicasDescription, 'replicas'>): readonly TopicSize[] {
   const topics = new Map<string, Map<number, TopicOnBroker>>();
   for (const { topic, brokerId: id, sizeBytes, error } of replicas) {
     if (error !== undefined || sizeBytes < 0) continue;

@@ -6,12 +6,12 @@ import type { PartitionStatus } from '@tidemark/client/admin';
 import type { ExplainedReplica, KnownHighWatermark } from './explained-replica.ts';
 
 /** Offsets `from` (inclusive) to `to` (exclusive). */
-export interface OffsetRange {
+interface OffsetRange {
   readonly from: number;
   readonly to: number;
 }
 
-export interface CandidateLoss {
+interface CandidateLoss {
   /** Committed records that would certainly be lost. Null if none are known. */
   readonly committed: OffsetRange | null;
   /**

@@ -19,10 +19,10 @@ import {
   type Writability,
 } from './partition-state.ts';
 
-export type { ExplainedReplica, KnownHighWatermark } from './explained-replica.ts';
-export type { CandidateLoss, LeaderCandidate } from './leader-candidates.ts';
+export type { ExplainedReplica } from './explained-replica.ts';
+export type { LeaderCandidate } from './leader-candidates.ts';
 export type { NextStep } from './next-steps.ts';
-export type { PartitionState, Writability } from './partition-state.ts';
+export type { Writability } from './partition-state.ts';
 
 export interface PartitionExplanation {
   readonly topic: string;

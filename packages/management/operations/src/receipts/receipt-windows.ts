@@ -14,7 +14,7 @@ export interface WindowLimits {
 }
 
 /** Takes less than 30 MB, with 4 bytes per record and a few hundred bytes per line. */
-export const DEFAULT_RECEIPT_WINDOW: WindowLimits = { maxRecords: 500_000, maxLines: 50_000 };
+const DEFAULT_RECEIPT_WINDOW: WindowLimits = { maxRecords: 500_000, maxLines: 50_000 };
 
 /** Limit for one line of the file. It leaves ample room, because a line's up to 1,000 checksums take 8 KB. */
 const MAX_LINE_BYTES = 64 * 1_024;

@@ -82,9 +82,7 @@ const definitions = {
 export const PUBLIC_SERVICES = Object.keys(definitions) as readonly (keyof typeof definitions)[];
 
 /** Names of the public services that a node provides in its role. */
-export function publicServiceNames(
-  context: Pick<NodeContext, 'replicas'>,
-): readonly (keyof typeof definitions)[] {
+function publicServiceNames(context: Pick<NodeContext, 'replicas'>): readonly (keyof typeof definitions)[] {
   return PUBLIC_SERVICES.filter((name) => context.replicas !== undefined || !BROKER_SERVICES.has(name));
 }
 

@@ -9,7 +9,7 @@ export interface LogRateLimits {
   readonly burst: number;
 }
 
-export const defaultLogRateLimits: LogRateLimits = { windowMs: 10_000, burst: 10 };
+const defaultLogRateLimits: LogRateLimits = { windowMs: 10_000, burst: 10 };
 
 const MAX_MESSAGES = 256;
 

@@ -7,13 +7,13 @@ import { userPrincipal, type BrokerConfig } from '@tidemark/config';
 import { StartupError } from '@tidemark/node';
 import { JwksFile, JwksFileError } from './jwks-file.ts';
 
-export interface VerifiedToken {
+interface VerifiedToken {
   readonly principal: string;
   /** How much longer the token is accepted, in ms. */
   readonly lifetimeMs: number;
 }
 
-export interface InvalidToken {
+interface InvalidToken {
   /**
    * Why the token was rejected. The text may be shown to the client, which already knows the content of its
    * own token.

@@ -8,7 +8,7 @@ import { aclOperations, type AclOperation, type AclResourceType } from '@tidemar
 export const AUTHORIZED_OPERATIONS_OMITTED = -2147483648;
 
 /** Kafka's number of an operation. 0 stands for unknown and 1 for any. */
-export const operationCode = (operation: AclOperation): number => aclOperations.indexOf(operation) + 2;
+const operationCode = (operation: AclOperation): number => aclOperations.indexOf(operation) + 2;
 
 export const authorizedOperations = (
   context: Pick<BrokerContext, 'authorizer'>,

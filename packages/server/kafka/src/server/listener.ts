@@ -16,7 +16,7 @@ import {
 } from './kafka-server.ts';
 import { SocketStream } from './socket-stream.ts';
 
-export type KafkaLimits = ConnectionLimits & RequestLimits;
+type KafkaLimits = ConnectionLimits & RequestLimits;
 
 export interface KafkaListenerOptions extends KafkaServerOptions {
   readonly limits: KafkaLimits;

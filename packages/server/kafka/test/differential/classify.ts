@@ -16,7 +16,7 @@ const explains = (match: Match, { scenario, input, version, field, kafka, tidema
   isLike(match.kafka, kafka) &&
   isLike(match.tidemark, tidemark);
 
-export function classify(differences: readonly Difference[]) {
+function classify(differences: readonly Difference[]) {
   const matches = Object.values(intendedDifferences).flatMap((entries) =>
     entries.flatMap((entry) => entry.matches ?? []),
   );

@@ -54,7 +54,6 @@ const offset = int64<number>();
 
 /** Identifies a transaction within one partition by its producer and the offset of its first record. */
 export const openTransactionCodec = struct({ producerId: int64<number>(), firstOffset: offset });
-export type OpenTransaction = CodecValue<typeof openTransactionCodec>;
 
 /**
  * The last batch that one of the brokers' internal producers had written to a partition when a backup was

@@ -67,7 +67,7 @@ export function impairmentChanges(
 }
 
 /** The brokers for which the metadata has an impairment of this kind, each with its cause. */
-export function impairedBrokers(image: MetadataImage, kind: ImpairmentKind): ReadonlyMap<BrokerId, string> {
+function impairedBrokers(image: MetadataImage, kind: ImpairmentKind): ReadonlyMap<BrokerId, string> {
   const causes = new Map<BrokerId, string>();
   for (const { id } of image.brokers()) {
     const impairment = image.impairments(id).find((each) => each.kind === kind);

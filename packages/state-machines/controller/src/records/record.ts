@@ -8,7 +8,7 @@ import type { ImageContents, TopicImage } from '../image/metadata-image.ts';
 import type { VersionedSchema } from '../metadata-version.ts';
 
 /** A record to store, as key and other fields, or undefined in their place to delete it. */
-export type StoredChange<K extends FieldCodecs, F extends FieldCodecs, O extends FieldCodecs> = readonly [
+type StoredChange<K extends FieldCodecs, F extends FieldCodecs, O extends FieldCodecs> = readonly [
   key: FieldsOf<K>,
   fields: (FieldsOf<F> & OptionalFields<O>) | undefined,
 ];

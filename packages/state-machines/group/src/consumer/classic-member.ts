@@ -136,7 +136,7 @@ function mustRejoin({ state }: LiveGroup, memberId: MemberId): boolean {
   );
 }
 
-export function checkGeneration(
+function checkGeneration(
   live: LiveGroup,
   memberId: MemberId,
   instanceId: InstanceId | undefined,

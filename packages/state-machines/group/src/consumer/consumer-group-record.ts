@@ -68,7 +68,7 @@ interface OfMember<T extends string, V> extends OfGroup<T, V> {
   readonly memberId: MemberId;
 }
 
-export type ConsumerGroupEpochRecord = OfGroup<
+type ConsumerGroupEpochRecord = OfGroup<
   'consumerGroup',
   {
     readonly epoch: number;
@@ -79,15 +79,15 @@ export type ConsumerGroupEpochRecord = OfGroup<
     readonly topicsHash: number;
   }
 >;
-export type ConsumerMemberRecord = OfMember<'consumerMember', StoredConsumer>;
-export type TargetEpochRecord = OfGroup<
+type ConsumerMemberRecord = OfMember<'consumerMember', StoredConsumer>;
+type TargetEpochRecord = OfGroup<
   'targetEpoch',
   { readonly epoch: number; readonly timestampMs: TimestampMs }
 >;
-export type TargetAssignmentRecord = OfMember<'targetAssignment', PartitionSet>;
-export type CurrentAssignmentRecord = OfMember<'currentAssignment', CurrentAssignment>;
+type TargetAssignmentRecord = OfMember<'targetAssignment', PartitionSet>;
+type CurrentAssignmentRecord = OfMember<'currentAssignment', CurrentAssignment>;
 /** The topics that match a pattern. */
-export type TopicPatternRecord = OfGroup<
+type TopicPatternRecord = OfGroup<
   'topicPattern',
   { readonly topics: readonly string[]; readonly timestampMs: TimestampMs }
 > & { readonly pattern: string };
@@ -107,7 +107,7 @@ export interface ShareGroupPartitions {
   /** Topics whose share state is being deleted. */
   readonly deleting: readonly Pick<ShareGroupTopic, 'topicId' | 'topic'>[];
 }
-export type ShareGroupPartitionsRecord = OfGroup<'sharedPartitions', ShareGroupPartitions>;
+type ShareGroupPartitionsRecord = OfGroup<'sharedPartitions', ShareGroupPartitions>;
 
 export type ConsumerGroupRecord =
   | ConsumerGroupEpochRecord

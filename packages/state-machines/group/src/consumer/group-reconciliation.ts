@@ -169,7 +169,7 @@ export function reconcileMember(
  * Responds to the waiting heartbeat with the member's committed assignment. Keeps it waiting if that is not
  * committed yet.
  */
-export function completeWaitingHeartbeat(
+function completeWaitingHeartbeat(
   live: LiveGroup,
   memberId: MemberId,
   session: ConsumerSession,

@@ -55,7 +55,7 @@ export interface ConsumerContext extends GroupContext {
 }
 
 /** The permissions of a member. */
-export interface MemberAccess {
+interface MemberAccess {
   /** The principal and the host of the client. */
   readonly identity: string;
   readonly mayDescribe: (topic: string) => boolean;

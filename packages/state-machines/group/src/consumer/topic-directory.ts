@@ -25,7 +25,7 @@ export interface TopicDirectory {
   matching(pattern: string, names: readonly string[]): MatchedNames | Failure;
 }
 
-export interface MatchedNames {
+interface MatchedNames {
   readonly matched: readonly string[];
   readonly checkedCount: number;
 }

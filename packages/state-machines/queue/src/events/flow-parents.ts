@@ -59,7 +59,7 @@ const POLICY_FLAGS = { wait: 0, continue: OPTIONAL, fail: FAILS_PARENT } as cons
 const MAX_REJECTION_BYTES = 2_000;
 
 /** The reason of a cancelled child whose queue is gone. */
-export const QUEUE_DELETED = 'deleted';
+const QUEUE_DELETED = 'deleted';
 
 export class FlowParents {
   /** Map from the token in a `parent` event, which identifies the parent, to the unfinished parent. */

@@ -28,7 +28,7 @@ import { deadLetterReasons } from '../state/share-state.ts';
  * Why a job has ended without a result. `discarded` means that a failed job was thrown away, and `replaced`
  * that a later job took its place. The array index is persisted, so do not reorder the list.
  */
-export const cancelReasons = ['cancelled', 'drained', 'discarded', 'replaced'] as const;
+const cancelReasons = ['cancelled', 'drained', 'discarded', 'replaced'] as const;
 export type CancelReason = (typeof cancelReasons)[number];
 
 /** What a parent does when a child is dead. The array index is persisted, so do not reorder the list. */

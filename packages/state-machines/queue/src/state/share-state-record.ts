@@ -59,7 +59,7 @@ export interface ShareSnapshot extends StoredState {
  * All changes since the latest snapshot. Updates are cumulative, so compaction only needs to keep the last
  * one. In Kafka, an update contains only the changes since the previous update.
  */
-export type ShareUpdate = StoredState;
+type ShareUpdate = StoredState;
 
 /**
  * A page together with the identity of the state that it belongs to. The identity is needed because the pages

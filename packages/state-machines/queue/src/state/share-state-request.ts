@@ -11,7 +11,7 @@ import type { StoredSlots } from './slots-record.ts';
  * Creates the state of a partition that a group begins to consume, or replaces it if the state epoch is
  * newer. A repeated request changes nothing. Errors: FENCED_STATE_EPOCH.
  */
-export interface InitializeShareState {
+interface InitializeShareState {
   readonly type: 'initialize';
   readonly requestId: RequestId;
   readonly id: SharePartitionId;
@@ -26,7 +26,7 @@ export interface InitializeShareState {
  * Returns the state to a new leader of the partition. From then on, earlier leaders cannot write. Errors:
  * RESOURCE_NOT_FOUND if the state was not initialized, FENCED_LEADER_EPOCH.
  */
-export interface ReadShareState {
+interface ReadShareState {
   readonly type: 'read';
   readonly requestId: RequestId;
   readonly id: SharePartitionId;
@@ -42,7 +42,7 @@ export interface ReadShareState {
  * - FENCED_STATE_EPOCH: the state has been replaced.
  * - COORDINATOR_LOAD_IN_PROGRESS: too many earlier changes still have to be moved to pages.
  */
-export interface WriteShareState {
+interface WriteShareState {
   readonly type: 'write';
   readonly requestId: RequestId;
   readonly id: SharePartitionId;
@@ -56,7 +56,7 @@ export interface WriteShareState {
 }
 
 /** Deletes the state of a share partition. The request also succeeds if the state does not exist. */
-export interface DeleteShareState {
+interface DeleteShareState {
   readonly type: 'delete';
   readonly requestId: RequestId;
   readonly id: SharePartitionId;

@@ -31,13 +31,13 @@ const names = new Map<number, ErrorName>([
 ]);
 
 /** The common part of grpc-js's ServiceError and StatusObject. */
-export interface StatusLike {
+interface StatusLike {
   readonly code: number;
   readonly details: string;
   readonly metadata?: Metadata | undefined;
 }
 
-export function isStatusLike(error: unknown): error is StatusLike {
+function isStatusLike(error: unknown): error is StatusLike {
   return typeof error === 'object' && error !== null && 'code' in error && 'details' in error;
 }
 

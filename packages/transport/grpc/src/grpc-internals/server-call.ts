@@ -8,7 +8,7 @@ import type { PeerConnection } from '@tidemark/net';
 
 export type CallStatus = Parameters<ServerInterceptingCall['sendStatus']>[0];
 
-export interface BaseCallListener {
+interface BaseCallListener {
   onReceiveMetadata(metadata: unknown): void;
   onReceiveMessage(message: unknown): void;
   onReceiveHalfClose(): void;

@@ -9,12 +9,7 @@ export * from './health.ts';
 export { HeldConnections, type HeldSession } from './held-connections.ts';
 export * from './listener-memory.ts';
 export * from './log-service.ts';
-export {
-  decodeProduceStreamRequest,
-  encodeProduceStreamResponse,
-  MAX_PRODUCE_ITEMS,
-} from './produce-codec.ts';
-export { GatheredMessage } from '../protobuf-wire.ts';
+export { decodeProduceStreamRequest, encodeProduceStreamResponse } from './produce-codec.ts';
 export * from './peer-service.ts';
 export * from './queue-service.ts';
 export * from './record-service.ts';

@@ -25,7 +25,7 @@ const notFound = (message: string): ReflectionResponse => ({
  * Responds to one reflection request. `sent` contains the files that this stream has already sent, which are
  * not repeated.
  */
-export function handleReflectionRequest(
+function handleReflectionRequest(
   index: DescriptorIndex,
   services: readonly string[],
   request: ServerReflectionRequestOutput,
@@ -63,14 +63,6 @@ export function handleReflectionRequest(
     default:
       return { errorResponse: { errorCode: status.INVALID_ARGUMENT, errorMessage: 'the request is empty' } };
   }
-}
-
-/**
- * Returns the full name of a service, e.g. `tidemark.internal.v1.LogService`, from the paths of its methods.
- */
-export function serviceName(definition: ServiceDefinition): string {
-  const [method] = Object.values(definition);
-  return method === undefined ? '' : method.path.slice(1, method.path.lastIndexOf('/'));
 }
 
 /** The reflection service under its earlier name v1alpha, which older clients use. */

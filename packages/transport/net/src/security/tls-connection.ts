@@ -6,7 +6,7 @@ import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { subjectOf, type TlsMaterial } from './tls-material.ts';
 
-export interface TlsClientOptions {
+interface TlsClientOptions {
   /** Called for each connection. */
   readonly material: () => TlsMaterial;
   /** If true, the certificate must match the server's host name. */

@@ -14,7 +14,7 @@ export interface BenchRecord {
   readonly value: Buffer;
 }
 
-export interface Closable {
+interface Closable {
   close(): Promise<unknown>;
 }
 

@@ -3,7 +3,7 @@
 
 import { type SimClock } from '../../ports/sim-clock.ts';
 
-export const checkerNames = [
+const checkerNames = [
   'election-safety',
   'leader-append-only',
   'log-matching',

@@ -28,7 +28,7 @@ import { drawApplication, drawRouting, type Workloads } from './workloads.ts';
  * - `backups`: a cluster that is lost and restored while applications work (`backups/`). It is not in the
  *   rotation.
  */
-export const profiles = [
+const profiles = [
   'metadata',
   'records',
   'repair',

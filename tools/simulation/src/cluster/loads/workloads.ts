@@ -65,7 +65,7 @@ export const clientWorkloadKinds = [
   'memory',
   'all',
 ] as const;
-export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
+type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
 
 /** Which runs have production clients. A job: all, and they do little else. */
 export type ClientWorkloadSelection = 'never' | 'always' | ClientWorkloadKind;

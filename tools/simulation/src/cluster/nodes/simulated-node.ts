@@ -83,7 +83,7 @@ export interface ImageView {
   problems(previous: ImageView | undefined): readonly string[];
 }
 
-export interface NodeStatus {
+interface NodeStatus {
   readonly role: Role;
   readonly term: Term;
   readonly leader: ReplicaKey | undefined;

@@ -82,7 +82,7 @@ function entryResponse(entry: Entry, synonyms: readonly Entry[]): ConfigEntry {
 }
 
 /** This node's configuration including dynamic configs. */
-export function effectiveBrokerConfig(context: NodeContext): BrokerConfig {
+function effectiveBrokerConfig(context: NodeContext): BrokerConfig {
   const { image } = context.metadata;
   return brokerConfigWith(context.config, image.brokerConfigs(''), image.brokerConfigs(context.self));
 }

@@ -8,7 +8,7 @@
 import type { Clock } from '@tidemark/core';
 import { MalformedRequest } from '@tidemark/messages';
 
-export const READER_EXPIRY_MS = 5_000;
+const READER_EXPIRY_MS = 5_000;
 const MAX_READER_ID_LENGTH = 64;
 /**
  * Maximum number of disconnected readers to remember, which takes about 2 MB. The oldest are forgotten first.

@@ -29,7 +29,7 @@ import { readerFilterOf } from './reader-filter.ts';
 import { readerLocationOf } from './reader-location.ts';
 
 /** Used when `partition_max_bytes` is 0. Same as Kafka's default for max.partition.fetch.bytes. */
-export const DEFAULT_PARTITION_BYTES = 1024 * 1024;
+const DEFAULT_PARTITION_BYTES = 1024 * 1024;
 /** Upper limit for `max_wait_ms`. Clients that want to wait longer send another request. */
 const MAX_WAIT_MS = 5 * 60_000;
 

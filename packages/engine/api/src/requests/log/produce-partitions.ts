@@ -74,7 +74,7 @@ const errorFields = ({
   ...(storedRecords !== undefined && { storedRecords }),
 });
 
-export function toProducePartitionResponse(
+function toProducePartitionResponse(
   wire: ProducePartitionOutput,
   result: ProduceOutcome | Failure,
 ): ProducePartitionResponse {

@@ -10,11 +10,7 @@ import type { QuorumContext } from './quorum-context.ts';
  * The active controller's address on the listener on which the request arrived, or else on its first client
  * listener.
  */
-export function controllerHint({
-  metadata,
-  listenerName,
-  listenerKind,
-}: QuorumContext): ControllerHint | undefined {
+function controllerHint({ metadata, listenerName, listenerKind }: QuorumContext): ControllerHint | undefined {
   const leader = metadata.quorum.leader;
   if (leader === undefined) return undefined;
   const broker = metadata.image.broker(leader.nodeId);

@@ -43,7 +43,7 @@ export interface PartitionWriterOptions {
 }
 
 /** How long retriable errors are retried before the client is told. */
-export const RETRY_MS = 5_000;
+const RETRY_MS = 5_000;
 const MAX_BATCH_BYTES = 1024 * 1024;
 /** A throttled batch is sent again after this time at the latest, because the quota may have been raised. */
 const MAX_THROTTLE_MS = 1_000;

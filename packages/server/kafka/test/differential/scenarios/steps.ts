@@ -10,9 +10,9 @@ const NOT_READY = /COORDINATOR|NOT_LEADER|LEADER_NOT_AVAILABLE|CONCURRENT_TRANSA
 export const hex = (text: string): string => Buffer.from(text).toString('hex');
 
 /** A subscription to `orders` in the consumer protocol, version 0. */
-export const SUBSCRIPTION = `0000000000010006${hex('orders')}ffffffff`;
+const SUBSCRIPTION = `0000000000010006${hex('orders')}ffffffff`;
 /** The assignment of partition 0 of `orders`. */
-export const ASSIGNMENT = `0000000000010006${hex('orders')}0000000100000000ffffffff`;
+const ASSIGNMENT = `0000000000010006${hex('orders')}0000000100000000ffffffff`;
 
 export const describeTopic = (name: string): Step =>
   step('Metadata', 12, { topics: [{ name }], allowAutoTopicCreation: false });
