@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help build format generate generate-clients client-tools check-clients docs verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo fixtures release-check pack release-files publish clean
 # The steps of `verify` and `test`, which run in parallel.
-.PHONY: check-build check-format check-generated check-lint check-types run-tests
+.PHONY: check-build check-format check-generated check-lint check-types check-unused run-tests
 BIN := node_modules/.bin
 # The native compiler. The package `typescript` is only for tools that need the compiler's JavaScript API.
 # GOGC lets the compiler, a Go program, collect garbage less often.
@@ -62,8 +62,8 @@ check-clients: build ## Check their types and stubs, and run their own tests wit
 docs: build ## Write the API reference of the client to dist/api
 	$(BIN)/typedoc --options tools/build/typedoc.json
 
-verify: node_modules/.package-lock.json ## Check formatting, generated files, types and lint
-	@$(MAKE) --no-print-directory -j2 check-build check-format check-generated check-lint check-types
+verify: node_modules/.package-lock.json ## Check formatting, generated files, types, lint and unused code
+	@$(MAKE) --no-print-directory -j2 check-build check-format check-generated check-lint check-types check-unused
 
 check-format:
 	$(BIN)/oxfmt --check .
@@ -86,6 +86,9 @@ check-build:
 check-lint: check-build
 	$(BIN)/oxlint -c tools/build/oxlint.config.js --ignore-pattern '**/generated/**'
 
+check-unused: check-build
+	$(BIN)/knip -c tools/build/knip.config.js --no-config-hints
+
 check-types: check-build
 	$(TSC) -p tools/build/tsconfig.test.json
 
@@ -100,7 +103,7 @@ test-extended: build ## Run only the tests that `test-all` adds
 	node tools/build/run-tests.js --extended
 
 test-all: test ## Also run verify, exhaustive tests and those that need a browser, S3, Helm or other clients
-	@$(MAKE) --no-print-directory -j2 --assume-old=check-build check-lint check-types
+	@$(MAKE) --no-print-directory -j2 --assume-old=check-build check-lint check-types check-unused
 	@$(MAKE) --no-print-directory test-extended
 
 test-fast: build ## Run only the tests of `test` that use simulated time

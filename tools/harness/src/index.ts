@@ -1,5 +1,5 @@
 export { drawPlot } from './gnuplot.ts';
-export { option, parseOptions, type OptionSpec, type OptionValues, type ValueOption } from './options.ts';
+export { option, parseOptions, type OptionValues } from './options.ts';
 export { descendantsOf, familyOf, familyUsage, signalOwn } from './process-family.ts';
 export { processUsage } from './process-usage.ts';
 export { runProgram } from './program.ts';
@@ -14,6 +14,9 @@ export {
   Skipped,
   UsageError,
   type RunContext,
-  type Scenario,
   type Verdict,
 } from './scenario.ts';
+/** @public The declarations that the compiler writes for other packages refer to these types. */
+export type { OptionSpec, ValueOption } from './options.ts';
+/** @public The declarations that the compiler writes for other packages refer to this type. */
+export type { Scenario } from './scenario.ts';

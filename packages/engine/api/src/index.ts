@@ -1,5 +1,5 @@
 export { allowAuthenticated, checkedByHandler } from './access/access-rule.ts';
-export { type Authorizer, AclAuthorizer, aclAuthorizerOf, allowAllAuthorizer } from './access/authorizer.ts';
+export { type Authorizer, aclAuthorizerOf, allowAllAuthorizer } from './access/authorizer.ts';
 export { ANONYMOUS_CALLER, ownerOf, type Caller } from './access/caller.ts';
 export { NamespaceAuthorizer, namespaceOfCaller } from './access/namespace-authorizer.ts';
 export { QueueAuthorizer } from './access/queue-authorizer.ts';
@@ -31,7 +31,7 @@ export { timeLeftMs } from './public/call-deadline.ts';
 export type { StoredPosition } from './public/consumer-streams.ts';
 export { consumerToken, type ConsumerToken, type KnownTopic } from './public/consumer-token.ts';
 export * from './public/delivery-id.ts';
-export { tokenCodec, type TokenCodec } from './public/token-codec.ts';
+export { tokenCodec } from './public/token-codec.ts';
 export { fieldInRange } from './public/field-range.ts';
 export { PublicCalls, shuttingDownError } from './public/public-calls.ts';
 export { definePublicStream, type PublicStreamContext } from './public/public-stream.ts';
@@ -67,3 +67,5 @@ export { packRecords } from './requests/records/new-records.ts';
 export { RECORDS_PER_FLUSH } from './requests/records/leader-router.ts';
 export { ImageFollowers } from './image-followers.ts';
 export { flowOf, isUrgent, longWork } from './scheduling.ts';
+/** @public The declarations that the compiler writes for other packages refer to this type. */
+export type { TokenCodec } from './public/token-codec.ts';

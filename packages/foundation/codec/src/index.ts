@@ -7,12 +7,12 @@ export {
   MessageSchema,
   type AnyFields,
   type FieldDescription,
-  type OptionalField,
   type DecodedFields,
   type EncodableFields,
-  type FieldShape,
 } from './kafka/schema.ts';
 export { StoredFormat, versionOf } from './kafka/stored-format.ts';
 export * as storedTypes from './kafka/stored-types.ts';
 export { skipTaggedFields } from './kafka/struct.ts';
 export { exceedsMaxStringBytes, MAX_STRING_BYTES, WireWriter } from './kafka/writer.ts';
+/** @public The declarations that the compiler writes for other packages refer to this type. */
+export type { OptionalField } from './kafka/schema.ts';

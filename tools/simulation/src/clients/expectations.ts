@@ -1,7 +1,7 @@
 // Expectations of production clients. Every run checks all of them. To merge a check before its fix, leave
 // its name out of `defaultExpectations`: then only `--strict` checks it.
 
-export const expectationNames = [
+const expectationNames = [
   /**
    * A group reads a deleted and recreated topic from its start. Offsets committed for the old topic do not
    * apply.

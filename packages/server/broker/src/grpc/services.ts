@@ -17,7 +17,7 @@ import {
   type StreamDefinition,
 } from '@tidemark/api';
 import { invariant } from '@tidemark/core';
-import * as gateway from '@tidemark/gateway';
+import { requests as gatewayRequests, streams as gatewayStreams } from '@tidemark/gateway';
 import {
   adminService,
   type clusterService,
@@ -108,8 +108,7 @@ function entryLimitsOf({ metadata }: ProcessContext): () => EntryLimits {
   return () => entryLimits(heapBytes, metadata.image.partitionCount);
 }
 
-const allStreams = { ...streams, ...gateway.streams };
-const allRequests = { ...requests, ...gateway.requests };
+const allRequests = { ...requests, ...gatewayRequests };
 
 type NodeRpcs = typeof adminService & typeof clusterService & typeof quorumService & typeof securityService;
 /** The RPCs of `BROKER_SERVICES`. */
@@ -118,7 +117,7 @@ type BrokerRpcs = typeof groupService &
   typeof scheduleService &
   typeof recordService &
   typeof transactionService;
-type Streams = Capitalize<keyof typeof allStreams>;
+type Streams = Capitalize<keyof typeof streams | keyof typeof gatewayStreams>;
 
 /**
  * Maps each unary RPC of `Rpcs` to the type of a handler with that RPC's
@@ -150,10 +149,13 @@ type AnyRequest = RequestDefinition<ProcessContext, unknown, object>;
 type AnyStream = StreamDefinition<ProcessContext, object, object>;
 
 const gatewayRequestsByName = new Map(
-  Object.values(gateway.requests).map((each) => [each.name, each as unknown as AnyRequest]),
+  Object.values(gatewayRequests).map((each) => [each.name, each as unknown as AnyRequest]),
 );
 const streamsByName = new Map(
-  Object.values(allStreams).map((each) => [each.name, each as unknown as AnyStream]),
+  [...Object.values(streams), ...Object.values(gatewayStreams)].map((each) => [
+    each.name,
+    each as unknown as AnyStream,
+  ]),
 );
 
 /** Refuses a public call on a broker that cannot serve it, so that the client tries another one. */
