@@ -122,16 +122,14 @@ describe('the open deliveries of a consumer', () => {
 
   it('keep their invariants and free everything, whichever IDs a client makes up', () => {
     const at = { topic: 'any', topicId: TOPIC_IDS[0]!, partition: 0 };
-    const range = fc
-      .tuple(fc.nat(12), fc.nat(1), fc.nat(4))
-      .map(([offset, leaderEpoch, more]) => ({
-        ...at,
-        offset,
-        leaderEpoch,
-        fromOffset: offset,
-        heldBytes: 100,
-        count: more + 1,
-      }));
+    const range = fc.tuple(fc.nat(12), fc.nat(1), fc.nat(4)).map(([offset, leaderEpoch, more]) => ({
+      ...at,
+      offset,
+      leaderEpoch,
+      fromOffset: offset,
+      heldBytes: 100,
+      count: more + 1,
+    }));
     const ids = fc.array(
       fc.oneof(range, fc.record({ ranges: fc.array(range, { minLength: 1, maxLength: 3 }) })),
       { maxLength: 3 },
