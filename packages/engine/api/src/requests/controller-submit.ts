@@ -8,6 +8,9 @@ import type { ApiCall } from '../request.ts';
 import type { QuorumContext } from './quorum/quorum-context.ts';
 import { requestTimeoutOf } from './request-timeout.ts';
 
+/** This timeout is short, because a late attempt could undo what the client has requested since. */
+const FOLLOW_UP_MS = 2_000;
+
 /** The command is not sent after `call` has ended or its deadline has passed. */
 export async function submitToController<C extends ControllerCommand>(
   context: Pick<QuorumContext, 'clock' | 'metadata'>,
@@ -23,6 +26,14 @@ export async function submitToController<C extends ControllerCommand>(
   // The change is committed. The response is therefore a success even if this node's metadata is late.
   await metadata.readBarrier(Math.max(1, limitMs - (clock.monotonicMs() - startedMs)));
   return response;
+}
+
+/** Completes a change whose first step is stored. The command is sent even if the client has left. */
+export function submitFollowUp<C extends ControllerCommand>(
+  context: Pick<QuorumContext, 'clock' | 'metadata'>,
+  command: C,
+): Promise<ResponseTo<C> | Failure> {
+  return submitToController(context, undefined, command, FOLLOW_UP_MS);
 }
 
 /** Resolves when this broker has opened its replicas of the topics. */

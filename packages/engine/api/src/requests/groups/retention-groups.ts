@@ -14,7 +14,7 @@ import { authorizationErrorMessage, withHint } from '../../access/authorization-
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node-context.ts';
 import type { ApiCall } from '../../request.ts';
-import { submitToController } from '../controller-submit.ts';
+import { submitFollowUp, submitToController } from '../controller-submit.ts';
 
 const groupsOf = ({ configs }: TopicImage): readonly string[] =>
   retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
@@ -105,7 +105,8 @@ export async function addRetentionGroup(
     listChanges: [{ resource, name: RETENTION_GROUPS_CONFIG, operation: 'append', value: groupId }],
     validateOnly: false,
   } as const;
-  const response = await submitToController(context, call, command, 0);
+  // The binding already exists, so retention could delete unfinished jobs if this step were left out.
+  const response = await submitFollowUp(context, command);
   const outcome = isFailure(response) ? response : response.resources[0];
   return isFailure(outcome) ? outcome : waitForBrokersToApply(context, call);
 }

@@ -10,12 +10,9 @@ import type { Caller } from '../../access/caller.ts';
 import { perEntry } from '../../cost.ts';
 import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { submitToController } from '../controller-submit.ts';
+import { submitFollowUp, submitToController } from '../controller-submit.ts';
 import { catchUp } from '../linearizable-reads.ts';
 import { chargeMutations, onQueue } from './queue-requests.ts';
-
-/** This timeout is short, because a late attempt could delete the bindings of a new queue with that name. */
-const CLEANUP_MS = 2_000;
 
 export const removeQueue = defineRequest({
   name: 'RemoveQueue',
@@ -78,5 +75,5 @@ async function removeGroup(context: NodeContext, { name, id }: QueueImage): Prom
   if (!isBrokerContext(context) || (await context.removeQueueGroup({ name, id })) !== undefined) return;
   // The client cannot repeat this step, so it also runs if the client has left.
   if (context.metadata.image.boundTopics(name).length > 0)
-    await submitToController(context, undefined, { type: 'deleteGroupBindings', groupId: name }, CLEANUP_MS);
+    await submitFollowUp(context, { type: 'deleteGroupBindings', groupId: name });
 }
