@@ -201,14 +201,15 @@ export class ConsumerMembership implements GroupMembership {
     const known = TidemarkError.wrap(error);
     // A joining member gets GROUP_ID_NOT_FOUND in two cases. If the ID belongs to a share group, the error is
     // fatal. If a classic group cannot be converted to this protocol yet, the member must retry.
-    const isOtherType =
-      known.error === 'GROUP_ID_NOT_FOUND' && this.#epoch === JOIN_EPOCH && (await this.#isShareGroup());
+    const isOtherType = known.error === 'GROUP_ID_NOT_FOUND' && this.#epoch === JOIN_EPOCH;
+    const isClassic = isOtherType && !(await this.#isShareGroup());
     if (this.#isClosed) return;
     // An existing member retries after losing its permission for a topic, because the permission may be
     // restored before the session expires. After that, the member rejoins and the error becomes fatal.
     const isRevoked = known.error === 'TOPIC_AUTHORIZATION_FAILED' && this.#epoch > JOIN_EPOCH;
     if (MEMBER_REMOVED_ERRORS.has(known.error) && !isOtherType) this.#lose(known.detail);
-    else if (known.retriable || isRevoked) this.#options.onEvent({ type: 'retrying', error: known });
+    else if (known.retriable || isRevoked || isClassic)
+      this.#options.onEvent({ type: 'retrying', error: known });
     else this.#fail(known);
   }
 

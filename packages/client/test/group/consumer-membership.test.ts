@@ -93,15 +93,19 @@ describe('a consumer that uses the consumer protocol', () => {
     expect(rejections).to.be.above(0);
   });
 
-  it('tries again while the group cannot change from the classic protocol', async () => {
+  it('tries again with backoff while the group cannot change from the classic protocol', async () => {
     scenario.place(0, ...numbered(1));
     const one = scenario.member(consumer);
-    let rejections = 0;
-    fixture.coordinator.onRequest = ({ method }) =>
-      method === 'ConsumerGroupHeartbeat' && rejections++ < 2 ? 'GROUP_ID_NOT_FOUND' : undefined;
+    const joinedMs: number[] = [];
+    fixture.coordinator.onRequest = ({ method }) => {
+      if (method !== 'ConsumerGroupHeartbeat' || joinedMs.length === 4) return undefined;
+      joinedMs.push(fixture.clock.monotonicMs());
+      return 'GROUP_ID_NOT_FOUND';
+    };
     one.subscribe(['orders']);
     await scenario.read(one, 1);
-    expect(rejections).to.be.above(2);
+    expect(new Set(joinedMs).size).to.equal(4);
+    expect(one.events.filter(({ type }) => type === 'retrying')).to.have.length(4);
   });
 
   it('loses its partitions while the application does not poll', async () => {
