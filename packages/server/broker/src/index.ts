@@ -1,4 +1,4 @@
-export { startBroker, type RunningBroker } from './process/start-broker.ts';
+export { startBroker, type BrokerOptions, type RunningBroker } from './process/start-broker.ts';
 export { runServer } from './process/server-main.ts';
 export { checkBucket } from './process/bucket-check.ts';
 export { withMemoryDefaults } from './process/memory-defaults.ts';
