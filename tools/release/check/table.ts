@@ -17,8 +17,8 @@ export function writeTable(page: string, checks: readonly Check[], results: Resu
 }
 
 /**
- * Returns the commit of the page's table and its results by the name of the check, or undefined if the page has
- * no table yet. The table does not have the completed parts of a check.
+ * Returns the commit of the page's table and its results by the name of the check, or undefined if the page
+ * has no table yet. The table does not have the completed parts of a check.
  */
 export function readTable(
   page: string,
