@@ -322,7 +322,7 @@ export class MetadataNode {
    * controller changes, the command is sent to the next one if it was certainly not executed or is
    * idempotent. Besides the command's own errors: NOT_CONTROLLER, NETWORK_EXCEPTION and
    * THROTTLING_QUOTA_EXCEEDED (nothing happened), REQUEST_TIMED_OUT (the outcome is unknown). The command is
-   * not sent once `origin` is over.
+   * not sent after the deadline of `origin`, and is not repeated once `origin` is closed.
    */
   submit<C extends ControllerCommand>(
     command: C,

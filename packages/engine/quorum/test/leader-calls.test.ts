@@ -58,15 +58,14 @@ describe('a controller command', () => {
     });
   }
 
-  it('is not sent at all if its client has left or its deadline has passed', async () => {
+  it('is not sent at all after its deadline, but once if its client has only left', async () => {
     const group = await three();
-    for (const origin of [{ isClosed: true }, { isClosed: false, deadlineMs: group.clock.monotonicMs() }]) {
-      for (const id of [1, 2, 3]) {
-        const response = group.node(id).submit(creation('late'), TIMEOUT_MS, origin);
-        expect(outcome(await group.clock.settle(response))).to.equal('REQUEST_TIMED_OUT');
-      }
+    const origin = { isClosed: false, deadlineMs: group.clock.monotonicMs() };
+    for (const id of [1, 2, 3]) {
+      const response = group.node(id).submit(creation('late'), TIMEOUT_MS, origin);
+      expect(outcome(await group.clock.settle(response))).to.equal('REQUEST_TIMED_OUT');
     }
-    await group.createTopic(1, 'next');
+    await group.clock.settle(group.node(1).submit(creation('next'), TIMEOUT_MS, { isClosed: true }));
     expect(group.topics(await leaderOf(group))).to.deep.equal(['next']);
   });
 

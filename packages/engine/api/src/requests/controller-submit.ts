@@ -8,13 +8,10 @@ import type { ApiCall } from '../request.ts';
 import type { QuorumContext } from './quorum/quorum-context.ts';
 import { requestTimeoutOf } from './request-timeout.ts';
 
-/** This timeout is short, because a late attempt could undo what the client has requested since. */
-const FOLLOW_UP_MS = 2_000;
-
-/** The command is not sent after `call` has ended or its deadline has passed. */
+/** The command is not sent after the deadline of `call`, and is not repeated once the client has left. */
 export async function submitToController<C extends ControllerCommand>(
   context: Pick<QuorumContext, 'clock' | 'metadata'>,
-  call: ApiCall | undefined,
+  call: Pick<ApiCall, 'deadlineMs' | 'isClosed'>,
   command: C,
   timeoutMs: number,
 ): Promise<ResponseTo<C> | Failure> {
@@ -28,12 +25,18 @@ export async function submitToController<C extends ControllerCommand>(
   return response;
 }
 
-/** Completes a change whose first step is stored. The command is sent even if the client has left. */
+/** Completes a change whose first step is stored. The command gets one attempt even after the deadline. */
 export function submitFollowUp<C extends ControllerCommand>(
   context: Pick<QuorumContext, 'clock' | 'metadata'>,
+  call: ApiCall,
   command: C,
 ): Promise<ResponseTo<C> | Failure> {
-  return submitToController(context, undefined, command, FOLLOW_UP_MS);
+  const withoutDeadline = {
+    get isClosed() {
+      return call.isClosed;
+    },
+  };
+  return submitToController(context, withoutDeadline, command, 0);
 }
 
 /** Resolves when this broker has opened its replicas of the topics. */

@@ -72,7 +72,7 @@ export async function submitDivided<Entry extends object, const Command extends 
   for (const [number, { indexes }] of parts.entries()) {
     if (number > 0) await work.pause();
     const leftMs = Math.ceil(deadlineMs - clock.monotonicMs());
-    if (call.isClosed || leftMs <= 0) break;
+    if (leftMs <= 0 || (number > 0 && call.isClosed)) break;
     const own = indexes.map((at) => entries[at] as Entry);
     const response = failed ?? (await submitToController(context, call, command(own), leftMs));
     if (isFailure(response)) failed = response;

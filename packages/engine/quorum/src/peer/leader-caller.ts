@@ -34,8 +34,8 @@ export interface CallOrigin {
 
 export interface LeaderCall<R> {
   /**
-   * The client request behind this call. No attempt begins after its end or its deadline, because a late
-   * one could undo a change that the client has requested since, perhaps through another node.
+   * The client request behind this call. No attempt begins after its deadline, and no retry after its end,
+   * because a late one could undo a change that the client has requested since, perhaps through another node.
    */
   readonly origin?: CallOrigin | undefined;
   /** Timeout of one attempt in ms. By default, an attempt may use all the remaining time. */
@@ -77,8 +77,8 @@ export class LeaderCaller {
     const { clock, retryBackoffMs } = this.#options;
     // The time that is left travels with each attempt, so the leader drops one that arrives too late.
     const deadlineMs = Math.min(clock.monotonicMs() + timeoutMs, call.origin?.deadlineMs ?? Infinity);
-    const isOver = (): boolean => call.origin?.isClosed === true || clock.monotonicMs() >= deadlineMs;
-    if (isOver()) return notSent;
+    // As with Kafka, a request that arrived before its client left still gets one attempt.
+    if (clock.monotonicMs() >= (call.origin?.deadlineMs ?? Infinity)) return notSent;
     /**
      * The error of an earlier attempt whose outcome is unknown. It takes precedence over later errors, which
      * would wrongly tell the caller that the request had no effect.
@@ -100,7 +100,7 @@ export class LeaderCaller {
         if (typeof inDoubt === 'function') doubt = undefined;
       }
       await this.#sleeper.sleep(retryBackoffMs);
-      if (isOver()) return doubt ?? response;
+      if (call.origin?.isClosed === true || clock.monotonicMs() >= deadlineMs) return doubt ?? response;
     }
   }
 
@@ -179,7 +179,7 @@ export class LeaderCaller {
 
 const notSent = failure(
   'REQUEST_TIMED_OUT',
-  'The request ended before it was sent to the active controller.',
+  'The deadline passed before the request was sent to the active controller.',
 );
 const replaced = failure(
   'REQUEST_TIMED_OUT',

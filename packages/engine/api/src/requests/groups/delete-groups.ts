@@ -14,7 +14,7 @@ import { perEntry } from '../../cost.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { longWork } from '../../scheduling.ts';
-import { submitToController } from '../controller-submit.ts';
+import { submitFollowUp } from '../controller-submit.ts';
 import { callGroupCoordinator, checkGroupIds, outcomeError, groupIdOf } from './group-requests.ts';
 import { releaseRetention, retainingTopics } from './retention-groups.ts';
 
@@ -47,7 +47,7 @@ async function deleteBindings(
   call: ApiCall,
   groupId: string,
 ): Promise<Failure | undefined> {
-  const response = await submitToController(context, call, { type: 'deleteGroupBindings', groupId }, 0);
+  const response = await submitFollowUp(context, call, { type: 'deleteGroupBindings', groupId });
   const failed = isFailure(response) ? response : await waitForBrokersToApply(context, call);
   return (
     failed &&

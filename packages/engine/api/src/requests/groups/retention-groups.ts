@@ -14,7 +14,7 @@ import { authorizationErrorMessage, withHint } from '../../access/authorization-
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node-context.ts';
 import type { ApiCall } from '../../request.ts';
-import { submitFollowUp, submitToController } from '../controller-submit.ts';
+import { submitFollowUp } from '../controller-submit.ts';
 
 const groupsOf = ({ configs }: TopicImage): readonly string[] =>
   retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
@@ -106,7 +106,7 @@ export async function addRetentionGroup(
     validateOnly: false,
   } as const;
   // The binding already exists, so retention could delete unfinished jobs if this step were left out.
-  const response = await submitFollowUp(context, command);
+  const response = await submitFollowUp(context, call, command);
   const outcome = isFailure(response) ? response : response.resources[0];
   return isFailure(outcome) ? outcome : waitForBrokersToApply(context, call);
 }
@@ -134,7 +134,7 @@ export async function releaseRetention(
     ),
     validateOnly: false,
   } as const;
-  const response = await submitToController(context, call, command, 0);
+  const response = await submitFollowUp(context, call, command);
   const failed = isFailure(response) ? response : response.resources.find(isFailure);
   if (!isFailure(failed)) return undefined;
   const message = `the group is deleted, but may still be in ${name} of its topics (${failed.message}): delete it again`;

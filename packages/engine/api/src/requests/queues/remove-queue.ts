@@ -44,7 +44,7 @@ async function remove(
   // Errors of the remaining steps are ignored: the queue is already deleted, so a retry by the client would
   // only fail to find it.
   await waitForBrokersToApply(context, call);
-  await removeGroup(context, queue);
+  await removeGroup(context, queue, call);
   return undefined;
 }
 
@@ -71,9 +71,9 @@ function checkNotDenied(
  * but gets no records, and its coordinator deletes it and the bindings after the workers have left. A
  * coordinator that is not available now deletes the group when it has loaded it.
  */
-async function removeGroup(context: NodeContext, { name, id }: QueueImage): Promise<void> {
+async function removeGroup(context: NodeContext, { name, id }: QueueImage, call: ApiCall): Promise<void> {
   if (!isBrokerContext(context) || (await context.removeQueueGroup({ name, id })) !== undefined) return;
   // The client cannot repeat this step, so it also runs if the client has left.
   if (context.metadata.image.boundTopics(name).length > 0)
-    await submitFollowUp(context, { type: 'deleteGroupBindings', groupId: name });
+    await submitFollowUp(context, call, { type: 'deleteGroupBindings', groupId: name });
 }
