@@ -113,8 +113,8 @@ describe('the growth check of the soak test', () => {
   it('allows the RSS to rise by less than 2 % in the second hour, whatever it does within a round', () => {
     const growthBy = (perHour: number): string[] =>
       growthOf('rss', (minute) => (minute % 30 < 15 ? 350 : 400) + (perHour * minute) / 60, undefined, 2);
-    expect(growthBy(7)).to.deep.equal([]);
-    expect(growthBy(9).join()).to.include('in the last hour (+2.2 %)');
+    expect(growthBy(6)).to.deep.equal([]);
+    expect(growthBy(8).join()).to.include('in the last hour (+2.3 %)');
   });
 
   it('does not pass a figure that was not measured', () => {

@@ -22,7 +22,7 @@ const SETTLE_MS = 6_000;
 const TIMEOUT_MS = 60_000;
 const RETRY_MS = 1_000;
 const WARM_UP = { identities: 20, topics: 1 };
-const COLLECT_GARBAGE = new URL('../soak/collect-garbage.js', import.meta.url).href;
+const COLLECT_GARBAGE = new URL('collect-garbage.js', import.meta.url).href;
 
 const OPTIONS = {
   identities: option.positive('number of identities, each with a connection and ten streams').default(200),

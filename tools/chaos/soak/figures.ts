@@ -30,7 +30,10 @@ export interface Figure {
    * caches fill. This is the rise for each doubling of the node's age, as measured in a run of two hours.
    */
   readonly settling?: number;
-  /** In a run of two hours or more, the figure must rise by less than this fraction in the last hour. */
+  /**
+   * In a run of two hours or more, the low point of the figure must rise by less than this fraction in the
+   * last hour.
+   */
   readonly maxHourlyRise?: number;
   /** The limit for the median of the last sixth of the run. */
   readonly max?: number;
@@ -46,8 +49,8 @@ export const FIGURES: Readonly<Record<string, Figure>> = {
   external: { title: 'buffers, MiB', noise: [2, 0.05], isOfProcess: true },
   native: { title: 'native memory in use, MiB', noise: [3, 0.05], isOfProcess: true },
   program: { title: 'pages of Node and its libraries, MiB' },
-  freeHeap: { title: 'free memory of V8, MiB' },
-  freeNative: { title: 'free memory of malloc, and stacks, MiB' },
+  freeHeap: { title: 'garbage and free pages of V8, MiB' },
+  freeNative: { title: 'garbage and free pages of malloc, MiB' },
   descriptors: { title: 'file descriptors', noise: [10, 0.05], isOfProcess: true },
   timers: { title: 'timers', noise: [10, 0.05], isOfProcess: true },
   series: { title: 'series in /metrics', noise: [50, 0.1], isOfProcess: true },

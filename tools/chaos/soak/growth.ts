@@ -17,8 +17,8 @@ export const MIN_MINUTES = 40;
  */
 const LONG_PERIOD_NOISE = 0.75;
 
-/** The figures at the ends of two hours are the medians of this many minutes, which have the same faults. */
-const END_OF_HOUR_MINUTES = 15;
+/** The default time after which the faults repeat. */
+export const ROUND_MINUTES = 30;
 
 type Point = readonly [minute: number, value: number];
 
@@ -42,17 +42,26 @@ export const pointsOf = (samples: readonly Sample[], figure: string, series: str
     return value === undefined ? [] : [[minute, value]];
   });
 
-/** Compares the end of a run with the hour before. Returns undefined for a run of less than two hours. */
+/**
+ * Compares the last round with the one an hour before. The RSS swings by a quarter between two garbage
+ * collections, so `rise` is that of the low points. Returns undefined for a run of less than two hours.
+ */
 export function lastHourOf(
   points: readonly Point[],
   endMinute: number,
 ): { readonly rise: number; readonly text: string } | undefined {
   if (Math.round(endMinute) < 120) return undefined;
-  const at = (minute: number): number => medianOf(points, minute - END_OF_HOUR_MINUTES, minute);
-  const [before, after] = [at(endMinute - 60), at(endMinute)];
-  const rise = after / before - 1;
+  const roundTo = (minute: number): number[] => sortedValues(points, minute - ROUND_MINUTES, minute);
+  const [before, after] = [roundTo(endMinute - 60), roundTo(endMinute)];
+  const rise = (after[0] ?? NaN) / (before[0] ?? NaN) - 1;
   const percent = `${rise < 0 ? '' : '+'}${(100 * rise).toFixed(1)} %`;
-  return { rise, text: `${before.toFixed(1)} to ${after.toFixed(1)} in the last hour (${percent})` };
+  const change = (pick: (values: number[]) => number | undefined): string =>
+    [before, after].map((values) => pick(values)?.toFixed(1)).join(' to ');
+  const others = `median ${change(medianOf)}, peak ${change((values) => values.at(-1))}`;
+  return {
+    rise,
+    text: `low point ${change((values) => values[0])} in the last hour (${percent}), ${others}`,
+  };
 }
 
 function judge(
@@ -71,7 +80,7 @@ function judge(
     return 'was not measured';
   if (late[2] > max) return `${late[2]} is above ${max}`;
   const lastHour = lastHourOf(points, endMinute);
-  if (lastHour !== undefined && !(lastHour.rise < maxHourlyRise)) return `rises from ${lastHour.text}`;
+  if (lastHour !== undefined && !(lastHour.rise < maxHourlyRise)) return lastHour.text;
   if (noise === undefined) return undefined;
   const allowed = Math.max(noise[0], noise[1] * whole[0]);
   if (risesTwice(whole, LONG_PERIOD_NOISE * allowed)) return `rises after the warm-up: ${whole.join(', ')}`;
@@ -89,14 +98,15 @@ const risesTwice = ([first, second, third]: Thirds, allowed: number): boolean =>
 
 function mediansOfThirds(points: readonly Point[], fromMinute: number, toMinute: number): Thirds {
   const endOf = (third: number): number => fromMinute + (third * (toMinute - fromMinute)) / 3;
-  const at = (third: number): number => medianOf(points, endOf(third - 1), endOf(third));
+  const at = (third: number): number => medianOf(sortedValues(points, endOf(third - 1), endOf(third)));
   return [at(1), at(2), at(3)];
 }
 
 /** The median of a period without samples is NaN. */
-function medianOf(points: readonly Point[], afterMinute: number, toMinute: number): number {
-  const values = points
+const medianOf = (sorted: readonly number[]): number => sorted[sorted.length >> 1] ?? NaN;
+
+const sortedValues = (points: readonly Point[], afterMinute: number, toMinute: number): number[] =>
+  points
     .filter(([minute]) => minute > afterMinute && minute <= toMinute)
-    .map(([, value]) => value);
-  return values.sort((a, b) => a - b)[values.length >> 1] ?? NaN;
-}
+    .map(([, value]) => value)
+    .sort((a, b) => a - b);

@@ -22,18 +22,24 @@ int gettimeofday(struct timeval *restrict result, void *restrict zone) {
   return 0;
 }
 
+static void update(void) {
+  char text[32] = "";
+  offset_seconds = readlink("clock-offset", text, sizeof text - 1) > 0 ? atol(text) : 0;
+  struct mallinfo2 usage = mallinfo2();
+  snprintf(text, sizeof text, "%zu", usage.uordblks + usage.hblkhd);
+  unlink("malloc-bytes.new");
+  if (symlink(text, "malloc-bytes.new") == 0) rename("malloc-bytes.new", "malloc-bytes");
+}
+
 static void *watch(void *unused) {
-  for (;; sleep(1)) {
-    char text[32] = "";
-    offset_seconds = readlink("clock-offset", text, sizeof text - 1) > 0 ? atol(text) : 0;
-    struct mallinfo2 usage = mallinfo2();
-    snprintf(text, sizeof text, "%zu", usage.uordblks + usage.hblkhd);
-    unlink("malloc-bytes.new");
-    if (symlink(text, "malloc-bytes.new") == 0) rename("malloc-bytes.new", "malloc-bytes");
+  for (;;) {
+    sleep(1);
+    update();
   }
 }
 
 __attribute__((constructor)) static void start(void) {
+  update();
   pthread_t thread;
   pthread_create(&thread, NULL, watch, NULL);
 }

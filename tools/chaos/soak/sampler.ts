@@ -1,6 +1,6 @@
 // Measures the figures of a soak test. A node that is down or frozen has no values of its process in that
 // sample.
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -36,8 +36,7 @@ export class Sampler {
     const values: Record<string, Record<string, number>> = {};
     const add = (series: string, figures: Values): void => {
       for (const [figure, value] of Object.entries(figures))
-        if (value !== undefined && !Number.isNaN(value))
-          (values[figure] ??= {})[series] = Number(value.toFixed(2));
+        if (value !== undefined) (values[figure] ??= {})[series] = Number(value.toFixed(2));
     };
     for (const node of soak.cluster.nodes)
       add(seriesOfNode(node), { ...diskFigures(node), ...(await this.#processFigures(node)) });
@@ -77,21 +76,8 @@ export class Sampler {
         (total, line) => total + (name.test(line) ? Number(line.slice(line.lastIndexOf(' '))) : 0),
         0,
       );
-    const spaces = (size: 'used' | 'total', names: string): number =>
-      sum(new RegExp(`^nodejs_heap_space_size_${size}_bytes\\{space="${names}`)) / MIB;
-    const external = sum(/^nodejs_external_memory_bytes /) / MIB;
-    const { anonymous, program, allocated } = memoryOf(node);
     return {
-      rss: anonymous + program,
-      // The young generation has the garbage of this scrape. The trusted spaces hold bytecode, and the data
-      // with which V8 returns from optimized code.
-      heap: spaces('used', '(?!new|code|trusted)'),
-      code: spaces('used', '(code|trusted)'),
-      external,
-      native: allocated - external,
-      program,
-      freeHeap: spaces('total', '') - spaces('used', '(?!new)'),
-      freeNative: anonymous - spaces('total', '') - allocated,
+      ...memoryFigures(node),
       descriptors: sum(/^process_open_fds /),
       timers: sum(/^tidemark_timers /),
       series: lines.length,
@@ -109,14 +95,30 @@ export class Sampler {
   }
 }
 
-/** Returns the resident memory without and with a file, and what `malloc` has handed out, in MiB. */
-function memoryOf({ server }: ClusterNode): Record<'anonymous' | 'program' | 'allocated', number> {
-  const status = readFileSync(`/proc/${server.pid}/status`, 'utf8');
-  return {
-    anonymous: Number(/RssAnon:\s*(\d+)/.exec(status)?.[1]) / KIB,
-    program: Number(/RssFile:\s*(\d+)/.exec(status)?.[1]) / KIB,
-    allocated: Number(readlinkSync(join(server.directory, 'malloc-bytes'))) / MIB,
+/** Divides the present RSS into what was in use after the last full collection, and the rest. */
+function memoryFigures({ server }: ClusterNode): Values {
+  const mappings = readFileSync(`/proc/${server.pid}/smaps`, 'utf8').matchAll(
+    /^Rss: +(\d+)[^]*?^Anonymous: +(\d+)[^]*?^VmFlags:(.*)/gm,
+  );
+  let [rss, ofV8, ofMalloc] = [0, 0, 0];
+  for (const [, resident, anonymous, flags] of mappings) {
+    rss += Number(resident) * KIB;
+    // Only V8 excludes its pages from a fork. Its own statistics lack the free pages that it keeps in a pool.
+    if (flags!.includes(' dc')) ofV8 += Number(anonymous) * KIB;
+    else ofMalloc += Number(anonymous) * KIB;
+  }
+  // The process has just been killed.
+  if (rss === 0) return {};
+  const text = readFileSync(join(server.directory, 'live-memory.json'), 'utf8');
+  const live = JSON.parse(text) as Record<'heap' | 'code' | 'external' | 'native', number>;
+  const bytes = {
+    ...live,
+    rss,
+    program: rss - ofV8 - ofMalloc,
+    freeHeap: ofV8 - live.heap - live.code,
+    freeNative: ofMalloc - live.external - live.native,
   };
+  return Object.fromEntries(Object.entries(bytes).map(([figure, value]) => [figure, value / MIB]));
 }
 
 function diskFigures({ server }: ClusterNode): Values {

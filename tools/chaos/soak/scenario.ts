@@ -12,6 +12,7 @@ import {
   type RunContext,
   type Verdict,
 } from '@tidemark/harness';
+import { ROUND_MINUTES } from './growth.ts';
 import { judgeSamples, SAMPLES_FILE } from './judge-scenario.ts';
 import { startChurn } from './loads/churn.ts';
 import { startCompaction } from './loads/compaction.ts';
@@ -36,7 +37,7 @@ const MAX_PRINTED_VIOLATIONS = 20;
 
 const OPTIONS = {
   minutes: option.decimal('duration').default(120),
-  roundMinutes: option.decimal('the time after which the faults repeat').default(30),
+  roundMinutes: option.decimal('the time after which the faults repeat').default(ROUND_MINUTES),
   faults: option.text('name', 'inject only these faults, in this order').list(),
   seed: option.nonNegative('seed of the random choices').default(1),
   output: option.text('folder', 'for the samples, the plots and the logs').default('dist/soak'),

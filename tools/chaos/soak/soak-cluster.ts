@@ -107,8 +107,7 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
     },
     nodeOptions: [
       ...COMPOSE_NODE.nodeOptions,
-      '--disable-warning=ExperimentalWarning',
-      `--import=${new URL('collect-garbage.js', import.meta.url).href}`,
+      `--import=${new URL('live-memory.js', import.meta.url).href}`,
       '--heapsnapshot-signal=SIGUSR2',
     ],
     environment: { ...COMPOSE_NODE.environment, ...preload },
