@@ -117,6 +117,10 @@ describe('the growth check of the soak test', () => {
     expect(growthBy(8).join()).to.include('in the last hour (+2.3 %)');
   });
 
+  it('accepts two hours in which a disk is empty once in each round', () => {
+    expect(growthOf('__schedules', (minute) => (minute % 30 < 1 ? 0 : 50), undefined, 2)).to.deep.equal([]);
+  });
+
   it('does not pass a figure that was not measured', () => {
     expect(growthOf('timers', () => 0)).to.deep.equal(['timers, node 1: was not measured']);
     expect(findGrowth([], 'node 1')).to.include.members([

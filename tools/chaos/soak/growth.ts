@@ -67,7 +67,7 @@ export function lastHourOf(
 function judge(
   points: readonly Point[],
   endMinute: number,
-  { noise, settling = 0, max = Infinity, maxHourlyRise = Infinity }: Figure,
+  { noise, settling = 0, max = Infinity, maxHourlyRise }: Figure,
 ): string | undefined {
   const settled = points.map(([minute, value]): Point => [
     minute,
@@ -79,8 +79,10 @@ function judge(
   if ([...whole, ...late].some(Number.isNaN) || points.every(([, value]) => value === 0))
     return 'was not measured';
   if (late[2] > max) return `${late[2]} is above ${max}`;
-  const lastHour = lastHourOf(points, endMinute);
-  if (lastHour !== undefined && !(lastHour.rise < maxHourlyRise)) return lastHour.text;
+  if (maxHourlyRise !== undefined) {
+    const lastHour = lastHourOf(points, endMinute);
+    if (lastHour !== undefined && !(lastHour.rise < maxHourlyRise)) return lastHour.text;
+  }
   if (noise === undefined) return undefined;
   const allowed = Math.max(noise[0], noise[1] * whole[0]);
   if (risesTwice(whole, LONG_PERIOD_NOISE * allowed)) return `rises after the warm-up: ${whole.join(', ')}`;
