@@ -86,7 +86,7 @@ export class TieredCluster {
   readonly store: SimObjectStore;
   readonly network: SimNetwork;
   readonly nodes = new Map<number, OpenNode>();
-  /** They apply to the nodes that are started from now on. */
+  /** A change of these sizes applies to the nodes that are started afterwards. */
   sizes = { objectBytes: 2_048, blockBytes: 256 };
   readonly #disks = new Map<number, { readonly disk: SimDisk; readonly metadata: SimKeyValueStore }>();
   readonly #settings: Settings;

@@ -28,7 +28,7 @@ export type ScheduleFeatureSettings = Pick<
   readonly maxWaitingRecords: number;
 };
 
-/** So many records take up to 720 MB, which is half of the largest default of `state.max.bytes`. */
+/** At this limit, the records take up to 720 MB, half of the largest default of `state.max.bytes`. */
 const MAX_WAITING_RECORDS = 10_000_000;
 /** One authenticated user leaves half of a partition's limit to the others. */
 const MAX_OWNED_RECORDS = MAX_WAITING_RECORDS / 2;

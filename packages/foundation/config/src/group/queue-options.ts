@@ -48,7 +48,7 @@ interface Texts {
  * setting has `noLimit`, no limit is null in the client, `none` in the flag and 0 in the message.
  */
 interface SimpleOption extends Texts {
-  /** Its field in the message `QueueOptions`, in camel case. */
+  /** The option's field in the message `QueueOptions`, in camel case. */
   readonly field: string;
   readonly setting: ConfigName<GroupSpecs>;
 }
