@@ -111,6 +111,7 @@ describe('the directory of a topic that was deleted while the broker was down', 
       node.change({ type: 'removeTopic', topicId });
       await run(node);
       expect(directoriesOf(node)).to.deep.equal([]);
+      expect(node.errors.join()).not.to.contain('t-0');
     });
   }
 });

@@ -25,13 +25,9 @@ export async function removeStrayPartitions(
       continue;
     }
     try {
-      const [what, doing] = (await logManager.deletePartition(stray))
-        ? [`${stray} does not belong to any topic`, 'removing a stray partition']
-        : [
-            `the directory ${stray} is not a partition of this broker and is left alone`,
-            'checking the log directory',
-          ];
-      onError(new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', what), doing);
+      if (await logManager.deletePartition(stray)) continue;
+      const message = `the directory ${stray} is not a partition of this broker and is left alone`;
+      onError(new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', message), 'checking the log directory');
     } catch (cause) {
       // A remaining directory is harmless and the next start retries. A broker with a full disk must still
       // serve reads.

@@ -543,8 +543,10 @@ describe('the partitions of a node', () => {
     await node.open();
     const replicas = node.replicas.describeReplicas();
     expect(replicas.map((each) => [each.topic, each.highWatermark])).to.deep.equal([['kept', 2]]);
-    expect(node.errors).to.have.length(1);
-    expect(node.errors[0]).to.contain('gone-0');
+    expect([...node.disk.contents().keys()])
+      .to.include('data/kept-0/')
+      .and.not.include('data/gone-0/');
+    expect(node.errors).to.deep.equal([]);
     await node.close();
   });
 
