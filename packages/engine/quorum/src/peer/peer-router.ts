@@ -11,7 +11,7 @@ import {
   unpoolBytes,
 } from '@tidemark/core';
 
-/** Channel numbers. Nodes drop messages of unknown channels, so never reuse a number. */
+/** Channel numbers. Nodes drop messages of unknown channels, so never reuse a number. 6 is retired. */
 export const peerChannels = {
   raft: 1,
   request: 2,
