@@ -1,6 +1,6 @@
-// Keeps an owner from paying for a pause of the process. The scheduler measures work with the clock, so a
-// garbage collection or a wait for the CPU counts as part of whatever was running. A light owner would need
-// seconds to pay such a debt, because it pays only a little in each round.
+// Keeps an owner from paying for a pause of the process. To the scheduler, a garbage collection is part of
+// whatever was running. A light owner would need seconds to pay such a debt, because it pays only a little in
+// each round.
 //
 // Contract: the time by which an owner's work exceeds `USUAL_WORK_MS` is free, up to `MAX_FREE_MS` at once
 // and `FREE_PART` of all time. An owner whose work really is long has soon used that up, and pays in full.

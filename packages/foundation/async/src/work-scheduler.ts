@@ -96,6 +96,8 @@ export interface EventLoop {
   nextTurn(callback: () => void): void;
   /** Runs `callback` after all pending microtasks and those that they add, but before any other event. */
   afterMicrotasks(callback: () => void): void;
+  /** Returns the CPU time that the process has used, in ms. By default, it never waits for the CPU. */
+  cpuMs?(): number;
 }
 
 /** A simulated clock runs all microtasks between two timers. */
@@ -136,6 +138,7 @@ export class WorkScheduler {
   #running: FairQueue<Work> | undefined;
   #runningOwner = '';
   #runningSinceMs = 0;
+  #runningSinceCpuMs = 0;
   #runningWaitedMs = 0;
   #runningPrepaidMs = 0;
   #refusedCount = 0;
@@ -311,7 +314,8 @@ export class WorkScheduler {
   /** Charges the work that has run, with its microtasks, and starts the next. */
   readonly #step = (): void => {
     const nowMs = this.#now();
-    this.#finishRunning(nowMs);
+    const cpuMs = this.#loop.cpuMs?.() ?? nowMs;
+    this.#finishRunning(nowMs, cpuMs);
     if (!this.#hasTime(nowMs) || this.#stepsLeft === 0) {
       this.#loop.nextTurn(this.#beginTurn);
       return;
@@ -323,17 +327,21 @@ export class WorkScheduler {
     this.#runningOwner = owner;
     this.#running = lane;
     this.#runningSinceMs = nowMs;
+    this.#runningSinceCpuMs = cpuMs;
     this.#runningPrepaidMs = 0;
     this.#runningWaitedMs = nowMs - sinceMs;
     start(this.#runningWaitedMs);
     this.#loop.afterMicrotasks(this.#step);
   };
 
-  #finishRunning(nowMs: number): void {
+  #finishRunning(nowMs: number, cpuMs: number): void {
     const lane = this.#running;
     if (lane === undefined) return;
     this.#running = undefined;
-    const usedMs = Math.max(MIN_WORK_MS, nowMs - this.#runningSinceMs);
+    // The clock includes waits for the CPU, and the CPU time includes other threads. A lane that paid for a
+    // wait of 100 ms would stand still until each other lane had used as much.
+    const measuredMs = Math.min(nowMs - this.#runningSinceMs, cpuMs - this.#runningSinceCpuMs);
+    const usedMs = Math.max(MIN_WORK_MS, measuredMs);
     lane.charge(this.#allowance.owedMs(this.#runningOwner, usedMs, nowMs) + this.#runningPrepaidMs);
     this.#startedCount += 1;
     this.#waitedMs += this.#runningWaitedMs;

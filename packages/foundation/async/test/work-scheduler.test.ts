@@ -119,6 +119,21 @@ describe('the work scheduler', () => {
     }
   });
 
+  it('does not delay a connection because the process has waited for the CPU during its work', () => {
+    const LANES = 50;
+    let stolenMs = 0;
+    const withCpuTime = Object.assign(loop, { cpuMs: () => nowMs - stolenMs });
+    scheduler = new WorkScheduler({ monotonicMs: () => nowMs } as Clock, withCpuTime);
+    for (let lane = 0; lane < LANES; lane++) keepBusy(flow('heavy', lane), 'new', 0.5);
+    scheduler.enqueue(HEAVY, 'new', () => {
+      stolenMs = 2 * MAX_FREE_MS;
+      work('interrupted', 0.5 + stolenMs)();
+    });
+    scheduler.enqueue(HEAVY, 'new', work('next', 0.5));
+    while (!started.includes('next')) turn();
+    expect(started.indexOf('next') - started.indexOf('interrupted')).to.be.below(2 * LANES);
+  });
+
   it('reports a long turn while work arrives in it, but not the time between two turns', () => {
     let reportCount = 0;
     scheduler.onLongTurn(() => (reportCount += 1));

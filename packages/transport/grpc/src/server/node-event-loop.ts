@@ -8,4 +8,9 @@ export const nodeEventLoop: EventLoop = {
   nextTurn: (callback) => void setImmediate(callback),
   // Node runs a tick that a microtask has added only when no microtask is left.
   afterMicrotasks: (callback) => void RESOLVED.then(() => process.nextTick(callback)),
+  // On Linux, `threadCpuUsage` advances only with the kernel's ticks, which are longer than most work.
+  cpuMs() {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1_000;
+  },
 };
