@@ -21,6 +21,9 @@ const URGENT = new Set([
   'ShareGroupHeartbeat',
   'TxnHeartbeat',
   'TxnOffsetCommit',
+  // During a rebalance, these take the place of a member's heartbeats.
+  'JoinGroup',
+  'SyncGroup',
   // After their first message, these streams carry acknowledgements, results, renewals and heartbeats.
   'ConsumeRecords',
   'ProcessJobs',

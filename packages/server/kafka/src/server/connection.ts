@@ -128,6 +128,7 @@ export class Connection {
   #isBusy = false;
   /** True while the next request waits for its turn in the node's scheduler. */
   #isQueued = false;
+  #carriesUrgent = false;
   /** The throttle time with which responses tell the client that the node is overloaded, or 0. */
   #overloadMs = 0;
   /** The producer stream does not accept requests. */
@@ -295,9 +296,15 @@ export class Connection {
     return false;
   }
 
+  /**
+   * A heartbeat waits for all earlier requests of its connection, and for their throttle times. So once a
+   * connection has carried an urgent request, the later ones inherit its priority, unless they move records.
+   */
   #nextPriority(bytes: number): Priority {
-    const name = this.#options.handlers.get(this.#frames.nextApiKey)?.api.name ?? '';
-    return bytes <= MAX_URGENT_BYTES && isUrgent(name) ? 'urgent' : 'new';
+    const key = this.#frames.nextApiKey;
+    if (bytes > MAX_URGENT_BYTES || key === PRODUCE || key === fetch.key) return 'new';
+    this.#carriesUrgent ||= isUrgent(this.#options.handlers.get(key)?.api.name ?? '');
+    return this.#carriesUrgent ? 'urgent' : 'new';
   }
 
   /** Charges the received data, and closes the connection if there is no memory for it. */
@@ -560,8 +567,10 @@ export class Connection {
       return;
     }
     try {
-      if (this.#frames.nextBytes(this.#options.sasl?.receiveLimit) !== undefined) {
-        this.#options.context.scheduler.enqueue(flowOf(this.caller), 'new', () => this.#takeOneOfRest());
+      const bytes = this.#frames.nextBytes(this.#options.sasl?.receiveLimit);
+      if (bytes !== undefined) {
+        const { scheduler } = this.#options.context;
+        scheduler.enqueue(flowOf(this.caller), this.#nextPriority(bytes), () => this.#takeOneOfRest());
         return;
       }
     } catch (thrown) {
