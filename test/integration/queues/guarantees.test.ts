@@ -64,6 +64,8 @@ interface Guarantee {
 const WAIT_MS = 200;
 /** Brokers round times to whole milliseconds, on another clock. */
 const AT_LEAST_MS = WAIT_MS - 10;
+/** Plain stubs do not retry, and a slow node may refuse an owner that has 16 waiting calls. */
+const ORDERS_AT_ONCE = 4;
 
 describe('the guarantees of job queues', () => {
   let broker: TestBroker;
@@ -314,16 +316,19 @@ describe('the guarantees of job queues', () => {
     };
   }
 
-  /**
-   * Reports all orders that fail. All queues are set up before the first check, which can change the broker's
-   * retention.
-   */
+  /** Reports all orders that fail. */
   async function verify(guarantee: Guarantee, orders: readonly Order[]): Promise<void> {
-    const scenes: ReturnType<typeof setUp>[] = [];
-    // Plain stubs do not retry, and a slow node refuses the calls of too many setups at once.
-    for (const order of orders) {
-      if (scenes.push(setUp(guarantee, order)) % 4 === 0) await Promise.allSettled(scenes);
+    const failures: string[] = [];
+    for (let at = 0; at < orders.length; at += ORDERS_AT_ONCE) {
+      failures.push(...(await failuresOf(guarantee, orders.slice(at, at + ORDERS_AT_ONCE))));
+      await setRetention(null);
     }
+    if (failures.length > 0) expect.fail(failures.join('\n'));
+  }
+
+  /** All queues are set up before the first check, which can change the broker's retention. */
+  async function failuresOf(guarantee: Guarantee, orders: readonly Order[]): Promise<string[]> {
+    const scenes = orders.map((order) => setUp(guarantee, order));
     await Promise.allSettled(scenes);
     const results = await Promise.allSettled(
       scenes.map(async (pending) => {
@@ -332,10 +337,9 @@ describe('the guarantees of job queues', () => {
         await admin.queues.delete(scene.queue.name);
       }),
     );
-    const failures = results.flatMap((result, at) =>
+    return results.flatMap((result, at) =>
       result.status === 'rejected' ? `${JSON.stringify(orders[at])}: ${String(result.reason)}` : [],
     );
-    if (failures.length > 0) expect.fail(failures.join('\n'));
   }
 
   const allOrders = KINDS.flatMap((adder) =>
