@@ -14,7 +14,7 @@ import {
   type FieldCodec,
   uuid,
 } from '@tidemark/codec';
-import { failure, isSparseView, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
+import { failure, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
 import type { Entry, EntryKind, LogPosition } from './entry.ts';
 import type { AppendRequest, AppendResponse, RaftMessage, SnapshotId } from './message.ts';
 import type { ReplicaKey } from './replica.ts';
@@ -62,9 +62,9 @@ const entry: FieldCodec<Entry> = {
       throw new MalformedRecord('has an entry without offsets');
     }
     const view = byteString.read(reader);
-    // Copy a payload that is a small view into a large buffer. The log retains the entry, so the view would
-    // keep the whole receive buffer alive.
-    const payload = isSparseView(view) ? new Uint8Array(view) : view;
+    // The log can retain the entry for days, and a view would keep its whole buffer alive. That includes a
+    // slab, whose other messages are soon garbage.
+    const payload = view.buffer.byteLength > 2 * view.length ? new Uint8Array(view) : view;
     // Reject a malformed `voters` or `leaderChange` entry now, because the replica could not process it once
     // it is in the log.
     if (kind !== 'data' && width !== 1)

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Offset, Term } from '@tidemark/core';
+import { SLAB_BYTES, type Offset, type Term } from '@tidemark/core';
 import { EMPTY_LOG_POSITION, type Entry } from '../src/entry.ts';
 import { decodeMessage, encodeMessage } from '../src/message-codec.ts';
 import { RaftLog } from '../src/raft-log.ts';
@@ -30,10 +30,12 @@ describe('the memory of Raft entries', () => {
 
   it('does not include the buffer in which they were received', () => {
     const encoded = encodeMessage(append(1, 1, [0, 0], entryAt(0)));
-    const received = new Uint8Array(65_536);
-    received.set(encoded);
-    const decoded = decodeMessage(received.subarray(0, encoded.length));
-    const entries = decoded.ok && decoded.message.type === 'append' ? decoded.message.entries : [];
-    expect(entries.map(({ payload }) => payload.buffer.byteLength)).to.deep.equal([100]);
+    for (const bufferBytes of [SLAB_BYTES, 65_536]) {
+      const received = new Uint8Array(bufferBytes);
+      received.set(encoded);
+      const decoded = decodeMessage(received.subarray(0, encoded.length));
+      const entries = decoded.ok && decoded.message.type === 'append' ? decoded.message.entries : [];
+      expect(entries.map(({ payload }) => payload.buffer.byteLength)).to.deep.equal([100]);
+    }
   });
 });
