@@ -54,6 +54,8 @@ interface SizeClass {
   readonly idle: PooledBuffer[];
   /** The number of the last acquisition from this class. */
   lastUse: number;
+  /** The lowest number of idle buffers since the last `trim`. */
+  spareCount: number;
 }
 
 export class BufferPool {
@@ -72,7 +74,7 @@ export class BufferPool {
     this.#minPooledBytes = options.minPooledBytes ?? 2048;
     this.#poison = options.poison ?? false;
     for (let index = 0; this.#classBytes(index) <= this.#maxIdleBytes; index++) {
-      this.#classes.push({ bytes: this.#classBytes(index), idle: [], lastUse: 0 });
+      this.#classes.push({ bytes: this.#classBytes(index), idle: [], lastUse: 0, spareCount: 0 });
     }
   }
 
@@ -115,6 +117,17 @@ export class BufferPool {
     return copy;
   }
 
+  /**
+   * Leaves the buffers that were not needed since the previous call to the garbage collector. Without regular
+   * calls, the pool keeps what each size has needed at its peak.
+   */
+  trim(): void {
+    for (const sizeClass of this.#classes) {
+      this.#idleBytes -= sizeClass.idle.splice(0, sizeClass.spareCount).length * sizeClass.bytes;
+      sizeClass.spareCount = sizeClass.idle.length;
+    }
+  }
+
   #fromSlab(sizeBytes: number): Uint8Array {
     if (this.#slabUsedBytes + sizeBytes >= SLAB_BYTES) {
       this.#slab = new ArrayBuffer(SLAB_BYTES);
@@ -141,9 +154,11 @@ export class BufferPool {
     return this.#classes[first];
   }
 
-  #takeIdle({ idle, bytes }: SizeClass): PooledBuffer | undefined {
-    if (idle.length > 0) this.#idleBytes -= bytes;
-    return idle.pop();
+  #takeIdle(sizeClass: SizeClass): PooledBuffer | undefined {
+    const buffer = sizeClass.idle.pop();
+    if (buffer !== undefined) this.#idleBytes -= sizeClass.bytes;
+    sizeClass.spareCount = Math.min(sizeClass.spareCount, sizeClass.idle.length);
+    return buffer;
   }
 
   readonly #free = (buffer: PooledBuffer): void => {

@@ -35,6 +35,17 @@ describe('a buffer pool', () => {
     }
   });
 
+  it('gives up the buffers of a peak, and keeps those that it still needs', () => {
+    const pool = new BufferPool();
+    const { byteLength } = pool.acquire(SIZE).buffer;
+    const idleCounts = [20, 3, 3, 0].map((count) => {
+      for (const bytes of Array.from({ length: count }, () => pool.acquire(SIZE))) releaseBytes(bytes);
+      pool.trim();
+      return pool.idleBytes / byteLength;
+    });
+    expect(idleCounts).to.deep.equal([20, 3, 3, 0]);
+  });
+
   it('frees memory for the sizes that are in demand', () => {
     const pool = new BufferPool({ maxIdleBytes: 10 * SIZE });
     for (const bytes of Array.from({ length: 20 }, () => pool.acquire(SIZE))) releaseBytes(bytes);

@@ -6,10 +6,10 @@ import { join, resolve } from 'node:path';
 import type { Tracer } from '@opentelemetry/api';
 import type { Logger } from 'pino';
 import { isBrokerContext } from '@tidemark/api';
-import { WorkScheduler } from '@tidemark/async';
+import { PeriodicTask, WorkScheduler } from '@tidemark/async';
 import { nodeCodecs } from '@tidemark/compression';
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
-import type { BrokerId, Clock, Disk, KeyValueStore, ObjectStore, Prng } from '@tidemark/core';
+import type { BufferPool, BrokerId, Clock, Disk, KeyValueStore, ObjectStore, Prng } from '@tidemark/core';
 import { HealthRegistry, nodeEventLoop } from '@tidemark/grpc';
 import type { TcpNetwork } from '@tidemark/net';
 import {
@@ -214,6 +214,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const lifecycle = node.broker?.lifecycle;
     const serving = new ReadinessMonitor({ ...node, clock, config, readiness, lifecycle });
     const stopSharing = shareHeapOf(server);
+    const trimming = trimRegularly(listeners.received.CLIENT.buffers, clock, process.onFatal);
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {
@@ -221,7 +222,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       stopSharing();
       readiness.block('draining', 'the node is shutting down');
       await closeNode(node, server, graceMs, clientServer(server, health, listeners, objectStore, graceMs));
-      await batchWorker.close();
+      await Promise.all([batchWorker.close(), trimming.close()]);
       page?.close();
       peerCalls.close();
       await listeners.close(0);
@@ -251,6 +252,11 @@ const httpOptions = (
   metrics: () => page()?.render() ?? Promise.resolve({ contentType: 'text/plain', text: '# starting\n' }),
   onError: (cause) => log.error({ err: cause }, 'an HTTP request failed'),
 });
+
+const TRIM_INTERVAL_MS = 60_000;
+
+const trimRegularly = (buffers: BufferPool, clock: Clock, onError: (cause: unknown) => void): PeriodicTask =>
+  new PeriodicTask(clock, TRIM_INTERVAL_MS, () => Promise.resolve().then(() => buffers.trim()), onError);
 
 const startBatchWorker = (clock: Clock, log: Logger): ThreadBatchWorker =>
   new ThreadBatchWorker(clock, (cause) => log.error({ err: cause }, 'the thread for large batches failed'));
