@@ -1,6 +1,6 @@
 // Tracks the requests of one caller incarnation on the server: which have arrived, and how long they were in
 // transit. Contract: `admit` returns true at most once per sequence number, despite duplicates and
-// reordering. Memory is bounded by 2 * `REORDER_WINDOW` numbers.
+// reordering. A window takes 1 KiB, because the server keeps those of ended incarnations, too.
 
 /** A request that arrives after this many later ones of its caller is treated as a duplicate. */
 export const REORDER_WINDOW = 4096;
@@ -9,11 +9,14 @@ export const SUPERSEDING_GAP = 2 * REORDER_WINDOW;
 /** Upper bound of the drift between two monotonic clocks. NTP slews by at most half of it. */
 const MAX_DRIFT = 0.001;
 
+const byteOf = (sequence: number): number => (sequence % SUPERSEDING_GAP) >> 3;
+const bitOf = (sequence: number): number => 1 << (sequence % 8);
+
 export class PeerRequestWindow {
   /** All sequence numbers up to this one have arrived, or are too old to be accepted. */
   #floor = 0;
-  #highest = 0;
-  readonly #above = new Set<number>();
+  /** A ring with one bit for each of the next `SUPERSEDING_GAP` numbers, which is set if it has arrived. */
+  readonly #above = new Uint8Array(SUPERSEDING_GAP / 8);
   /**
    * The smallest difference between arrival time here and send time at the caller, and when it was measured.
    */
@@ -21,13 +24,10 @@ export class PeerRequestWindow {
 
   /** Whether this request arrives for the first time. */
   admit(sequence: number): boolean {
-    if (sequence <= this.#floor || this.#above.has(sequence)) return false;
-    this.#above.add(sequence);
-    this.#highest = Math.max(this.#highest, sequence);
-    // Old sequence numbers are discarded only when the tracked range exceeds twice the window. That amortizes
-    // the cost of the scan over `REORDER_WINDOW` requests.
-    if (this.#highest - this.#floor > 2 * REORDER_WINDOW) this.#discardBelow(this.#highest - REORDER_WINDOW);
-    while (this.#above.delete(this.#floor + 1)) this.#floor += 1;
+    if (sequence - this.#floor > SUPERSEDING_GAP) this.#raiseFloor(sequence - REORDER_WINDOW);
+    if (sequence <= this.#floor || this.#hasArrived(sequence)) return false;
+    this.#above[byteOf(sequence)]! |= bitOf(sequence);
+    while (this.#hasArrived(this.#floor + 1)) this.#raiseFloor(this.#floor + 1);
     return true;
   }
 
@@ -46,8 +46,14 @@ export class PeerRequestWindow {
     return 0;
   }
 
-  #discardBelow(floor: number): void {
-    for (const sequence of this.#above) if (sequence <= floor) this.#above.delete(sequence);
+  #hasArrived(sequence: number): boolean {
+    return (this.#above[byteOf(sequence)]! & bitOf(sequence)) !== 0;
+  }
+
+  #raiseFloor(floor: number): void {
+    const last = Math.min(floor, this.#floor + SUPERSEDING_GAP);
+    for (let sequence = this.#floor + 1; sequence <= last; sequence++)
+      this.#above[byteOf(sequence)]! &= ~bitOf(sequence);
     this.#floor = floor;
   }
 }
