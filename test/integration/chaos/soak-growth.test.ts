@@ -112,9 +112,14 @@ describe('the growth check of the soak test', () => {
 
   it('allows the RSS to rise by less than 2 % in the second hour, whatever it does within a round', () => {
     const growthBy = (perHour: number): string[] =>
-      growthOf('rss', (minute) => (minute % 30 < 15 ? 350 : 400) + (perHour * minute) / 60, undefined, 2);
+      growthOf('rss', (minute) => (minute % 30 < 15 ? 400 : 350) + (perHour * minute) / 60, undefined, 2);
     expect(growthBy(6)).to.deep.equal([]);
-    expect(growthBy(8).join()).to.include('in the last hour (+2.3 %)');
+    expect(growthBy(8).join()).to.include('in the last hour (+2.2 %)');
+  });
+
+  it('finds a rise of the RSS that begins in the last round', () => {
+    const findings = growthOf('rss', (minute) => (minute < 100 ? 300 : 309), undefined, 2);
+    expect(findings.join()).to.include('in the last hour (+3.0 %)');
   });
 
   it('accepts two hours in which a disk is empty once in each round', () => {

@@ -20,6 +20,9 @@ const LONG_PERIOD_NOISE = 0.75;
 /** The default time after which the faults repeat. */
 export const ROUND_MINUTES = 30;
 
+/** The low point of a round is taken from this last part of it, in which each sample follows a collection. */
+export const COLLECTED_PART = 1 / 20;
+
 type Point = readonly [minute: number, value: number];
 
 /** Describes each series that grows, or that has too few samples for a decision. */
@@ -44,7 +47,8 @@ export const pointsOf = (samples: readonly Sample[], figure: string, series: str
 
 /**
  * Compares the last round with the one an hour before. The RSS swings by a quarter between two garbage
- * collections, so `rise` is that of the low points. Returns undefined for a run of less than two hours.
+ * collections, so `rise` is that of the low points at the ends of these rounds.
+ * Returns undefined for a run of less than two hours.
  */
 export function lastHourOf(
   points: readonly Point[],
@@ -53,14 +57,17 @@ export function lastHourOf(
   if (Math.round(endMinute) < 120) return undefined;
   const roundTo = (minute: number): number[] => sortedValues(points, minute - ROUND_MINUTES, minute);
   const [before, after] = [roundTo(endMinute - 60), roundTo(endMinute)];
-  const rise = (after[0] ?? NaN) / (before[0] ?? NaN) - 1;
+  const lowAt = (minute: number): number =>
+    sortedValues(points, minute - COLLECTED_PART * ROUND_MINUTES, minute)[0] ?? NaN;
+  const [from, to] = [lowAt(endMinute - 60), lowAt(endMinute)];
+  const rise = to / from - 1;
   const percent = `${rise < 0 ? '' : '+'}${(100 * rise).toFixed(1)} %`;
   const change = (pick: (values: number[]) => number | undefined): string =>
     [before, after].map((values) => pick(values)?.toFixed(1)).join(' to ');
   const others = `median ${change(medianOf)}, peak ${change((values) => values.at(-1))}`;
   return {
     rise,
-    text: `low point ${change((values) => values[0])} in the last hour (${percent}), ${others}`,
+    text: `low point ${from.toFixed(1)} to ${to.toFixed(1)} in the last hour (${percent}), ${others}`,
   };
 }
 

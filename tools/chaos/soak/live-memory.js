@@ -1,10 +1,11 @@
 // Loaded into the nodes of a soak test. After each full garbage collection, it writes the bytes that are
-// still in use to the file live-memory.json. It starts no collection itself: a busy V8 returns memory to the
-// system only after 100 s without a full collection, so the RSS would stay at its peak.
+// still in use to the file live-memory.json. On SIGWINCH, it starts a collection that returns all free pages.
+// It must not start ordinary ones, because a busy V8 returns pages only after 100 s without any.
 import { readlinkSync, renameSync, writeFileSync } from 'node:fs';
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers';
-import { getHeapSpaceStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { isMainThread } from 'node:worker_threads';
 
 /** By then, the native memory of dead objects is freed, and probe.c has measured again. */
@@ -29,6 +30,9 @@ function record() {
 
 if (isMainThread) {
   record();
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc');
+  process.on('SIGWINCH', () => collect({ type: 'major', flavor: 'last-resort' }));
   new PerformanceObserver((list) => {
     if (list.getEntries().some(({ detail }) => detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR))
       setTimeout(record, SWEEP_MS).unref();

@@ -2,6 +2,7 @@
 // sample.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { ClusterNode } from '../../../test/integration/cluster.ts';
@@ -10,6 +11,8 @@ import type { Workload } from './workload.ts';
 
 const KIB = 1_024;
 const MIB = 2 ** 20;
+/** By then, a node has begun to handle a signal. */
+const SIGNAL_MS = 200;
 const METADATA = '__cluster_metadata';
 const SNAPSHOTS = 'metadata/';
 /** This file has a constant size, several times that of the logs, and would hide their growth. */
@@ -60,6 +63,12 @@ export class Sampler {
       suspended: clock.suspendedMs / 1_000,
     });
     return { minute: Number(((performance.now() - this.#beganMs) / 60_000).toFixed(2)), values };
+  }
+
+  /** Makes the node return its free memory. It answers the request for its figures only after that. */
+  async collectOn({ server }: ClusterNode): Promise<void> {
+    if (server.isRunning) process.kill(server.pid, 'SIGWINCH');
+    await pause(SIGNAL_MS);
   }
 
   async #processFigures(node: ClusterNode): Promise<Values> {

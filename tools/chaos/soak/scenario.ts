@@ -12,7 +12,7 @@ import {
   type RunContext,
   type Verdict,
 } from '@tidemark/harness';
-import { ROUND_MINUTES } from './growth.ts';
+import { COLLECTED_PART, ROUND_MINUTES } from './growth.ts';
 import { judgeSamples, SAMPLES_FILE } from './judge-scenario.ts';
 import { startChurn } from './loads/churn.ts';
 import { startCompaction } from './loads/compaction.ts';
@@ -87,6 +87,8 @@ async function run(values: OptionValues<typeof OPTIONS>, context: RunContext): P
   const watch = async (): Promise<void> => {
     do {
       await pause(SAMPLE_EVERY_MS);
+      const roundsLeft = (endMs - performance.now()) / (values.roundMinutes * 60_000);
+      if (roundsLeft > 0 && roundsLeft % 1 < COLLECTED_PART) await sampler.collectOn(soak.spared);
       writeSample(JSON.stringify(await sampler.sample()));
       copyLogs();
       load.check();
