@@ -1,6 +1,6 @@
 # The image of a Tidemark node. Build it from the root of the repository: docker build -f deploy/Dockerfile -t tidemark .
 #
-# Use --build-arg BASE=... for another base image with Node >= 20.19, Bash and a user with uid 1000. All data is in a single volume. The root
+# Use --build-arg BASE=... for another Debian image with Node >= 20.19 and a user with uid 1000. All data is in a single volume. The root
 # file system can be read-only: --read-only --tmpfs /tmp
 ARG BASE=node:24-bookworm-slim
 
@@ -29,6 +29,9 @@ RUN --mount=type=cache,target=/root/.npm npm ci --omit=dev --workspace packages/
  && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.mts' -o -name '*.d.cts' \) -delete
 
 FROM ${BASE}
+RUN apt-get update -qq \
+ && apt-get install -y -qq --no-install-recommends libjemalloc2 \
+ && rm -rf /var/lib/apt/lists/*
 ARG VERSION=0.1.0
 ARG REVISION=unknown
 ARG CREATED=1970-01-01T00:00:00Z
@@ -55,9 +58,9 @@ VOLUME /var/lib/tidemark
 # hides one that a variable or log.dirs in a mounted file names.
 ENV NODE_ENV=production \
     KAFKA_LOG_DIR=/var/lib/tidemark
-# Large buffers go back to the system when they are freed. See docs/operations/memory.md.
-ENV MALLOC_MMAP_THRESHOLD_=2097152 \
-    MALLOC_TRIM_THRESHOLD_=33554432
+# jemalloc returns freed memory to the system within a second, while glibc keeps that of the highest peak. See docs/operations/memory.md.
+ENV LD_PRELOAD=libjemalloc.so.2 \
+    MALLOC_CONF=background_thread:true,max_background_threads:1,dirty_decay_ms:1000
 # `tidemark cluster init` writes this name into the compose files. The variable lacks the prefix TIDEMARK_, because it is not a setting.
 ARG IMAGE=tidemark:local
 ENV IMAGE_OF_TIDEMARK=${IMAGE}

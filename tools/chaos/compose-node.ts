@@ -1,4 +1,5 @@
 // The memory settings that a node of deploy/docker-compose.yml chooses, for processes outside of Docker.
+import { readFileSync } from 'node:fs';
 import { withMemoryDefaults } from '@tidemark/broker';
 import { brokerConfigs, Config } from '@tidemark/config';
 import { serverHeapMib } from '../../packages/cli/src/heap-limit.ts';
@@ -15,9 +16,13 @@ const config = withMemoryDefaults(
 );
 const lowered = config.entries().filter(({ source }) => source.where === 'memory limit');
 
+const dockerfile = readFileSync(new URL('../../deploy/Dockerfile', import.meta.url), 'utf8');
+const variableOfImage = (name: string): string => new RegExp(` ${name}=(\\S+)`).exec(dockerfile)![1]!;
+
 export const COMPOSE_NODE = {
   settings: Object.fromEntries(lowered.map(({ name, value }) => [name, value])),
   // Node chooses this size for young objects in a container of 1 GiB.
   nodeOptions: [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=16'],
-  environment: { MALLOC_MMAP_THRESHOLD_: '2097152', MALLOC_TRIM_THRESHOLD_: '33554432' },
+  // If jemalloc is not installed, the loader prints a warning, and the node uses the C library's allocator.
+  environment: { LD_PRELOAD: variableOfImage('LD_PRELOAD'), MALLOC_CONF: variableOfImage('MALLOC_CONF') },
 };

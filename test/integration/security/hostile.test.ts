@@ -14,7 +14,7 @@ const SMALL = {
   'fetch.max.bytes': '8388608',
   'max.inflated.batch.bytes': '33554432',
 };
-/** As in the image: docs/operations/memory.md. */
+/** The settings for glibc in docs/operations/memory.md. */
 const ALLOCATOR = { MALLOC_MMAP_THRESHOLD_: '2097152', MALLOC_TRIM_THRESHOLD_: '33554432' };
 /** Old objects. Small enough that objects created by attackers would fill it. */
 const HEAP_MB = 96;

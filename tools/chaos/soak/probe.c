@@ -2,15 +2,17 @@
 // numbers because they are read and replaced in one step.
 //
 //   clock-offset   The test sets it to the seconds by which the time of day is wrong for JavaScript.
-//   malloc-bytes   This library sets it to the bytes that are allocated and not freed yet. It needs glibc 2.33.
+//   malloc-bytes   This library sets it to the bytes that are allocated and not freed yet. It needs jemalloc.
 #define _GNU_SOURCE
-#include <malloc.h>
 #include <pthread.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
+
+int mallctl(const char *name, void *value, size_t *size, void *replacement, size_t replacement_size) __attribute__((weak));
 
 static _Atomic long offset_seconds;
 
@@ -25,8 +27,12 @@ int gettimeofday(struct timeval *restrict result, void *restrict zone) {
 static void update(void) {
   char text[32] = "";
   offset_seconds = readlink("clock-offset", text, sizeof text - 1) > 0 ? atol(text) : 0;
-  struct mallinfo2 usage = mallinfo2();
-  snprintf(text, sizeof text, "%zu", usage.uordblks + usage.hblkhd);
+  // Writing the epoch makes jemalloc refresh its statistics.
+  uint64_t epoch = 1;
+  size_t allocated = 0, size = sizeof allocated;
+  mallctl("epoch", NULL, NULL, &epoch, sizeof epoch);
+  mallctl("stats.allocated", &allocated, &size, NULL, 0);
+  snprintf(text, sizeof text, "%zu", allocated);
   unlink("malloc-bytes.new");
   if (symlink(text, "malloc-bytes.new") == 0) rename("malloc-bytes.new", "malloc-bytes");
 }
@@ -39,6 +45,10 @@ static void *watch(void *unused) {
 }
 
 __attribute__((constructor)) static void start(void) {
+  if (mallctl == NULL) {
+    fputs("The soak test needs jemalloc, as in the image. Install the package libjemalloc2.\n", stderr);
+    exit(1);
+  }
   update();
   pthread_t thread;
   pthread_create(&thread, NULL, watch, NULL);

@@ -110,7 +110,11 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
       `--import=${new URL('live-memory.js', import.meta.url).href}`,
       '--heapsnapshot-signal=SIGUSR2',
     ],
-    environment: { ...COMPOSE_NODE.environment, ...preload },
+    environment: {
+      ...COMPOSE_NODE.environment,
+      ...preload,
+      LD_PRELOAD: `${COMPOSE_NODE.environment.LD_PRELOAD} ${preload['LD_PRELOAD']}`,
+    },
   };
   const cluster = await Cluster.start({
     ...options,

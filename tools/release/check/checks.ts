@@ -136,7 +136,7 @@ const clientChecks: Check = {
 const soak: Check = {
   name: 'soak',
   title: '`make chaos NAME=soak`',
-  needs: programs('minio', 'gnuplot', 'cc'),
+  needs: { ...programs('minio', 'gnuplot', 'cc'), jemalloc: '/sbin/ldconfig -p | grep libjemalloc.so.2' },
   isExclusive: true,
   async run(context) {
     await useNode(NODE_OF_IMAGE, context);
