@@ -1,9 +1,9 @@
 // Finds the queues that the scheduler cannot see. If a disk, another node or a coordinator is the bottleneck,
 // calls start at once and then wait inside their handlers, until all of them miss their deadlines.
 //
-// Contract: while most successful calls of one kind take more than `TARGET_PART` of their timeout, their
-// owner may run only as many as finish within that part. Failed calls say nothing about load, so a partition
-// without a leader limits no calls to other partitions.
+// Contract: while most calls of one kind take more than `TARGET_PART` of their timeout, their owner may run
+// only as many as finish within that part. A failed call counts only if it was slow, and no other call
+// succeeded while it ran. So a partition without a leader causes no limit while others take writes.
 
 import type { Clock } from '@tidemark/core';
 import type { Flow } from './work-scheduler.ts';
@@ -17,7 +17,7 @@ const GROWTH = { min: 1.05, max: 2 };
 const IDLE_MS = 1_000;
 export const MIN_CONCURRENCY = 64;
 
-/** Either the fast or the slow successful calls of a window. */
+/** Either the fast or the slow calls of a window. */
 class Calls {
   count = 0;
   #concurrency = 0;
@@ -40,6 +40,7 @@ class Pipeline {
   readonly lanes = new Map<unknown, number>();
   count = 0;
   limit = Infinity;
+  successCount = 0;
   #windowEndMs = -Infinity;
   #fast = new Calls();
   #slow = new Calls();
@@ -49,12 +50,12 @@ class Pipeline {
   }
 
   /** `concurrency` is the number of calls that ran when this one started. `part` is that of its timeout. */
-  addSuccess(nowMs: number, concurrency: number, part: number): void {
+  add(nowMs: number, concurrency: number, part: number): void {
     if (nowMs >= this.#windowEndMs) this.#adjust(nowMs);
     (part <= TARGET_PART ? this.#fast : this.#slow).add(concurrency, part);
   }
 
-  /** Slow calls may be the last ones that succeed, so their window cannot wait for another success. */
+  /** Slow calls may be the last ones that end for a while, so their window cannot wait for another one. */
   endSlowWindow(nowMs: number): void {
     if (nowMs >= this.#windowEndMs && this.#slow.count > this.#fast.count) this.#adjust(nowMs);
   }
@@ -101,7 +102,7 @@ export class ConcurrencyLimits {
     }
     const pipeline = this.#pipelines.get(owner) ?? new Pipeline();
     if (pipeline.count === 0) this.#pipelines.set(owner, pipeline);
-    const { lanes } = pipeline;
+    const { lanes, successCount } = pipeline;
     const concurrency = ++pipeline.count;
     pipeline.endSlowWindow(startedMs);
     lanes.set(lane, (lanes.get(lane) ?? 0) + 1);
@@ -110,7 +111,10 @@ export class ConcurrencyLimits {
       if (left === 0) lanes.delete(lane);
       else lanes.set(lane, left);
       const nowMs = this.#clock.monotonicMs();
-      if (hasSucceeded) pipeline.addSuccess(nowMs, concurrency, (nowMs - startedMs) / timeoutMs);
+      const part = (nowMs - startedMs) / timeoutMs;
+      if (hasSucceeded) pipeline.successCount += 1;
+      if (hasSucceeded || (part > TARGET_PART && pipeline.successCount === successCount))
+        pipeline.add(nowMs, concurrency, part);
       if (--pipeline.count > 0) return;
       if (pipeline.hasBeenSlow) this.#idleSinceMs.set(owner, nowMs);
       else this.#pipelines.delete(owner);

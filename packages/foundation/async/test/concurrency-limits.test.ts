@@ -54,6 +54,22 @@ describe('the concurrency limits', () => {
     expect(run(1_000, 1, 0).refused).to.be.above(0.7);
   });
 
+  it('recovers from a pause after which every call misses its deadline', () => {
+    run(1_000, 1, 5);
+    run(TIMEOUT_MS, 2, 0);
+    run(10_000, 2, 1);
+    expect(run(5_000, 2, 1).succeeded).to.equal(1);
+  });
+
+  it('lifts the limit within a second after an outage in which all calls expired', () => {
+    run(TIMEOUT_MS, 1, 0);
+    for (const endMs = nowMs + 20_000; nowMs < endMs; )
+      run(1, 1, queue.filter(({ startedMs }) => nowMs - startedMs >= TIMEOUT_MS).length);
+    expect(queue.length).to.be.at.most(MIN_CONCURRENCY);
+    run(1_000, 1, Infinity);
+    expect(run(200, 500, 500).refused).to.equal(0);
+  });
+
   it('keeps the limit if all calls end together', () => {
     run(6_000, 5, 1);
     run(1, 0, Infinity);
@@ -73,6 +89,12 @@ describe('the concurrency limits', () => {
     expect(run(1_500, 1, 0).refused).to.equal(0);
     expect(run(1, 1, 2_000).refused).to.equal(0);
     expect(run(3_000, 1, 5).refused).to.equal(0);
+  });
+
+  it('refuses nothing because calls are rejected at once', () => {
+    run(1, 1_000, 0);
+    for (const { end } of queue.splice(500)) end(false);
+    expect(run(1_000, 1, 0).refused).to.equal(0);
   });
 
   it('refuses nothing because calls to another partition hang', () => {
