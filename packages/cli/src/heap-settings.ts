@@ -25,6 +25,16 @@ export function tuneHeap(isServer: boolean): void {
   if (isServer && !/semi.space/.test(`${process.execArgv.join(' ')} ${process.env['NODE_OPTIONS']}`))
     limitYoungGeneration();
   if (isServer) collectBuffersEarly(SERVER_GROWTH_PERCENT);
+  if (isServer) compileOnlyHotCode();
+}
+
+/**
+ * V8's baseline compiler, Sparkplug, compiles a function after a few calls. V8 then keeps that code and the
+ * function's bytecode forever, so every rare path adds to the memory. Since Node 24, Maglev optimizes busy
+ * functions early enough to do without Sparkplug.
+ */
+function compileOnlyHotCode(): void {
+  if (Number(process.versions.node.split('.')[0]) >= 24) setFlagsFromString('--no-sparkplug');
 }
 
 /**
