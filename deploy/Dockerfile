@@ -15,17 +15,14 @@ WORKDIR /app
 COPY --from=manifests /app ./
 RUN --mount=type=cache,target=/root/.npm npm ci
 COPY . .
-RUN node node_modules/typescript-native/bin/tsc -b packages/cli \
- && node tools/build/bundle-console.js \
- && rm -rf tools node_modules \
- && find packages -type f ! -path '*/dist/*.js' ! -path '*/dist/*.js.map' ! -name package.json -delete \
- && find packages -type d -empty -delete \
- && chmod 755 packages/cli/dist/main.js
+# The image runs the bundle of the npm package. Loading the workspace's thousands of modules would add seconds to every restart.
+RUN node tools/build/bundle-console.js && node tools/build/pack.js /app/dist tidemark
 
 FROM ${BASE} AS dependencies
 WORKDIR /app
 COPY --from=manifests /app ./
 RUN --mount=type=cache,target=/root/.npm npm ci --omit=dev --workspace packages/cli \
+ && rm -rf node_modules/@tidemark node_modules/.bin \
  && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.mts' -o -name '*.d.cts' \) -delete
 
 FROM ${BASE}
@@ -44,10 +41,10 @@ LABEL org.opencontainers.image.title="Tidemark" \
 
 WORKDIR /app
 COPY --from=dependencies /app/node_modules node_modules
-COPY --from=build /app/packages packages
-COPY LICENSE package.json deploy/healthcheck.sh ./
+COPY --from=build /app/dist/packages/tidemark ./
+COPY deploy/healthcheck.sh ./
 RUN bash -n healthcheck.sh \
- && ln -s /app/packages/cli/dist/main.js /usr/local/bin/tidemark \
+ && ln -s /app/dist/main.js /usr/local/bin/tidemark \
  && install -d -o 1000 -g 1000 -m 750 /var/lib/tidemark /var/lib/kafka/data
 
 USER 1000:1000

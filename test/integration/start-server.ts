@@ -17,6 +17,8 @@ export const CLI = createRequire(import.meta.url).resolve('@tidemark/cli/command
 export interface ServerOptions {
   /** Broker settings by name. `listeners` and `log.dirs` have defaults. */
   readonly settings?: Readonly<Record<string, string>>;
+  /** The file of the `tidemark` command. Default: `CLI`. */
+  readonly cli?: string;
   /** Node.js options, such as `--cpu-prof`. */
   readonly nodeOptions?: readonly string[];
   /** Additional environment variables. */
@@ -24,11 +26,11 @@ export interface ServerOptions {
 }
 
 /** Tells the launcher to run this build. */
-export function processOptions({ nodeOptions = [], environment }: ServerOptions): {
+export function processOptions({ cli = CLI, nodeOptions = [], environment }: ServerOptions): {
   command: string[];
   environment: NodeJS.ProcessEnv;
 } {
-  return { command: [...nodeOptions, CLI], environment: { ...cleanEnvironment(), ...environment } };
+  return { command: [...nodeOptions, cli], environment: { ...cleanEnvironment(), ...environment } };
 }
 
 /** A `tidemark server` process of this build. */

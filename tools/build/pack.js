@@ -3,6 +3,8 @@
 // every class, with `import` and with `require`. This also supports tools that cannot `require` an ES module,
 // such as Jest. Run `make build` first, because the type declarations and the console's pages are taken from
 // the build.
+//
+// Usage: node tools/build/pack.js [FOLDER [PACKAGE...]]
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +16,7 @@ import { folderOf } from './layers.js';
 import { published } from './published.js';
 
 const root = new URL('../..', import.meta.url).pathname;
-const destination = process.argv[2] ?? join(root, 'dist');
+const [destination = join(root, 'dist'), ...selected] = process.argv.slice(2);
 const { version, license, engines } = readJson(join(root, 'package.json'));
 
 /**
@@ -215,4 +217,4 @@ async function pack(name, described) {
   process.stdout.write(`${join(destination, packed.toString().trim())}\n`);
 }
 
-for (const [name, described] of Object.entries(published)) await pack(name, described);
+for (const name of selected.length > 0 ? selected : Object.keys(published)) await pack(name, published[name]);

@@ -1,5 +1,8 @@
-// The memory settings that a node of deploy/docker-compose.yml chooses, for processes outside of Docker.
-import { readFileSync } from 'node:fs';
+// The code and the memory settings of a node of deploy/docker-compose.yml, for processes outside of Docker.
+import { execFileSync } from 'node:child_process';
+import { readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { withMemoryDefaults } from '@tidemark/broker';
 import { brokerConfigs, Config } from '@tidemark/config';
 import { serverHeapMib } from '../../packages/cli/src/heap-limit.ts';
@@ -26,3 +29,11 @@ export const COMPOSE_NODE = {
   // If jemalloc is not installed, the loader prints a warning, and the node uses the C library's allocator.
   environment: { LD_PRELOAD: variableOfImage('LD_PRELOAD'), MALLOC_CONF: variableOfImage('MALLOC_CONF') },
 };
+
+/** Bundles the `tidemark` command into `folder` as the image does, and returns its file. */
+export function bundleCommand(folder: string): string {
+  const root = fileURLToPath(new URL('../..', import.meta.url));
+  execFileSync(process.execPath, [join(root, 'tools/build/pack.js'), folder, 'tidemark']);
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
+  return join(folder, 'packages/tidemark/dist/main.js');
+}

@@ -1,10 +1,10 @@
 // The load of the test. Each client has a topic, and `report()` returns its figures since the previous call.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { clearInterval, setInterval } from 'node:timers';
 import { fileURLToPath } from 'node:url';
+import { build } from 'esbuild';
 import { run } from '../compose/steps.js';
 
 export const PARTITIONS = 6;
@@ -50,14 +50,25 @@ export const startOutsideClient = (options) =>
     topic: 'load-outside',
   });
 
-/** Uses the client library of the image. The authority is in /tls/ca.crt. */
+/** Returns the client's program with Tidemark's library as one module. The image has its dependencies. */
+async function bundleClient() {
+  const keepDependencies = ({ onResolve }) =>
+    onResolve({ filter: /^[^./#]/ }, ({ path }) =>
+      path.startsWith('@tidemark/') ? undefined : { path, external: true },
+    );
+  const { outputFiles } = await build({
+    entryPoints: [pathOf('kubernetes/client-process.js')],
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    plugins: [{ name: 'dependencies', setup: keepDependencies }],
+    write: false,
+  });
+  return outputFiles[0].text;
+}
+
+/** Runs in a pod with the image of the nodes. The authority is in /tls/ca.crt. */
 export async function startInsideClient(release, options) {
-  const items = ['kubernetes/client-process.js', 'compose/load.js', 'compose/steps.js'].map((path) => ({
-    key: path.split('/')[1],
-    path,
-  }));
-  const data = Object.fromEntries(items.map(({ key, path }) => [key, readFileSync(pathOf(path), 'utf8')]));
-  await release.apply('ConfigMap', 'load', { data });
   const [{ spec }] = await release.pods();
   const { image, securityContext } = spec.containers[0];
   const volumeMounts = [
@@ -79,13 +90,15 @@ export async function startInsideClient(release, options) {
         },
       ],
       volumes: [
-        { name: 'load', configMap: { name: 'load', items } },
+        { name: 'load', emptyDir: {} },
         { name: 'tls', secret: { secretName: 'tls', optional: true } },
       ],
     },
   });
   await release.kubectl('wait pod/load --for=condition=Ready --timeout=2m');
-  const command = `kubectl -n ${release.namespace} exec -i load -- node /app/load/${items[0].path}`;
+  const program = '/app/load/client.mjs';
+  await release.kubectl(`exec -i load -- dd of=${program}`, await bundleClient());
+  const command = `kubectl -n ${release.namespace} exec -i load -- node ${program}`;
   const brokers = [`tidemark.${release.namespace}.svc.cluster.local:9290`];
   return startProcess(command.split(' '), { ...options, brokers, topic: 'load-inside' });
 }

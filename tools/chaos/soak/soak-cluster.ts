@@ -10,7 +10,7 @@ import { freePorts, PeerProxies } from '@tidemark/launcher';
 import { Authority } from '../../../test/integration/certificates.ts';
 import { Cluster, type ClusterNode } from '../../../test/integration/cluster.ts';
 import { startServer, type ServerProcess } from '../../../test/integration/start-server.ts';
-import { COMPOSE_NODE } from '../compose-node.ts';
+import { bundleCommand, COMPOSE_NODE } from '../compose-node.ts';
 import { preloadEnvironment } from '../preload.ts';
 import { SPARED_NODE } from './figures.ts';
 
@@ -88,6 +88,7 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
   const links = new PeerProxies();
   const nodes = await Promise.all([1, 2, 3].map((id) => nodeSpec(id, signal)));
   const options = {
+    cli: bundleCommand(join(folder, 'command')),
     settings: {
       'cluster.id': 'soak',
       'auto.replica.repair.min.free.bytes': '0',
