@@ -16,7 +16,14 @@ export interface Result {
   /** The number of failed runs. The table shows it, so that repeating a flaky check cannot hide a failure. */
   readonly failures: number;
   /** The completed parts of a long check, by name. */
-  readonly parts: Readonly<Record<string, { readonly value: unknown; readonly durationMs: number }>>;
+  readonly parts: Readonly<Record<string, Part>>;
+}
+
+interface Part {
+  readonly value: unknown;
+  readonly durationMs: number;
+  /** The commit on which the part ran, if it was carried over. */
+  readonly commit?: string;
 }
 
 export class Results {
@@ -54,7 +61,11 @@ export class Results {
 
   /** Adds the completed parts of an earlier commit to those of a check that is required on this commit. */
   carryOverParts(check: string, earlier: Results): void {
-    this.update(check, { parts: { ...earlier.get(check)?.parts, ...this.get(check)!.parts } });
+    const result = earlier.get(check);
+    if (result === undefined) return;
+    const { commit } = result;
+    const carried = Object.entries(result.parts).map(([name, part]) => [name, { commit, ...part }] as const);
+    this.update(check, { parts: { ...Object.fromEntries(carried), ...this.get(check)!.parts } });
   }
 
   /** Copies the result of an earlier commit, unless the check is required on this commit. */

@@ -115,10 +115,13 @@ async function runCheck(check: Check, results: Results, invocation: Invocation):
   const run: CheckContext['run'] = (...command) =>
     runCommand(command, { cwd: clone, env: environment, log, signal });
   let beganMs = performance.now();
+  const carriedFrom: string[] = [];
   const part = async <T>(key: string, work: () => Promise<T>): Promise<T> => {
     if (Object.hasOwn(parts, key)) {
-      beganMs -= parts[key]!.durationMs;
-      return parts[key]!.value as T;
+      const earlier = parts[key]!;
+      beganMs -= earlier.durationMs;
+      if (earlier.commit !== undefined) carriedFrom.push(earlier.commit);
+      return earlier.value as T;
     }
     const sinceMs = performance.now();
     const done = { value: await work(), durationMs: performance.now() - sinceMs };
@@ -130,7 +133,9 @@ async function runCheck(check: Check, results: Results, invocation: Invocation):
   try {
     await run('git', 'clone', '--quiet', '--no-checkout', repository, '.');
     await run('git', 'checkout', '--quiet', '--detach', commit);
-    const detail = await check.run({ commit, folder, environment, run, part });
+    let detail = await check.run({ commit, folder, environment, run, part });
+    if (carriedFrom.length > 0)
+      detail += `; ${carriedFrom.length} of its parts ran on ${[...new Set(carriedFrom)].join(' or ')}`;
     results.update(name, { status: 'passed', detail, durationMs: performance.now() - beganMs });
     say(`${name}: passed: ${detail}`);
   } catch (error) {

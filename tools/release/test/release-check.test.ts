@@ -148,7 +148,7 @@ describe('make release-check @extended', () => {
     await invoke([check]);
     const fixed = commit('fixed');
     await invoke([check], { only: ['long'], carryOver: old });
-    expect(page()).to.include(`| passed: ${old},${fixed} |`);
+    expect(page()).to.include(`| passed: ${old},${fixed}; 1 of its parts ran on ${old} |`);
     const last = commit('last');
     await invoke([check]);
     expect(page()).to.include(`| passed: ${last},${last} |`);
