@@ -63,7 +63,7 @@ describe('the concurrency limits', () => {
 
   it('lifts the limit within a second after an outage in which all calls expired', () => {
     run(TIMEOUT_MS, 1, 0);
-    for (const endMs = nowMs + 20_000; nowMs < endMs; )
+    for (const endMs = nowMs + 20_000; nowMs < endMs;)
       run(1, 1, queue.filter(({ startedMs }) => nowMs - startedMs >= TIMEOUT_MS).length);
     expect(queue.length).to.be.at.most(MIN_CONCURRENCY);
     run(1_000, 1, Infinity);
