@@ -105,6 +105,10 @@ const publish: Check = {
   },
 };
 
+/** Prints a hash of the product's sources. */
+const HASH_OF_SOURCES = `git ls-tree -r HEAD package-lock.json packages |
+  grep -E 'package-lock.json|/src/' | git hash-object --stdin`;
+
 const overload: Check = {
   name: 'overload',
   title: '`make chaos NAME=overload ARGS=--containers`',
@@ -112,8 +116,9 @@ const overload: Check = {
   isExclusive: true,
   async run({ run, part }) {
     const [missed, slow]: [string[], string[]] = [[], []];
+    const code = requireLine(await run('sh', '-c', HASH_OF_SOURCES), /^[\da-f]{12}/);
     for (const load of LOADS) {
-      await part(load, async () =>
+      await part(`${load} (${code})`, async () =>
         scenarioFigures(await run('make', 'chaos', 'NAME=overload', `ARGS=--containers --loads ${load}`)),
       ).then(
         (note) => note !== '' && slow.push(load),
