@@ -62,6 +62,10 @@ async function bundleClient() {
     platform: 'node',
     format: 'esm',
     plugins: [{ name: 'dependencies', setup: keepDependencies }],
+    // A ConfigMap holds 1 MiB.
+    minify: true,
+    keepNames: true,
+    lineLimit: 200,
     write: false,
   });
   return outputFiles[0].text;
@@ -69,6 +73,12 @@ async function bundleClient() {
 
 /** Runs in a pod with the image of the nodes. The authority is in /tls/ca.crt. */
 export async function startInsideClient(release, options) {
+  const data = { 'client.mjs': await bundleClient() };
+  // `kubectl apply` would copy the data into an annotation, which is too small for it.
+  await release.kubectl(
+    'apply --server-side -f -',
+    JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'load' }, data }),
+  );
   const [{ spec }] = await release.pods();
   const { image, securityContext } = spec.containers[0];
   const volumeMounts = [
@@ -90,15 +100,13 @@ export async function startInsideClient(release, options) {
         },
       ],
       volumes: [
-        { name: 'load', emptyDir: {} },
+        { name: 'load', configMap: { name: 'load' } },
         { name: 'tls', secret: { secretName: 'tls', optional: true } },
       ],
     },
   });
   await release.kubectl('wait pod/load --for=condition=Ready --timeout=2m');
-  const program = '/app/load/client.mjs';
-  await release.kubectl(`exec -i load -- dd of=${program}`, await bundleClient());
-  const command = `kubectl -n ${release.namespace} exec -i load -- node ${program}`;
+  const command = `kubectl -n ${release.namespace} exec -i load -- node /app/load/client.mjs`;
   const brokers = [`tidemark.${release.namespace}.svc.cluster.local:9290`];
   return startProcess(command.split(' '), { ...options, brokers, topic: 'load-inside' });
 }
