@@ -55,7 +55,7 @@ export class Program {
   async end(signal?: NodeJS.Signals): Promise<number | null> {
     this.process.stdin.end();
     if (signal !== undefined) this.process.kill(signal);
-    await until(() => this.#hasEnded);
+    await this.until(() => this.#hasEnded);
     return this.process.exitCode;
   }
 }

@@ -267,6 +267,32 @@ def test_nothing_is_lost_when_a_program_ends(address, client, name):
     assert first(client.topic(name), 1)[0].data == 1
 
 
+# The handler's thread gets the signal when the main thread has fallen asleep.
+MISDIRECTED_SIGNAL = """
+import sys, threading, time
+def run(job):
+    while sys._current_frames()[threading.main_thread().ident].f_code.co_name not in ('wait', 'select'):
+        time.sleep(0)
+    signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+def blocking():
+    with tidemark.connect(address) as client:
+        client.queue('blocking').add(1)
+        client.queue('blocking').process(run)
+        client.run()
+async def in_loop():
+    async with tidemark.aio.connect(address) as client:
+        await client.queue('in-loop').add(1)
+        client.queue('in-loop').process(run)
+        await client.run()
+"""
+
+
+@pytest.mark.parametrize("main", ["blocking()", "asyncio.run(in_loop())"])
+def test_workers_stop_if_another_thread_receives_the_signal(address, main):
+    ended = program(address, MISDIRECTED_SIGNAL + main)
+    assert ended.returncode == 0, ended.stderr
+
+
 def test_a_fork_after_the_first_call_fails_clearly(address):
     ended = program(
         address, "t = tidemark.connect(address).topic('f'); t.send(1); os.wait() if os.fork() else t.send(2)"

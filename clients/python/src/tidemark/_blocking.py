@@ -31,7 +31,7 @@ from ._queue_worker import QueueWorker
 from ._records import Receipt, Record
 from ._runtime import Cursor, runtime
 from ._session import CLOSE_SECONDS, Session
-from ._signals import exit_on_sigterm, stop_workers_on_signals
+from ._signals import exit_on_sigterm, result_of, stop_workers_on_signals
 from ._topic import TopicCore
 from ._transaction import Transaction, commit_alone
 
@@ -44,7 +44,7 @@ R = TypeVar("R", bound=Message)
 
 def _wait(future: Future[T]) -> T:
     try:
-        return future.result()
+        return result_of(future)
     finally:
         future.cancel()  # Ctrl-C has interrupted the wait if the future is still pending.
 
@@ -117,9 +117,9 @@ class Client:
     def close(self, timeout: float = CLOSE_SECONDS) -> None:
         """Closes workers and producers within about `timeout` seconds, and raises their unseen errors."""
         try:
-            self._session.close(timeout).result()
+            result_of(self._session.close(timeout))
         except KeyboardInterrupt:
-            self._session.close(0).result()
+            result_of(self._session.close(0))
             raise
 
     def __enter__(self) -> Client:

@@ -1,13 +1,49 @@
-"""Turns Ctrl-C and SIGTERM into a clean shutdown. Python allows that only in the main thread."""
+"""Turns Ctrl-C and SIGTERM into a clean shutdown. Python allows that only in the main thread.
+
+The kernel can deliver a signal to any thread, and often picks one that is just starting another thread.
+Python then only notes the signal, and does not wake the main thread. So that thread must not sleep for long.
+"""
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import signal
 import threading
 from collections.abc import Callable, Iterator
+from concurrent import futures
+from typing import TypeVar
 
 from ._session import CLOSE_SECONDS, Session
+
+T = TypeVar("T")
+
+WAKE_SECONDS = 0.2
+
+
+def result_of(future: futures.Future[T]) -> T:
+    """Like `future.result()`, but lets signal handlers run."""
+    while not future.done() and threading.current_thread() is threading.main_thread():
+        with contextlib.suppress(futures.TimeoutError):
+            future.exception(WAKE_SECONDS)
+    return future.result()
+
+
+@contextlib.contextmanager
+def waking_loop() -> Iterator[None]:
+    """Lets signal handlers run while the application's event loop is idle."""
+    loop = asyncio.get_running_loop()
+    timer: asyncio.TimerHandle
+
+    def wake() -> None:
+        nonlocal timer
+        timer = loop.call_later(WAKE_SECONDS, wake)
+
+    timer = loop.call_later(WAKE_SECONDS, wake)
+    try:
+        yield
+    finally:
+        timer.cancel()
 
 
 @contextlib.contextmanager

@@ -31,7 +31,7 @@ from ._queue_worker import QueueWorker
 from ._records import Receipt, Record
 from ._runtime import Cursor, runtime
 from ._session import CLOSE_SECONDS, Session
-from ._signals import exit_on_sigterm, stop_workers_on_signals
+from ._signals import exit_on_sigterm, stop_workers_on_signals, waking_loop
 from ._topic import TopicCore
 from ._transaction import Transaction, commit_alone
 
@@ -110,7 +110,7 @@ class Client:
 
     async def run(self) -> None:
         """Waits until the workers have stopped, after Ctrl-C or SIGTERM. Raises the error of a failed one."""
-        with stop_workers_on_signals(self._session):
+        with stop_workers_on_signals(self._session), waking_loop():
             await asyncio.wrap_future(self._session.submit(self._session.run()))
 
     async def close(self, timeout: float = CLOSE_SECONDS) -> None:
@@ -124,6 +124,7 @@ class Client:
     async def __aenter__(self) -> Client:
         self._session.reopen()
         self._signals.enter_context(exit_on_sigterm())
+        self._signals.enter_context(waking_loop())
         return self
 
     async def __aexit__(self, *_: object) -> None:
