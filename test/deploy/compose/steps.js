@@ -91,17 +91,25 @@ export const pause = (ms, signal) =>
     signal?.addEventListener('abort', end, { once: true });
   });
 
+const NOT_MET = 'the condition was not met';
+
 /**
  * Repeats `probe` until it returns a value other than false or undefined. Errors count as "not yet". The last
- * one is included when the time is up.
+ * one is printed when the time is up, because the step then fails without waiting for this function.
  */
 export async function until(what, signal, probe) {
-  let last = 'the condition was not met';
+  let last = NOT_MET;
+  const explain = () => say(`  waited for ${what}: ${last}`);
+  signal.addEventListener('abort', explain, { once: true });
   for (;;) {
-    if (signal.aborted) throw new Error(`${what}: ${last}`, { cause: signal.reason });
+    signal.throwIfAborted();
     try {
       const value = await probe();
-      if (value !== undefined && value !== false) return value;
+      if (value !== undefined && value !== false) {
+        signal.removeEventListener('abort', explain);
+        return value;
+      }
+      last = NOT_MET;
     } catch (error) {
       last = error instanceof Error ? error.message : String(error);
     }
