@@ -148,6 +148,13 @@ describe('Channel', () => {
     expect(error.message).to.match(/no response to .*DescribeCluster within 3000 ms/);
   });
 
+  it('reports a timeout in whole milliseconds', async () => {
+    const channel = channelTo(await startServer('hang'));
+    const call = rejection(channel.unary(clusterService.DescribeCluster, {}, { timeoutMs: 2998.55 }));
+    clock.fire(2998.55);
+    expect((await call).message).to.contain('within 2999 ms');
+  });
+
   it('reports the address if the connection is refused', async () => {
     const mute = await startMute();
     mute.stop();

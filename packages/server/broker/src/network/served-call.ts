@@ -154,7 +154,10 @@ export const clientError = ({ context, address }: LocalNode, thrown: unknown): T
   errorFromStatus(errorToGrpcStatus(context, thrown, new Metadata()), address);
 
 export const timeoutError = (address: string, path: string, timeoutMs: number): TidemarkError =>
-  new TidemarkError('REQUEST_TIMED_OUT', `${address}: no response to ${path} within ${timeoutMs} ms`);
+  new TidemarkError(
+    'REQUEST_TIMED_OUT',
+    `${address}: no response to ${path} within ${Math.ceil(timeoutMs)} ms`,
+  );
 
 export const closedError = (): TidemarkError =>
   new TidemarkError('NETWORK_EXCEPTION', 'the client is closed');

@@ -370,7 +370,7 @@ export class Channel {
     const why = this.#isConnecting() ? `; there is no connection yet, because ${steps} is not complete` : '';
     return new TidemarkError(
       'REQUEST_TIMED_OUT',
-      `${this.address}: no response to ${path} within ${timeoutMs} ms${why}`,
+      `${this.address}: no response to ${path} within ${Math.ceil(timeoutMs)} ms${why}`,
     );
   }
 }
