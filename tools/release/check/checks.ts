@@ -73,6 +73,8 @@ const kubernetes = ({
     'a cluster in KUBECONFIG': 'test -n "$KUBECONFIG" && kubectl get nodes --request-timeout=20s',
     'the option --kubernetes-load': kubernetesLoad === '' ? 'false' : 'true',
   },
+  // The suite waits for a healthy cluster, and nodes that lack CPU time report an overload.
+  isExclusive: true,
   async run({ commit, run }) {
     const runWith = (prefix: string, ...args: string[]) =>
       run('sh', '-c', `exec ${prefix} "$@"`, 'sh', ...args);
