@@ -55,9 +55,11 @@ VOLUME /var/lib/tidemark
 # hides one that a variable or log.dirs in a mounted file names.
 ENV NODE_ENV=production \
     KAFKA_LOG_DIR=/var/lib/tidemark
-# jemalloc returns freed memory to the system within a second, while glibc keeps that of the highest peak. See docs/operations/memory.md.
+# jemalloc returns freed memory to the system, while glibc keeps that of the highest peak. See docs/operations/memory.md.
+# With one arena, any thread's allocations return the pages of all threads. jemalloc's background thread is off, because it sleeps by the
+# time of day, and so stops for as long as the clock was set back.
 ENV LD_PRELOAD=libjemalloc.so.2 \
-    MALLOC_CONF=background_thread:true,max_background_threads:1,dirty_decay_ms:1000
+    MALLOC_CONF=narenas:1,dirty_decay_ms:1000
 # `tidemark cluster init` writes this name into the compose files. The variable lacks the prefix TIDEMARK_, because it is not a setting.
 ARG IMAGE=tidemark:local
 ENV IMAGE_OF_TIDEMARK=${IMAGE}
