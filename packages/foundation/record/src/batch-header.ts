@@ -4,6 +4,7 @@
 // offset and leader epoch can be changed without recomputing it.
 
 import {
+  invariant,
   readInt16,
   readInt32,
   readInt64,
@@ -74,6 +75,16 @@ export interface BatchHeader {
   readonly lastOffset: Offset;
   /** Size of the whole batch: 12 + batchLength. */
   readonly sizeBytes: number;
+}
+
+/**
+ * The position after the batch at `at`, for a walk over batches that were checked before. Violates an
+ * invariant if the size is invalid, as in a buffer that was released too early. The walk might never end.
+ */
+export function batchEnd(bytes: Uint8Array, at: number): number {
+  const sizeBytes = batchSizeBytes(bytes, at);
+  invariant(sizeBytes >= BATCH_HEADER_BYTES, 'a checked batch is at least as large as its header');
+  return at + sizeBytes;
 }
 
 /** Size of the whole batch in bytes, read from its first 12 bytes. A result below 61 is invalid. */

@@ -4,6 +4,7 @@ export {
   BATCH_MAGIC,
   batchBaseOffset,
   batchBaseSequence,
+  batchEnd,
   batchCompression,
   batchCrcIsValid,
   batchIsControl,

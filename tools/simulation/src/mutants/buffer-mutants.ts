@@ -8,7 +8,7 @@ const mutants: readonly Mutant[] = [
     file: 'api/dist/requests/log/fetch.js',
     find: 'call.onEnd(() => lease.release());',
     replace: 'lease.release();',
-    expected: ['unreadable-batch'],
+    expected: ['unreadable-batch', 'node-failed'],
   },
   {
     name: 'a buffer is released before it is sent to a follower',

@@ -6,7 +6,7 @@
 // them as one part.
 
 import { type BufferPool, isSparseView, releaseBytes, retainBytes, SLAB_BYTES } from '@tidemark/core';
-import { batchBaseOffset, batchLastOffset, batchSizeBytes } from '@tidemark/record';
+import { batchBaseOffset, batchEnd, batchLastOffset } from '@tidemark/record';
 
 /** Memory overhead per entry. */
 const ENTRY_OVERHEAD_BYTES = 160;
@@ -240,11 +240,11 @@ function sliceBatches(
   atLeastOne: boolean,
 ): { readonly bytes: Uint8Array; readonly sizeBytes: number; readonly nextOffset: number } {
   let at = 0;
-  while (at < bytes.length && batchLastOffset(bytes, at) < offset) at += batchSizeBytes(bytes, at);
+  while (at < bytes.length && batchLastOffset(bytes, at) < offset) at = batchEnd(bytes, at);
   const from = at;
   let nextOffset = offset;
   while (at < bytes.length) {
-    const size = batchSizeBytes(bytes, at);
+    const size = batchEnd(bytes, at) - at;
     const last = batchLastOffset(bytes, at);
     const fits = at + size - from <= maxBytes || (atLeastOne && at === from);
     if (last >= limit || batchBaseOffset(bytes, at) >= limit || !fits) break;

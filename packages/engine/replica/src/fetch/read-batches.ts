@@ -5,10 +5,10 @@ import type { Offset } from '@tidemark/core';
 import {
   AbortedFilter,
   batchBaseOffset,
+  batchEnd,
   batchEndTxnMarker,
   batchIsControl,
   batchLastOffset,
-  batchSizeBytes,
 } from '@tidemark/record';
 import type { AcquiredRange, DeliverableBatch } from '@tidemark/queue';
 import type { FetchOutcome } from '../requests.ts';
@@ -33,7 +33,7 @@ export interface LogRead {
 export function* fetchedBatches({ parts }: Pick<FetchOutcome, 'parts'>): Iterable<Uint8Array> {
   for (const part of parts) {
     for (let at = 0; at < part.length;) {
-      const end = at + batchSizeBytes(part, at);
+      const end = batchEnd(part, at);
       yield part.subarray(at, end);
       at = end;
     }
@@ -54,7 +54,7 @@ export function deliverableBatches(
     let to = 0;
     while (to < part.length) {
       const from = to;
-      to += batchSizeBytes(part, from);
+      to = batchEnd(part, from);
       const isAborted = filter?.isAborted(part, from) === true;
       const isMarker = withMarkers && batchEndTxnMarker(part, from) !== undefined;
       if (isAborted || (batchIsControl(part, from) && !isMarker)) continue;

@@ -5,12 +5,12 @@ import { invariant, joinBytes } from '@tidemark/core';
 import type { CommittedBatches } from '@tidemark/log';
 import {
   batchBaseOffset,
+  batchEnd,
   batchIsControl,
   batchLastOffset,
   batchLeaderEpoch,
   batchMaxTimestamp,
   batchRecordCount,
-  batchSizeBytes,
   crc32cOfParts,
   isScheduledBatch,
   readBatchHeader,
@@ -72,7 +72,7 @@ export class SegmentBuilder {
     let maxTimestampMs = -1;
     let lastOffset = -1;
     for (const part of parts) {
-      for (let at = 0; at < part.length; at += batchSizeBytes(part, at)) {
+      for (let at = 0; at < part.length; at = batchEnd(part, at)) {
         lastOffset = batchLastOffset(part, at);
         const epoch = batchLeaderEpoch(part, at);
         if (epoch > (this.#epochs.at(-1)?.epoch ?? -1))

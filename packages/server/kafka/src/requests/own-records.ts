@@ -9,11 +9,11 @@ import {
   batchBaseOffset,
   batchBaseSequence,
   BatchBuilder,
+  batchEnd,
   batchIsControl,
   batchIsTransactional,
   batchLastOffset,
   batchRecordCount,
-  batchSizeBytes,
   compactBatch,
   encodeEndTxnMarker,
   readBatchHeader,
@@ -58,7 +58,7 @@ export function visibleBatches(result: FetchPartitionResponse, version: number):
   for (const part of result.parts) {
     let keptFrom = 0;
     for (let at = 0, next: number; at < part.length; at = next) {
-      next = at + batchSizeBytes(part, at);
+      next = batchEnd(part, at);
       const isRemoved = isHidden(part, at);
       gap = undefined;
       if (!isRemoved && !isOffsetsTopic) continue;
@@ -76,7 +76,7 @@ export function visibleBatches(result: FetchPartitionResponse, version: number):
 }
 
 function hasHiddenBatch(part: Uint8Array): boolean {
-  for (let at = 0; at < part.length; at += batchSizeBytes(part, at)) if (isHidden(part, at)) return true;
+  for (let at = 0; at < part.length; at = batchEnd(part, at)) if (isHidden(part, at)) return true;
   return false;
 }
 

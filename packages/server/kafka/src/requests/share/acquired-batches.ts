@@ -2,7 +2,7 @@
 // of the log ends.
 
 import type { ShareFetchPartitionResponse } from '@tidemark/messages';
-import { batchLastOffset, batchSizeBytes } from '@tidemark/record';
+import { batchEnd, batchLastOffset } from '@tidemark/record';
 
 type Acquired = ShareFetchPartitionResponse['acquired'];
 
@@ -16,7 +16,7 @@ export function splitAcquiredRanges(
   if (batchSize <= 0 || acquired.every(isSmall)) return acquired;
   const ends: number[] = [];
   for (const part of parts) {
-    for (let at = 0; at < part.length; at += batchSizeBytes(part, at)) ends.push(batchLastOffset(part, at));
+    for (let at = 0; at < part.length; at = batchEnd(part, at)) ends.push(batchLastOffset(part, at));
   }
   const divided: Acquired[number][] = [];
   let next = 0;
