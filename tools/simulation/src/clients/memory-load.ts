@@ -11,11 +11,16 @@ import type { ClientProcess } from './client-process.ts';
 import { checkAccountsEnd } from './memory-checks.ts';
 
 const BULK = `${JOB_TOPIC_PREFIX}memory-bulk`;
+const LARGE = `${JOB_TOPIC_PREFIX}memory-large`;
 const SMALL = `${JOB_TOPIC_PREFIX}memory-small`;
 const GREEDY = ['gateway-greedy-1', 'gateway-greedy-2'];
 const SMALL_CLIENT = 'gateway-small';
 const VALUE = new Uint8Array(20_000);
 const BULK_RECORDS = 8;
+/** It exceeds the reservation of a fetch, and two of them exceed the share of all fetches. */
+const LARGE_VALUE = new Uint8Array(140_000);
+/** The unsent records of so many further readers fill the part of one client, or the whole share. */
+const STALLED_READERS = { part: 2, whole: 24 };
 /** How long the small client may need to write a record and read it, in ms. */
 const SMALL_MS = 4_000;
 /** Several rounds in which a broker ends readers that have stopped reading, in ms. */
@@ -31,7 +36,7 @@ export class MemoryLoad extends ApplicationLoad {
   async #run(): Promise<void> {
     const operator = this.process('memory-operator');
     const admin = this.admin(operator);
-    for (const name of [BULK, SMALL]) {
+    for (const name of [BULK, LARGE, SMALL]) {
       const topic = { name, partitions: 1, configs: { 'retention.ms': '-1' } };
       await this.until(operator, () => admin.topics.create(topic).catch(unless('TOPIC_ALREADY_EXISTS')));
     }
@@ -46,13 +51,27 @@ export class MemoryLoad extends ApplicationLoad {
     }
 
     const target = address();
+    await this.until(small, () => this.#write(small, target, LARGE, LARGE_VALUE));
+    const fetchers = GREEDY.map((name) => this.#stalledProcess(name));
+    for (const fetcher of fetchers)
+      for (const each of this.network.addresses) open(fetcher, each, logService.FetchStream, fetchOf(LARGE));
+    await operator.pause(500);
+    for (const fetcher of fetchers) fetcher.kill();
+
     await this.until(small, () => this.#writeAndRead(small, target));
     const greedy = GREEDY.map((name) => this.#flood(name, target));
     await operator.pause(500);
     await this.#expectWithin(SMALL_MS, small, () => this.#writeAndRead(small, target));
     greedy[1]!.kill();
+    const stall = (count: number): Promise<void> => {
+      for (let at = 0; at < count; at++) open(greedy[0]!, target, recordService.ReadRecords, readOf(BULK));
+      return operator.pause(1_000);
+    };
+    await stall(STALLED_READERS.part);
     const sibling = this.process(GREEDY[0]!);
     await this.#expectWithin(STALLED_MS, sibling, () => this.#read(sibling, target, BULK));
+    await stall(STALLED_READERS.whole);
+    await this.#expectWithin(SMALL_MS, small, () => this.#read(small, target, BULK));
 
     for (const process of [...greedy, small, sibling]) process.kill();
     await checkAccountsEnd(this.world, operator, this.clients);
@@ -60,20 +79,18 @@ export class MemoryLoad extends ApplicationLoad {
 
   /** Starts a process that writes more than fits, and reads without taking any response. */
   #flood(name: string, address: string): ClientProcess {
+    const process = this.#stalledProcess(name);
+    const write = { write: { topic: BULK, records: [{ value: VALUE }] } };
+    const requests = [{ start: { topics: [BULK] } }, write, write, write, write];
+    open(process, address, recordService.ReadRecords, readOf(BULK));
+    open(process, address, logService.FetchStream, fetchOf(BULK));
+    open(process, address, recordService.ProduceRecordStream, ...requests);
+    return process;
+  }
+
+  #stalledProcess(name: string): ClientProcess {
     const process = this.process(name);
     this.network.stopReading(process.clock);
-    const connection = process.options.transport!(address);
-    const open = <Request>(
-      method: CallDefinition<Request, unknown>,
-      ...requests: NoInfer<Request>[]
-    ): void => {
-      const stream = connection.stream(method);
-      for (const request of requests) stream.write(request);
-    };
-    const write = { write: { topic: BULK, records: [{ value: VALUE }] } };
-    open(recordService.ReadRecords, { topic: BULK, start: { earliest: {} }, follow: true });
-    open(logService.FetchStream, { add: [{ topic: BULK }], creditBytes: 2 ** 30 });
-    open(recordService.ProduceRecordStream, { start: { topics: [BULK] } }, write, write, write, write);
     return process;
   }
 
@@ -88,7 +105,7 @@ export class MemoryLoad extends ApplicationLoad {
   #read({ options }: ClientProcess, address: string, topic: string): Promise<void> {
     const connection = options.transport!(address);
     const stream = connection.stream(recordService.ReadRecords);
-    stream.write({ topic, start: { earliest: {} }, follow: true });
+    stream.write(readOf(topic));
     return new Promise<void>((resolve, reject) => {
       stream.on('data', ({ records }) => records && resolve());
       stream.on('error', reject);
@@ -107,4 +124,18 @@ export class MemoryLoad extends ApplicationLoad {
     await this.until(process, attempt);
     timer.cancel();
   }
+}
+
+const readOf = (topic: string) => ({ topic, start: { earliest: {} }, follow: true });
+const fetchOf = (topic: string) => ({ add: [{ topic }], creditBytes: 2 ** 30 });
+
+/** Opens a stream that lasts until the process is killed. */
+function open<Request>(
+  { options }: ClientProcess,
+  address: string,
+  method: CallDefinition<Request, unknown>,
+  ...requests: NoInfer<Request>[]
+): void {
+  const stream = options.transport!(address).stream(method);
+  for (const request of requests) stream.write(request);
 }

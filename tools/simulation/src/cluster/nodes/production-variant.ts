@@ -117,7 +117,7 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
       purgeWaitMs: [0, 300, NO_LIMIT][new SimPrng(seed).fork('purge wait').below(3)]!,
     },
     // The batches of clients that compete for memory must fit into a segment.
-    recordSegmentBytes: Math.max(anyOf(1024, 4 * 1024, 1024 * 1024), loads.clients?.memory ? 64 * 1024 : 0),
+    recordSegmentBytes: Math.max(anyOf(1024, 4 * 1024, 1024 * 1024), loads.clients?.memory ? 256 * 1024 : 0),
     highWatermarkMs: anyOf(50, 500),
     // Shared by all nodes, which makes comparisons cheaper.
     digester: new ImageDigester(),
