@@ -53,6 +53,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     file: 'schedule/dist/schedule-state.js',
     find: '(offset) => waiting.remove(offset) ?? []',
     replace: '(offset) => waiting.get(offset) ?? []',
+    // The tombstone at the end of the delivery would remove the parent, too.
+    also: [{ find: 'before = waiting.remove(offset);', replace: 'before = waiting.get(offset);' }],
     expected: ['parent-ready-twice'],
   },
   {
