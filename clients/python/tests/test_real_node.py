@@ -293,6 +293,15 @@ def test_workers_stop_if_another_thread_receives_the_signal(address, main):
     assert ended.returncode == 0, ended.stderr
 
 
+def test_the_alarm_of_a_program_ends_a_wait():
+    source = """
+def ring(*_): raise TimeoutError('rang')
+signal.signal(signal.SIGALRM, ring)
+signal.setitimer(signal.ITIMER_REAL, 0.1)
+tidemark.connect(address).topic('unreachable').create()"""
+    assert "TimeoutError: rang" in program("127.0.0.1:1", source).stderr
+
+
 def test_a_fork_after_the_first_call_fails_clearly(address):
     ended = program(
         address, "t = tidemark.connect(address).topic('f'); t.send(1); os.wait() if os.fork() else t.send(2)"

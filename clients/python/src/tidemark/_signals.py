@@ -24,8 +24,7 @@ WAKE_SECONDS = 0.2
 def result_of(future: futures.Future[T]) -> T:
     """Like `future.result()`, but lets signal handlers run."""
     while not future.done() and threading.current_thread() is threading.main_thread():
-        with contextlib.suppress(futures.TimeoutError):
-            future.exception(WAKE_SECONDS)
+        futures.wait([future], WAKE_SECONDS)
     return future.result()
 
 
