@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { type BrokerContext, ANONYMOUS_CALLER } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import { errorDetail, type FetchPartitionOutput } from '@tidemark/messages';
+import { BatchBuilder } from '@tidemark/record';
 import type { fetch } from '../src/generated/apis.ts';
 import { fetchHandler } from '../src/requests/fetch.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
@@ -18,6 +19,10 @@ const EPOCH_ENDS = [
   { leaderEpoch: 2, endOffset: 9 },
 ];
 
+const builder = new BatchBuilder({ capacityBytes: 128 });
+builder.append(0, null, Uint8Array.of(1));
+const BATCH = builder.build();
+
 function read({ topic, topicId, partition, fetchOffset }: FetchPartitionOutput) {
   const isInLog = fetchOffset >= 2 && fetchOffset <= 9;
   return {
@@ -28,8 +33,8 @@ function read({ topic, topicId, partition, fetchOffset }: FetchPartitionOutput) 
     lastStableOffset: 9,
     logStartOffset: 2,
     abortedTransactions: [],
-    parts: isInLog ? [Uint8Array.of(1)] : [],
-    sizeBytes: isInLog ? 1 : 0,
+    parts: isInLog ? [BATCH] : [],
+    sizeBytes: isInLog ? BATCH.length : 0,
     ...(isInLog ? {} : { error: errorDetail('OFFSET_OUT_OF_RANGE', '') }),
   };
 }
