@@ -19,7 +19,7 @@ const VALUE = new Uint8Array(20_000);
 const BULK_RECORDS = 8;
 /** It exceeds the reservation of a fetch, and two of them exceed the share of all fetches. */
 const LARGE_VALUE = new Uint8Array(140_000);
-/** The unsent records of so many further readers fill the part of one client, or the whole share. */
+/** The number of additional stalled readers that fill one client's part of the share, or all of it. */
 const STALLED_READERS = { part: 2, whole: 24 };
 /** How long the small client may need to write a record and read it, in ms. */
 const SMALL_MS = 4_000;
