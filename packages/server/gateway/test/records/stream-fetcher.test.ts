@@ -1,4 +1,4 @@
-// The reads of a stream's tiered partitions at a leader on another broker. The test supplies each result.
+// The reads of a stream's partitions at a leader on another broker. The test supplies each result.
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, MemoryShares } from '@tidemark/api';
 import { NodeMemory } from '@tidemark/async';
@@ -13,18 +13,20 @@ const POSTPONED = { isPostponed: true } as const;
 const ignore = (): void => undefined;
 
 class Stream {
+  readonly shares: MemoryShares;
   readonly #fetcher: StreamFetcher;
   readonly #reads: { readonly partition: number; readonly resolve: (fetched: Fetched) => void }[] = [];
 
   /** Starts a read of each partition. */
-  constructor(partitionCount: number) {
+  constructor(partitionCount: number, bufferBytes = 2 ** 30) {
     const clock = { monotonicMs: () => 0 } as Clock;
-    const memory = new NodeMemory(clock, { heapBytes: 2 ** 30, bufferBytes: 2 ** 30 });
+    const memory = new NodeMemory(clock, { heapBytes: 2 ** 30, bufferBytes });
+    this.shares = new MemoryShares(memory, () => undefined);
     const read = ({ partition }: PartitionFeed): Promise<Fetched> =>
       new Promise((resolve) => this.#reads.push({ partition, resolve }));
     const context = {
       clock,
-      memoryShares: new MemoryShares(memory, () => undefined),
+      memoryShares: this.shares,
       quotas: { of: () => ({ waitMs: () => 0 }) },
       partitionSources: { acquire: () => ({ read, wait: ignore }) },
     };
@@ -53,6 +55,15 @@ class Stream {
     this.#fetcher.fetch();
   }
 }
+
+describe('one read of a stream', () => {
+  it('reserves at most a quarter of the memory for readers', () => {
+    for (const mebibytes of [1, 2, 4, 8, 16]) {
+      const { usedBytes, maxBytes } = new Stream(1, mebibytes * 2 ** 20).shares.data.read.buffers;
+      expect(usedBytes, `with ${mebibytes} MiB`).to.be.within(1, maxBytes / 4);
+    }
+  });
+});
 
 describe('a partition whose download was postponed', () => {
   it('is read only once, although two other downloads end', async () => {
