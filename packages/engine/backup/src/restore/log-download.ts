@@ -13,7 +13,7 @@ import {
   type LeaderEpoch,
   type Offset,
 } from '@tidemark/core';
-import { batchBaseOffset, batchLastOffset, batchSizeBytes, readBatchHeader } from '@tidemark/record';
+import { batchBaseOffset, batchEnd, batchLastOffset, readBatchHeader } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
 import { orThrow } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
@@ -73,7 +73,7 @@ export class LogDownload {
     for (let at = 0; at < bytes.length;) {
       const batches: Uint8Array[] = [];
       for (const end = Math.min(bytes.length, at + APPEND_BYTES); at < end;) {
-        const batch = bytes.subarray(at, at + batchSizeBytes(bytes, at));
+        const batch = bytes.subarray(at, batchEnd(bytes, at));
         at += batch.length;
         if (batchLastOffset(batch, 0) >= this.#log.nextOffset)
           batches.push(restoredBatch(batch, this.#copy, codecs));
@@ -98,7 +98,7 @@ export class LogDownload {
     if (baseOffset < this.#log.nextOffset) await this.#restartAt(this.#log.nextOffset, baseOffset);
     const bytes = joinBytes(batches, totalByteLength(batches));
     const headers = [];
-    for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at))
+    for (let at = 0; at < bytes.length; at = batchEnd(bytes, at))
       headers.push({ at, ...readBatchHeader(bytes, at) });
     this.#assertWanted();
     const leaderEpoch = this.#copy.leaderEpoch as LeaderEpoch;

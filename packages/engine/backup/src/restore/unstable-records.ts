@@ -11,7 +11,7 @@
 
 import type { RemoteLogState, RestoredCopy } from '@tidemark/controller';
 import { isFailure, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
-import { batchLastOffsetDelta, batchSizeBytes, rewriteBatch } from '@tidemark/record';
+import { batchEnd, batchLastOffsetDelta, rewriteBatch } from '@tidemark/record';
 import { isRolledBack } from '@tidemark/replica';
 import type { BackupContext } from '../backup-context.ts';
 import type { BackupManifest, StoredPartition } from '../backup-format.ts';
@@ -83,8 +83,8 @@ export async function* movedBatches(
       yield bytes;
       return;
     }
-    for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {
-      const batch = bytes.subarray(at, at + batchSizeBytes(bytes, at));
+    for (let at = 0; at < bytes.length; at = batchEnd(bytes, at)) {
+      const batch = bytes.subarray(at, batchEnd(bytes, at));
       if (!isRolledBack(batch, tail, codecs)) continue;
       rewriteBatch(batch, 0, offset as Offset, copy.leaderEpoch as LeaderEpoch);
       offset += batchLastOffsetDelta(batch) + 1;

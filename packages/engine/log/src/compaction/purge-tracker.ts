@@ -6,7 +6,7 @@
 // replicated from. The state is not persisted, so no file can be lost, outdated or too new. Instead, `offset`
 // starts at the log end when the log is opened.
 
-import { batchBaseOffset, batchLastOffset, batchRecordCount, batchSizeBytes } from '@tidemark/record';
+import { batchBaseOffset, batchEnd, batchLastOffset, batchRecordCount } from '@tidemark/record';
 import { isCompacted, type LogConfig } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
 
@@ -75,7 +75,7 @@ export function firstCompactionGap(
   const hasCleanedBatches = mayBeCleaned(context, log);
   let expected = offset;
   for (const bytes of parts) {
-    for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {
+    for (let at = 0; at < bytes.length; at = batchEnd(bytes, at)) {
       const baseOffset = batchBaseOffset(bytes, at);
       const endOffset = batchLastOffset(bytes, at) + 1;
       const minRecords = hasCleanedBatches ? endOffset - baseOffset : 1;

@@ -19,10 +19,10 @@ import {
   BATCH_HEADER_BYTES,
   BatchBuilder,
   batchBaseOffset,
+  batchEnd,
   batchIsControl,
   batchLastOffset,
   batchLeaderEpoch,
-  batchSizeBytes,
   readBatchHeader,
   RecordCursor,
   rewriteBatch,
@@ -67,8 +67,8 @@ export function decodeEntries(
   bytes: Uint8Array,
 ): { readonly ok: true; readonly entries: readonly Entry[] } | Failure {
   const entries: Entry[] = [];
-  for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {
-    const batch = bytes.subarray(at, at + batchSizeBytes(bytes, at));
+  for (let at = 0; at < bytes.length; at = batchEnd(bytes, at)) {
+    const batch = bytes.subarray(at, batchEnd(bytes, at));
     const range = {
       term: batchLeaderEpoch(batch, 0) as number as Term,
       baseOffset: batchBaseOffset(batch, 0),

@@ -2,7 +2,7 @@
 
 import { type BufferLease, type BufferPool, type Offset, releaseBytes } from '@tidemark/core';
 import type { CommittedBatches, ReadOptions } from '@tidemark/log';
-import { batchLastOffset, batchSizeBytes } from '@tidemark/record';
+import { batchEnd, batchLastOffset } from '@tidemark/record';
 import type { LoadedRun } from './block-cache.ts';
 
 /**
@@ -27,10 +27,10 @@ export function readRun(
   buffers: BufferPool,
 ): CommittedBatches {
   let from = 0;
-  while (batchLastOffset(bytes, from) < offset) from += batchSizeBytes(bytes, from);
+  while (batchLastOffset(bytes, from) < offset) from = batchEnd(bytes, from);
   let [to, nextOffset] = [from, offset];
   while (to < bytes.length && batchLastOffset(bytes, to) < upTo) {
-    const end = to + batchSizeBytes(bytes, to);
+    const end = batchEnd(bytes, to);
     if (end - from > maxBytes && !(atLeastOne && to === from)) break;
     nextOffset = (batchLastOffset(bytes, to) + 1) as Offset;
     to = end;

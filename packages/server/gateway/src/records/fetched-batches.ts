@@ -3,11 +3,11 @@
 import type { BufferLease } from '@tidemark/core';
 import {
   AbortedFilter,
+  batchEnd,
   batchIsControl,
   batchLastOffset,
   batchLeaderEpoch,
   batchRecordCount,
-  batchSizeBytes,
   RecordCursor,
   type Codecs,
 } from '@tidemark/record';
@@ -52,7 +52,7 @@ export class FetchedBatches {
    */
   openNext(offset: number): boolean {
     const [part, at] = [this.#parts[this.#partIndex]!, this.#at];
-    const sizeBytes = batchSizeBytes(part, at);
+    const sizeBytes = batchEnd(part, at) - at;
     this.#at += sizeBytes;
     if (this.#at >= part.length) {
       this.#partIndex += 1;
