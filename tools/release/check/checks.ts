@@ -168,8 +168,9 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
   suite('upgrade', {}, /\d+ plain records/, /slowest acknowledgement \d+ ms/),
   kubernetes(options),
-  suite('grpc-pipeline', { ...DOCKER, ...CLIENT_TOOLS, ...programs('haproxy') }),
   clientChecks,
+  // These two suites limit pauses in real time.
+  { ...suite('grpc-pipeline', { ...DOCKER, ...CLIENT_TOOLS, ...programs('haproxy') }), isExclusive: true },
   { ...suite('libraries', CLIENT_TOOLS), isExclusive: true },
   suite('rolling-restart', {}, /\d+ of \d+ sent/, /slowest acknowledgement [\d.]+ s/),
   suite('fuzz'),
