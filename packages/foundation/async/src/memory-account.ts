@@ -146,6 +146,7 @@ const NO_ACCOUNTS: ReadonlySet<MemoryAccount> = new Set();
  *   waits.
  * - `hold` keeps the charges after the end of the call, while the memory is still in use, as in a write
  *   queue.
+ * - `onFree` returns pooled buffers together with their charge.
  *
  * All amounts are whole numbers of bytes. A charge takes time proportional to the depth and the number of
  * shares, and allocates nothing.
@@ -158,6 +159,7 @@ export class MemoryAccount implements MemoryBytes {
   #parent: MemoryAccount | undefined;
   #children: Set<MemoryAccount> | undefined;
   #waiters: Set<MemoryWaiter> | undefined;
+  #freeListeners: (() => void)[] | undefined;
   #heapBytes = 0;
   #bufferBytes = 0;
   #treeHeapBytes = 0;
@@ -318,6 +320,12 @@ export class MemoryAccount implements MemoryBytes {
     if (this.#holdCount === 0 && this.#state === 'closing') this.#free();
   }
 
+  /** Calls `listener` once, when the account is closed and no longer held, or at once if it is that now. */
+  onFree(listener: () => void): void {
+    if (this.#state === 'closed') listener();
+    else (this.#freeListeners ??= []).push(listener);
+  }
+
   /**
    * Cancels all waits. Releases all charges and closes all descendants, as soon as it is not held.
    * Idempotent.
@@ -405,6 +413,7 @@ export class MemoryAccount implements MemoryBytes {
   #free(): void {
     this.release(this.#heapBytes, this.#bufferBytes);
     this.#state = 'closed';
+    if (this.#freeListeners !== undefined) for (const listener of this.#freeListeners.splice(0)) listener();
     if (this.#children !== undefined) for (const child of this.#children) child.close();
     if (this.children.size === 0) this.#leaveParent();
   }

@@ -74,6 +74,20 @@ describe('MemoryAccount', () => {
     expect([node.total.heap.usedBytes, node.owners.size]).to.deep.equal([0, 0]);
   });
 
+  it('reports once that it is free, but not while it is held', () => {
+    const connection = scene().open('ann', 'connection').account;
+    const call = connection.open();
+    const events: string[] = [];
+    call.onFree(() => events.push('free'));
+    call.hold();
+    connection.close();
+    expect(events).to.deep.equal([]);
+    call.unhold();
+    call.close();
+    call.onFree(() => events.push('late'));
+    expect(events).to.deep.equal(['free', 'late']);
+  });
+
   it('ends no call for the time in which the node did not listen', async () => {
     const { clock, node, events, open } = scene();
     const listening = (node.waitClock = new ManualClock());

@@ -5,11 +5,11 @@ import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { SMALL_MESSAGE } from '@tidemark/async';
 import { WireReader } from '@tidemark/codec';
-import { BufferPool } from '@tidemark/core';
+import { BufferPool, releaseBytes } from '@tidemark/core';
 import { until } from '../../../../test/eventually.ts';
 import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
-import { apiVersions, describeGroups, produce, syncGroup } from '../src/generated/apis.ts';
+import { apiVersions, describeGroups, fetch, produce, syncGroup } from '../src/generated/apis.ts';
 import { handlers } from '../src/requests/index.ts';
 import type { OutgoingMessage } from '../src/server/byte-stream.ts';
 import { Connection } from '../src/server/connection.ts';
@@ -160,6 +160,29 @@ describe('the memory of waiting Kafka requests', () => {
     expect(waiterCount).to.equal(1);
     await until(() => connection.memory.isClosed && received.node.owners.size === 0);
     expect(rpc.requestBytes - before).to.equal(2 * batchOf(['a']).length);
+  });
+
+  it('includes the batches of a Fetch until its handler has settled, if the client disconnects', async () => {
+    const { received, receive, close } = connect();
+    const buffers = new BufferPool({ poison: true });
+    const { replicas } = context;
+    const read = replicas.fetch.bind(replicas);
+    const disconnectWhileReading: typeof read = (request) => {
+      const batch = buffers.copy(batchOf(['x'.repeat(5_000)]));
+      request.lease!.retain(batch);
+      releaseBytes(batch);
+      const response = read(request).response.then((result) => {
+        close();
+        const [outcome] = 'outcomes' in result ? result.outcomes : [];
+        return { outcomes: [{ ...outcome!, parts: [batch] }], throttleMs: 0 };
+      });
+      return { response, cancel: () => undefined };
+    };
+    const reads = mock.method(replicas, 'fetch', disconnectWhileReading, { times: 1 });
+    const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 10_000 }];
+    receive(encoded(fetch, 11, { maxBytes: 10_000, topics: [{ topic: 'orders', partitions }] } as never));
+    await until(() => reads.mock.callCount() === 1 && received.node.owners.size === 0);
+    expect(buffers.usedCount).to.equal(0);
   });
 
   it('is the whole buffer of the message while its batches are written', async () => {

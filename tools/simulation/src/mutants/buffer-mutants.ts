@@ -6,8 +6,8 @@ const mutants: readonly Mutant[] = [
   {
     name: 'a buffer is released before its fetch response is encoded',
     file: 'api/dist/requests/log/fetch.js',
-    find: 'call.onEnd(() => lease.release());',
-    replace: 'lease.release();',
+    find: 'const response = await fetching.response;',
+    replace: 'const response = await fetching.response; lease.release();',
     expected: ['unreadable-batch', 'node-failed'],
   },
   {

@@ -1,5 +1,5 @@
-// Fetch: the long poll of Kafka's protocol. The response's memory is released when it has been sent or the
-// client has disconnected.
+// Fetch: the long poll of Kafka's protocol. The response's memory is released when it has been sent, or when
+// the client has disconnected and the adapter's handler has settled.
 
 import { BufferLease, type Failure, failure, isFailure, TidemarkError } from '@tidemark/core';
 import {
@@ -113,6 +113,8 @@ async function fetched(
     (wire, address) => permission(wire) ?? checkFetchPartition(wire, address),
     async (partitions): Promise<readonly (FetchOutcome | Failure)[]> => {
       const lease = new BufferLease();
+      // The end of the call would be too early. The adapter still reads the batches if the client has left.
+      call.memory.onFree(() => lease.release());
       const fetching = context.replicas.fetch({
         // If a partition was rejected during validation, respond immediately so that the client learns of the
         // error.
@@ -129,7 +131,6 @@ async function fetched(
       });
       call.onEnd(() => fetching.cancel());
       const response = await fetching.response;
-      call.onEnd(() => lease.release());
       if (isFailure(response)) throw TidemarkError.from(response);
       throttleMs = Math.max(response.throttleMs, quota.sent(fetchSizeBytes(response.outcomes)));
       context.traffic.of(caller).fetched(response.outcomes);
