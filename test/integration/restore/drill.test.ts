@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { Kafka, logLevel, type Consumer } from 'kafkajs';
-import { connect, Consumer as Reader, type Queue } from '@tidemark/client';
+import { connect, Consumer as Reader, Producer, type Queue } from '@tidemark/client';
 import type { Admin } from '@tidemark/client/admin';
 import { decodeUtf8 } from '@tidemark/core';
 import { freePorts } from '@tidemark/launcher';
@@ -122,8 +122,24 @@ function drill(isTiered: boolean): void {
     return stdout;
   }
 
-  const valuesOf = async (topic: string): Promise<string[]> =>
-    (await run(`consume ${topic} --from start -e -f %v`)).split('"').filter((id) => id !== '');
+  /** Leaves out aborted transactions, which an application repeats. */
+  async function valuesOf(topic: string): Promise<string[]> {
+    const values = await run(`consume ${topic} --from start -e -f %v -X isolation.level=read_committed`);
+    return values.split('"').filter((id) => id !== '');
+  }
+
+  /** Leaves an aborted invoice in the log, which must stay aborted after the restore. */
+  async function abortInvoice(): Promise<void> {
+    const config = { 'transactional.id': 'shop-aborting' };
+    const producer = new Producer({ brokers: cluster.addresses(), config });
+    try {
+      await producer.beginTransaction();
+      await producer.send({ topic: 'shop-invoices', value: JSON.stringify('aborted') });
+      await producer.abortTransaction();
+    } finally {
+      await producer.close();
+    }
+  }
 
   const allBrokersActive = (admin: Admin) =>
     eventually('three active brokers', async () => {
@@ -247,6 +263,7 @@ function drill(isTiered: boolean): void {
     const admin = cluster.admin();
     await allBrokersActive(admin);
     await setUp(admin);
+    await abortInvoice();
     const operator = connect(cluster.addresses());
     await operator
       .queue('shop-ticks')
