@@ -2,8 +2,7 @@
 import { expect } from 'chai';
 import { startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
 
-describe('tidemark acl @extended', function () {
-  this.timeout(300_000);
+describe('tidemark acl @extended', () => {
   let server: ServerProcess | undefined;
 
   afterEach(async () => {

@@ -46,8 +46,7 @@ async function lineWith(next: () => Promise<string>, text: string): Promise<stri
   }
 }
 
-describe('tidemark dev --brokers 3 @extended', function () {
-  this.timeout(300_000);
+describe('tidemark dev --brokers 3 @extended', () => {
   let folder: string;
   let dev: RunningCommand;
   let cluster: DevCluster;

@@ -33,9 +33,7 @@ interface Document {
   };
 }
 
-describe('tidemark produce --receipts and tidemark verify @extended', function () {
-  this.timeout(300_000);
-
+describe('tidemark produce --receipts and tidemark verify @extended', () => {
   let cluster: Cluster;
   let folder: string;
   let receipts: string;

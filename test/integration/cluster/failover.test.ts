@@ -63,9 +63,7 @@ class Creator {
   }
 }
 
-describe('failover of the active controller @extended', function () {
-  this.timeout(300_000);
-
+describe('failover of the active controller @extended', () => {
   let cluster: Cluster;
   let creator: Creator;
   const failoverMs: number[] = [];

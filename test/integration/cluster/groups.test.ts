@@ -18,8 +18,7 @@ const RETRIABLE: ReadonlySet<string> = new Set([
   'NOT_COORDINATOR',
 ]);
 
-describe('consumer groups in a cluster @extended', function () {
-  this.timeout(300_000);
+describe('consumer groups in a cluster @extended', () => {
   let cluster: Cluster;
 
   before(async () => {

@@ -9,9 +9,7 @@ import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
-describe('tidemark top and disk @extended', function () {
-  this.timeout(300_000);
-
+describe('tidemark top and disk @extended', () => {
   let cluster: Cluster;
 
   before(async () => {

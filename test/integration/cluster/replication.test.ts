@@ -86,7 +86,6 @@ describe('partitions with three replicas', () => {
 
   it('need few system calls per append @extended', async function () {
     needs(this, 'linux', process.platform === 'linux');
-    this.timeout(300_000);
     const configs = { 'flush.policy': 'os' };
     await admin.topics.create({ name: 'calls', assignments: [[1, 2, 3]], configs });
     const writer = producer({ 'linger.ms': '0' });

@@ -8,8 +8,7 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { ROOT } from './installed-project.ts';
 
-describe('the API reference @extended', function () {
-  this.timeout(600_000);
+describe('the API reference @extended', () => {
   let folder: string;
   let files: readonly string[];
 

@@ -32,9 +32,7 @@ function expectTradeOff(output: string): void {
   expect(all!.refused).to.deep.equal(['all 2 os', 'all 2 ack', 'all 3 ack']);
 }
 
-describe('the durability demo', function () {
-  this.timeout(600_000);
-
+describe('the durability demo', () => {
   it('loses records only with acks below all or min.insync.replicas=1, and refuses them otherwise @extended', async () => {
     const demo = join(ROOT, 'examples/durability/demo.js');
     const { stdout } = await promisify(execFile)(process.execPath, [demo, '--short']).catch(

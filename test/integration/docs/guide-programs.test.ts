@@ -14,8 +14,7 @@ const GUIDES = ['consumer-groups', 'job-queues', 'flows', 'routing', 'scheduled-
 const PROGRAM = /^`([\w-]+\.js)`:\n\n```js\n([^]*?)^```$/gm;
 const COMMAND = /^\$ node (\S+)\n([^$`^]*)(\^C)?/gm;
 
-describe('the programs in the guides @extended', function () {
-  this.timeout(300_000);
+describe('the programs in the guides @extended', () => {
   let server: ServerProcess;
   let child: ChildProcess | undefined;
 

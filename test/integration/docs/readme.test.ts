@@ -20,8 +20,7 @@ grpcurl() {
     $buf curl --protocol grpc --http2-prior-knowledge -d @- "http://$address/$method"
 }`;
 
-describe('the walk-through of the README @extended', function () {
-  this.timeout(300_000);
+describe('the walk-through of the README @extended', () => {
   let cluster: Cluster;
 
   before(async () => {

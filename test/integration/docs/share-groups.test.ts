@@ -12,8 +12,7 @@ import { ROOT } from './installed-project.ts';
 const EXAMPLE =
   /^\$ (?<command>.*)\n(?<shown>(?:(?!\$ |```).*\n)*)|^```js\n(?<program>[^]*?)^```\n(?:\n```text\n(?<printed>[^]*?)^```)?/gm;
 
-describe('docs/guides/share-groups.md @extended', function () {
-  this.timeout(300_000);
+describe('docs/guides/share-groups.md @extended', () => {
   let server: ServerProcess;
 
   before(async () => {

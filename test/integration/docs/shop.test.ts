@@ -20,9 +20,7 @@ const SETTINGS = {
   'group.share.record.lock.duration.ms': '4000',
 };
 
-describe('the example shop @extended', function () {
-  this.timeout(600_000);
-
+describe('the example shop @extended', () => {
   let cluster: TestCluster | undefined;
   const children: ChildProcessWithoutNullStreams[] = [];
   const lines: string[] = [];

@@ -17,8 +17,7 @@ const ORDERS = Array.from({ length: 30 }, (_, at) => {
   return `${customer}\t${JSON.stringify({ customer, total: 10 + 5 * at })}\n`;
 }).join('');
 
-describe('docs/operations/tasks.md @extended', function () {
-  this.timeout(300_000);
+describe('docs/operations/tasks.md @extended', () => {
   let cluster: Cluster;
   let folder: string;
 

@@ -8,8 +8,7 @@ import { forEachLibrary, numbers, useLibraries } from './each-library.ts';
 
 const KEYS = 10;
 
-describe('the libraries for Python and Go on three brokers @extended', function () {
-  this.timeout(600_000);
+describe('the libraries for Python and Go on three brokers @extended', () => {
   const connect = useLibraries();
   let cluster: Cluster | undefined;
   after(() => cluster?.dispose());

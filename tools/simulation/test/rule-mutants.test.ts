@@ -145,8 +145,7 @@ function runWith({ file, find, replace, title }: RuleMutant, test: string): Prom
   });
 }
 
-describe('a test fails @extended', function () {
-  this.timeout(300_000);
+describe('a test fails @extended', () => {
   for (const [test, mutants] of Object.entries(MUTANTS_BY_TEST)) {
     for (const mutant of mutants) {
       it(`if ${mutant.name}`, async () => {
