@@ -23,8 +23,9 @@ export const overloadMutants: readonly Mutant[] = [
   {
     ...SCHEDULER,
     name: 'overload: all clients wait in one queue',
-    find: 'admit(flow, priority, call) {',
-    replace: "admit(flow, priority, call) { flow = { owner: 'all', lane: 0 };",
+    file: 'grpc/dist/server/call-gate.js',
+    find: '?? this.#flowOf(connection, headers);',
+    replace: "?? { owner: 'all', lane: 0 };",
     expected: ['starved-client'],
   },
 ];
