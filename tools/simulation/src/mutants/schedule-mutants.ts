@@ -83,7 +83,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     replace: 'const { dueMs } = CronSchedule.parse(expression, timeZone, timestampMs);',
     expected: ['recurring-time-skipped'],
     profile: 'clients',
-    seeds: 30,
+    // Few seeds change the record between its time and the start of its delivery.
+    seeds: 200,
   },
 ];
 
