@@ -4,6 +4,7 @@
 
 import type { RunResult } from '../cluster/run-seed.ts';
 import { addRunStats, emptyRunStats } from '../cluster/run-stats.ts';
+import { describeError, withoutStackFrames } from '../ports/stack-traces.ts';
 import { drawBackupScenario } from './backup-options.ts';
 import { ClusterLife } from './cluster-life.ts';
 
@@ -11,14 +12,12 @@ export async function runBackups(seed: number, scenario = drawBackupScenario(see
   const result = { seed, events: 0, digest: '', virtualMs: 0, work: emptyRunStats() };
   let cluster: ClusterLife | undefined;
   const unhandled = (cause: unknown): void =>
-    cluster?.world.violations.report(
-      'node-failed',
-      `unhandled rejection: ${(cause as Error).stack ?? String(cause)}`,
-    );
+    cluster?.world.violations.report('node-failed', `unhandled rejection: ${describeError(cause)}`);
   process.on('unhandledRejection', unhandled);
   for (const [at, schedule] of scenario.clusters.entries()) {
-    cluster = new ClusterLife(seed + at * 1_000_000, scenario, cluster);
-    await cluster.run(schedule, at === scenario.clusters.length - 1).catch(unhandled);
+    const life = new ClusterLife(seed + at * 1_000_000, scenario, cluster);
+    cluster = life;
+    await withoutStackFrames(() => life.run(schedule, at === scenario.clusters.length - 1)).catch(unhandled);
     const { clock, violations, work } = cluster.world;
     result.events += clock.events;
     result.virtualMs += clock.monotonicMs();

@@ -6,6 +6,7 @@ import { drawClientRack } from '../cluster/nodes/racks.ts';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { NodeSimClock } from '../ports/node-sim-clock.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
+import { describeError } from '../ports/stack-traces.ts';
 import { type ClientNetwork } from './client-network.ts';
 
 export class ClientProcess {
@@ -19,10 +20,8 @@ export class ClientProcess {
     this.name = name;
     this.rack = drawClientRack(world, prng);
     this.clock = new NodeSimClock(world.clock, {
-      onError: (cause) => {
-        const what = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
-        world.violations.report('node-failed', `client ${name} threw: ${what}`);
-      },
+      onError: (cause) =>
+        world.violations.report('node-failed', `client ${name} threw: ${describeError(cause)}`),
     });
     this.options = {
       brokers: network.addresses,

@@ -5,6 +5,7 @@
 import type { ClientLoad, ClientLoadOptions } from '../clients/client-load.ts';
 import type { KafkaLoad, KafkaLoadOptions } from '../kafka/kafka-load.ts';
 import { SimPrng } from '../ports/sim-prng.ts';
+import { describeError, withoutStackFrames } from '../ports/stack-traces.ts';
 import { TieringLoad } from '../tiering/tiering-load.ts';
 import { ClientHistory } from './checkers/client-history.ts';
 import { GroupHistory } from './checkers/group-history.ts';
@@ -176,13 +177,11 @@ class SeedRun {
   }
 
   async run(): Promise<SeedResult> {
-    const unhandled = (cause: unknown): void => {
-      const what = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
-      this.#world.violations.report('node-failed', `unhandled rejection: ${what}`);
-    };
+    const unhandled = (cause: unknown): void =>
+      this.#world.violations.report('node-failed', `unhandled rejection: ${describeError(cause)}`);
     process.on('unhandledRejection', unhandled);
     try {
-      await this.#phases();
+      await withoutStackFrames(() => this.#phases());
     } finally {
       process.off('unhandledRejection', unhandled);
     }

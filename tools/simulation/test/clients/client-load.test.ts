@@ -15,7 +15,11 @@ describe('production clients in a simulated cluster @extended', () => {
           minEvents: 3_000,
           clients: (world, options, prng) => new ClientLoad(world, options, prng),
         });
-      const [first, second] = [await run(), await run()];
+      const first = await run();
+      // Failed jobs send stack traces, whose length also differs between two checkouts.
+      const { stackTraceLimit } = Error;
+      Error.stackTraceLimit = 1;
+      const second = await run().finally(() => (Error.stackTraceLimit = stackTraceLimit));
       expect(first.violation).to.equal(undefined);
       if (share === 'always') expect(first.deliveries).to.be.above(50);
       expect([first.digest, first.events]).to.deep.equal([second.digest, second.events]);

@@ -18,6 +18,7 @@ import { NodeSimClock } from '../../ports/node-sim-clock.ts';
 import { SimDisk, type SimDiskOptions } from '../../ports/sim-disk.ts';
 import { SimKeyValueStore, type SimKeyValueStoreOptions } from '../../ports/sim-key-value.ts';
 import type { SimPrng } from '../../ports/sim-prng.ts';
+import { describeError } from '../../ports/stack-traces.ts';
 import type { CrashMode } from '../../ports/state-after-crash.ts';
 import { DamagedFiles } from '../faults/damaged-files.ts';
 import { MACHINE_STEP, machineEndpoint, nodeOnMachine } from './addressed-network.ts';
@@ -562,5 +563,5 @@ function isStorageError(cause: unknown): boolean {
 function describe(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   const because = cause.cause === undefined ? '' : `\n  because of ${describe(cause.cause)}`;
-  return (cause.stack ?? String(cause)) + because;
+  return describeError(cause) + because;
 }
