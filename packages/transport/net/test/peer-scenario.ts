@@ -27,12 +27,20 @@ export class HandClock extends NodeClock implements Clock {
   }
 }
 
-/** A clock that the test advances. Timers run normally. */
+/** A clock that the test advances. Timers run normally, and move it to their time if it is behind. */
 export class ManualClock extends NodeClock implements Clock {
   nowMs = 0;
 
   override monotonicMs(): number {
     return this.nowMs;
+  }
+
+  override setTimer(delayMs: number, callback: () => void): Timer {
+    const dueMs = this.nowMs + delayMs;
+    return super.setTimer(delayMs, () => {
+      this.nowMs = Math.max(this.nowMs, dueMs);
+      callback();
+    });
   }
 }
 

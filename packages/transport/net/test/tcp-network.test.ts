@@ -146,9 +146,7 @@ describe('TcpNetwork', () => {
     await until(() => a.queues()[0]!.queuedBytes === 0);
     clock.nowMs += RECONNECT_BACKOFF_MS;
     ending.sockets[0]!.destroy();
-    const passing = setInterval(() => (clock.nowMs += 5), 1);
     expect(await refused).to.equal(2);
-    clearInterval(passing);
     expect(ending.sockets.length).to.equal(2);
   });
 
