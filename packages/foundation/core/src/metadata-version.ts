@@ -8,4 +8,4 @@ export const METADATA_VERSION = 'metadata.version';
 export const FIRST_METADATA_VERSION_LEVEL: number = 4;
 
 /** The highest level that this version supports. */
-export const METADATA_VERSION_LEVEL: number = 4;
+export const METADATA_VERSION_LEVEL: number = 5;
