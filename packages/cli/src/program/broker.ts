@@ -1,6 +1,12 @@
 // Declares `tidemark broker ...`.
 import { Argument, type Command } from 'commander';
-import { bytesArgument, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
+import {
+  bytesArgument,
+  collectRepeatedOption,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
 const load = () => import('../commands/cluster/broker.ts');
 const broker = (): Argument => new Argument('<broker>', 'node.id of the broker');
@@ -17,7 +23,9 @@ export function withMoveOptions(command: Command): Command {
 }
 
 export function declareBrokerCommands(host: ProgramHost, program: Command): void {
-  const group = program.command('broker').description('List brokers, and take brokers out of use');
+  const group = program
+    .command('broker')
+    .description('List and configure brokers, and take brokers out of use');
 
   setLazyAction(
     host,
@@ -25,6 +33,24 @@ export function declareBrokerCommands(host: ProgramHost, program: Command): void
       'List brokers with their state, leaders, replicas, disk usage and free space',
     ),
     async () => (await load()).listBrokers,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(group.command('diff')).description('List the settings that differ between brokers'),
+    async () => (await load()).compareBrokers,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(group.command('alter'))
+      .description('Change settings of all brokers at run time, whatever their files say')
+      .option('--set <name=value>', 'set it; repeat for more', collectRepeatedOption)
+      .option(
+        '--unset <name>',
+        'let the files of the brokers apply again; repeat for more',
+        collectRepeatedOption,
+      )
+      .option('--dry-run', 'validate the request without changing anything'),
+    async () => (await load()).alterBrokers,
   );
   setLazyAction(
     host,

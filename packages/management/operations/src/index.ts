@@ -193,3 +193,4 @@ export { awaitPartitionCount } from './topics/topic-propagation.ts';
 export { summarizeTopics, type TopicSummary } from './topics/topic-summaries.ts';
 export { topicRow, topicOverview, type ListedTopic } from './topics/topic-overview.ts';
 export { measureBlockedOffsets } from './transactions/blocked-offsets.ts';
+export { differingSettings, type SettingValue } from './settings/broker-differences.ts';

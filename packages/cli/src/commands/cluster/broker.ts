@@ -1,7 +1,8 @@
-// Implements `tidemark broker ...`: lists, drains and replaces brokers.
+// Implements `tidemark broker ...`: lists, compares, configures, drains and replaces brokers.
 import type { Admin, BrokerInfo } from '@tidemark/client/admin';
 import {
   brokerOverview,
+  differingSettings,
   drainLeaders,
   misplacedPartitions,
   planEvacuation,
@@ -11,6 +12,7 @@ import {
   setDrained,
   type BrokerRow,
   type PlannedPartition,
+  type SettingValue,
   type SizedPartition,
 } from '@tidemark/operations';
 import { responseTimeoutMs, missingDataNote } from '../../broker-responses.ts';
@@ -18,6 +20,7 @@ import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
+import { configChanges } from '../config-changes.ts';
 import { exitCodeOf, runMoves, type RunMovesOptions } from '../partition/run-moves.ts';
 import { hostPort } from './cluster-view.ts';
 import { formatDiskSize } from './disk.ts';
@@ -41,6 +44,43 @@ export async function listBrokers(context: CommandContext): Promise<undefined> {
   for (const broker of unreachable) {
     context.io.stderr.write(`${missingDataNote(settings, broker, 'disk usage')}\n`);
   }
+  return undefined;
+}
+
+const settingColumns: readonly Column<SettingValue>[] = [
+  { header: 'setting', cell: ({ name }) => name },
+  { header: 'brokers', cell: ({ brokerIds }) => brokerIds.join(',') },
+  { header: 'value', cell: ({ value }) => value || '-' },
+];
+
+export async function compareBrokers(context: CommandContext): Promise<undefined> {
+  const { values, skipped } = await withAdmin(context.cluster, differingSettings);
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderList(context.output ?? 'table', values, settingColumns),
+  );
+  for (const id of skipped) context.io.stderr.write(`broker ${id} is fenced, so it was not compared\n`);
+  return undefined;
+}
+
+interface AlterOptions {
+  readonly set?: readonly string[];
+  readonly unset?: readonly string[];
+  readonly dryRun?: boolean;
+}
+
+export async function alterBrokers(
+  context: CommandContext,
+  _: readonly string[],
+  { set = [], unset = [], dryRun = false }: AlterOptions,
+): Promise<undefined> {
+  const change = { resource: { type: 'broker', name: '' }, changes: configChanges(set, unset) } as const;
+  await withAdmin(context.cluster, (admin) => admin.configs.alter(change, { validateOnly: dryRun }));
+  const status = dryRun ? 'would be altered' : 'altered';
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderDocument(context.output ?? 'table', { status }, () => [`all brokers ${status}\n`]),
+  );
   return undefined;
 }
 
