@@ -42,6 +42,8 @@ export function operationErrorHint(problem: OperationProblem): Advice {
       return failure('list them with `tidemark reassign status`, or add these moves with --additional');
     case 'broker-fenced':
       return failure('see why with `tidemark cluster health`');
+    case 'broker-unfit':
+      return failure('see what to correct with `tidemark cluster health`, or add --allow-unfit');
     case 'broker-drained':
       return failure(`make it available with \`tidemark broker undrain ${problem.brokerId}\``);
     case 'unknown-broker':

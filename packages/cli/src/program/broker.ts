@@ -1,5 +1,5 @@
 // Declares `tidemark broker ...`.
-import { Argument, type Command } from 'commander';
+import { Argument, Option, type Command } from 'commander';
 import {
   bytesArgument,
   collectRepeatedOption,
@@ -21,6 +21,10 @@ export function withMoveOptions(command: Command): Command {
     )
     .option('--dry-run', 'show the plan without changing anything');
 }
+
+/** The option of the commands in which the operator names the brokers that get replicas. */
+export const allowUnfit = (): Option =>
+  new Option('--allow-unfit', 'also move replicas to a broker that keeps crashing or has harmful settings');
 
 export function declareBrokerCommands(host: ProgramHost, program: Command): void {
   const group = program
@@ -78,7 +82,8 @@ brokers are registered. Exit code 3 if it still leads partitions. To end this: t
     withMoveOptions(withClusterOptions(group.command('replace')))
       .description('Move all replicas of a broker to another broker')
       .addArgument(broker())
-      .addArgument(new Argument('<new-broker>', 'node.id of the broker that takes over')),
+      .addArgument(new Argument('<new-broker>', 'node.id of the broker that takes over'))
+      .addOption(allowUnfit()),
     async () => (await load()).replaceBroker,
   );
 }

@@ -1,6 +1,6 @@
 // Declares `tidemark partition ...`.
 import { Argument, type Command } from 'commander';
-import { withMoveOptions } from './broker.ts';
+import { allowUnfit, withMoveOptions } from './broker.ts';
 import { setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/partition/partition.ts');
@@ -59,6 +59,7 @@ A partition is listed if it matches any of the filters. LAG is the lag of the sl
   setLazyAction(
     host,
     withMoveOptions(withClusterOptions(group.command('move')))
+      .addOption(allowUnfit())
       .description('Move the replicas of a partition to other brokers')
       .addArgument(partition())
       .requiredOption('--to <id,...>', 'the brokers that will hold the replicas, the preferred leader first'),

@@ -1,5 +1,6 @@
 // Declares `tidemark reassign ...`.
 import { Argument, type Command } from 'commander';
+import { allowUnfit } from './broker.ts';
 import { bytesArgument, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/partition/reassign.ts');
@@ -29,7 +30,8 @@ export function declareReassignCommands(host: ProgramHost, program: Command): vo
         'limit of bytes per second that each broker sends and receives for the moves, e.g. 50MiB',
         bytesArgument('--throttle'),
       )
-      .option('--additional', 'start although other partitions are being moved'),
+      .option('--additional', 'start although other partitions are being moved')
+      .addOption(allowUnfit()),
     async () => (await load()).applyReassignment,
   );
   setLazyAction(

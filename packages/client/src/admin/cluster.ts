@@ -270,7 +270,7 @@ export class ClusterCalls {
    */
   async reassignPartitions(
     moves: readonly PartitionMove[],
-    { keepReplicationFactor = false }: MoveOptions = {},
+    { keepReplicationFactor = false, allowUnfit = false }: MoveOptions = {},
   ): Promise<readonly PartitionOutcome[]> {
     const empty = moves.find(({ brokerIds }) => brokerIds?.length === 0);
     if (empty !== undefined) {
@@ -284,6 +284,7 @@ export class ClusterCalls {
         brokerIds: [...(brokerIds ?? [])],
       })),
       keepReplicationFactor,
+      allowUnfit,
       timeoutMs: quorumWaitMs(this.#context.settings),
     });
     throwFromDetail(response.error);

@@ -31,7 +31,10 @@ export interface NodeInfo {
   readonly inControlledShutdown: boolean;
   /** The broker is drained: other brokers are preferred as leaders. */
   readonly drained: boolean;
-  /** Why others are better leaders: `clock` (it is wrong), `disk` (it is full) or `link` (one is cut). */
+  /**
+   * Why others are better leaders: `clock` (it is wrong), `disk` (it is full), `link` (one is cut), `crashes`
+   * (it keeps crashing) or `settings` (they differ in a harmful way). The last two make the broker unfit.
+   */
   readonly impairments: readonly string[];
   /** Elections prefer lower ranks. It is 0 unless the broker is drained or impaired. */
   readonly leaderRank: number;
@@ -154,6 +157,11 @@ export interface PartitionMove extends TopicPartition {
 export interface MoveOptions {
   /** Reject a reassignment that would change the replication factor. */
   readonly keepReplicationFactor?: boolean | undefined;
+  /**
+   * Also add replicas to unfit brokers, which keep crashing or have harmful settings. By default, such a move
+   * fails with INVALID_REPLICA_ASSIGNMENT.
+   */
+  readonly allowUnfit?: boolean | undefined;
 }
 
 export interface OngoingMove extends TopicPartition {

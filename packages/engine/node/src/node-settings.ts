@@ -2,14 +2,13 @@
 // the simulator replace some of them, so that a few seconds include segment rolls, snapshots and elections.
 
 import {
-  brokerConfigWith,
   producerStateBytes,
   replicationThrottleRates,
   topicConfigOf,
   type BrokerConfig,
 } from '@tidemark/config';
-import { isRepairing, type MetadataImage } from '@tidemark/controller';
-import type { BrokerId, NodeId } from '@tidemark/core';
+import { effectiveConfig, isRepairing } from '@tidemark/controller';
+import type { NodeId } from '@tidemark/core';
 import type { LogDirSettings, LogConfig } from '@tidemark/log';
 import { type BrokerLifecycleOptions, metadataLogConfig, type MetadataNodeOptions } from '@tidemark/quorum';
 import { defaultRaftLimits } from '@tidemark/raft';
@@ -134,17 +133,17 @@ export function nodeSettings(config: BrokerConfig, heapBytes = Infinity): NodeSe
       intervals: {
         retentionMs: config.get('log.retention.check.interval.ms'),
         cleanMs: config.get('log.cleaner.enable')
-          ? (image) => brokerConfigIn(image, config).get('log.cleaner.backoff.ms')
+          ? (image) => effectiveConfig(image, config).get('log.cleaner.backoff.ms')
           : Infinity,
         checkpointMs: config.get('log.flush.offset.checkpoint.interval.ms'),
         highWatermarkMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
       },
       settings: (image, topic) => {
-        const broker = brokerConfigIn(image, config);
+        const broker = effectiveConfig(image, config);
         const topicConfig = topicConfigOf(broker, image.topicConfigs(topic));
         return topicSettings(topicConfig, broker.get('producer.id.expiration.ms'));
       },
-      throttle: (image) => replicationThrottleRates(brokerConfigIn(image, config), isRepairing(image)),
+      throttle: (image) => replicationThrottleRates(effectiveConfig(image, config), isRepairing(image)),
     },
     ...featureSettings(config),
     diskHangTimeoutMs: config.get('disk.hang.timeout.ms'),
@@ -165,10 +164,4 @@ export function withConstants(settings: NodeSettings, constants: NodeConstants =
     ...settings,
     ...Object.fromEntries(parts.map((part) => [part, { ...settings[part], ...constants[part] }])),
   };
-}
-
-/** The configuration of this broker with the dynamic settings in the metadata. */
-function brokerConfigIn(image: MetadataImage, config: BrokerConfig): BrokerConfig {
-  const self = config.get('node.id') as BrokerId;
-  return brokerConfigWith(config, image.brokerConfigs(''), image.brokerConfigs(self));
 }

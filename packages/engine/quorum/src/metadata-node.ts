@@ -33,6 +33,7 @@ import {
   type ReadBarrier,
 } from './controller/controller-requests.ts';
 import { QuorumChanges } from './controller/quorum-changes.ts';
+import type { FirstReleaseSettings } from './controller/settings-survey.ts';
 import { decodeMetadataBatches } from './metadata-batch.ts';
 import { MetadataCompaction } from './metadata-compaction.ts';
 import type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
@@ -141,6 +142,7 @@ export class MetadataNode {
     this.#snapshots = new SnapshotSender({ state: this.#state, votersAsOf, clock, onFatal });
     this.#active = new ActiveController({
       controller: options.controller,
+      config: options.config,
       quorum: this.#quorum,
       state: this.#state,
       clock: listening,
@@ -152,11 +154,13 @@ export class MetadataNode {
       self: options.broker,
       onActive: (isActive) => this.#activated(isActive),
     });
+    this.#nodeCommands = this.#requestsOn(peerChannels.nodeCommand, peerChannels.nodeCommandResponse);
     this.#watch = new BrokerWatch(options, {
       active: this.#active,
       quorum: this.#quorum,
       state: this.#state,
       router,
+      requests: this.#nodeCommands,
       listening,
     });
     this.reachability = this.#watch.reachability;
@@ -165,7 +169,6 @@ export class MetadataNode {
     this.imageSize.metadataBytes(this.image);
     this.#state.onImage((image) => this.imageSize.metadataBytes(image));
     this.#requests = this.#requestsOn(peerChannels.request, peerChannels.response);
-    this.#nodeCommands = this.#requestsOn(peerChannels.nodeCommand, peerChannels.nodeCommandResponse);
     this.peerRequests = brokerRequests(this.#requests, options.self.nodeId, this.#state, this.reachability);
     this.#barriers = new AppliedOffsetWaiters(clock, () => this.appliedOffset);
     this.#leader = new LeaderCaller({
@@ -329,7 +332,13 @@ export class MetadataNode {
     timeoutMs: number,
     origin?: CallOrigin,
   ): Promise<ResponseTo<C> | Failure> {
+    if (command.type === 'registerBroker') this.#watch.settings.incarnationId = command.incarnationId;
     return this.#toController.submit(command, timeoutMs, origin);
+  }
+
+  /** Lets the active controller learn the settings of brokers that run 0.1.0. */
+  askFirstReleaseWith(ask: FirstReleaseSettings): void {
+    this.#watch.settings.firstRelease = ask;
   }
 
   /**

@@ -5,6 +5,7 @@
 
 import {
   changedRemoteLogs,
+  hasEffectiveConfigChanged,
   type MetadataImage,
   type PartitionImage,
   type TopicImage,
@@ -188,10 +189,7 @@ export class HostedPartitions {
       const open = this.#topics.get(topicId)?.partitions.get(partition);
       if (open instanceof Partition) open.remoteLogChanged();
     }
-    const isConfigKnown =
-      this.#isApplied &&
-      image.brokerConfigs('') === previous.brokerConfigs('') &&
-      image.brokerConfigs(this.#self) === previous.brokerConfigs(this.#self);
+    const isConfigKnown = this.#isApplied && !hasEffectiveConfigChanged(image, previous, this.#self);
     // Broker configs apply to all topics. If they are unchanged, only changed topics are processed: usually
     // one out of thousands.
     if (isConfigKnown) this.#applyTopics([...image.parts.topics.changedSince(previous.parts.topics)]);

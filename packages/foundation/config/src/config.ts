@@ -164,6 +164,11 @@ export class Config<S extends ConfigSpecs> {
     return new Config(this.table, new Map([...this.#settings, ...settings]));
   }
 
+  /** Returns a copy of this configuration in which the setting has its default. */
+  without(name: ConfigName<S>): Config<S> {
+    return new Config(this.table, new Map([...this.#settings].filter(([each]) => each !== name)));
+  }
+
   /** Returns the value and source of a setting, or undefined if it has its default. */
   setting(name: ConfigName<S>): ConfigSetting | undefined {
     return this.#settings.get(name);

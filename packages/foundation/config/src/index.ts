@@ -11,6 +11,7 @@ export {
   configDescriptors,
   type ConfigEntry,
   type ConfigKeys,
+  type ConfigSetting,
   type ConfigTable,
   configTable,
   specOf,

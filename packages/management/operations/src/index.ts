@@ -64,6 +64,7 @@ export {
   fetchPartitionPlacements,
   previewMoves,
   executeMoves,
+  requireFitTargets,
   requireNoMoves,
   misplacedPartitions,
   followMoves,

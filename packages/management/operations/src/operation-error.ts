@@ -12,6 +12,7 @@ export type OperationProblem =
   | { readonly type: 'moves-in-progress' }
   | { readonly type: 'reassignment-in-progress' }
   | { readonly type: 'broker-fenced' }
+  | { readonly type: 'broker-unfit' }
   | { readonly type: 'broker-drained'; readonly brokerId: number }
   | { readonly type: 'unknown-broker' }
   | { readonly type: 'already-voter'; readonly nodeId: number }

@@ -8,6 +8,7 @@ import { commandSchemaOf, type ControllerCommand, type ResponseTo } from './cont
 import type { ImageSize } from './image/image-size.ts';
 import { recordSchemaOf } from './metadata-record.ts';
 import { findUnsupportedFormat, metadataVersionTooLowMessage } from './metadata-version.ts';
+import { endedEligibility } from './partitions/ended-eligibility.ts';
 import { finishedThrottleRecords } from './partitions/finished-throttles.ts';
 import { StateAdmission } from './state-admission.ts';
 import { withUnusedLeaderEpoch } from './unused-numbers.ts';
@@ -69,10 +70,11 @@ export class Controller {
       const full = real.ok ? this.#admission.check(real.records, growth, context) : undefined;
       if (full !== undefined) return full;
     }
-    // Unused leader epochs and the removal of throttles are handled here instead of in each handler, because
-    // many commands can elect a leader or complete a reassignment.
+    // Unused leader epochs, the end of eligibility and the removal of throttles are handled here instead of
+    // in each handler, because many commands can elect a leader or complete a reassignment.
     const records = [
       ...result.records.map((record) => withUnusedLeaderEpoch(record, input.image, input.wallMs)),
+      ...endedEligibility(result.records, context),
       ...finishedThrottleRecords(input.image, result.records),
     ];
     for (const record of records) {

@@ -16,7 +16,20 @@ export { generateTopicId } from './commands/create-topics.ts';
 export { partitionsToElect } from './commands/elect-leaders.ts';
 export { AclFilterIndex, matchesAclFilter } from './commands/delete-acls.ts';
 export * from './brokers/broker-sessions.ts';
+export {
+  brokerSettings,
+  COMPARED_SETTINGS,
+  isClientListener,
+  NOT_REPORTED,
+  protocolSetting,
+  settingText,
+  type BrokerSettings,
+  type DataDefault,
+} from './brokers/broker-settings.ts';
 export * from './brokers/clock-comparison.ts';
+export { stableMs } from './brokers/crash-loops.ts';
+export { admittedBrokers, obstacleOf, replicaObstacles } from './brokers/fitness.ts';
+export { effectiveConfig, hasEffectiveConfigChanged, safestDefaults } from './brokers/safest-defaults.ts';
 export { isWitness, MAX_WITNESSES } from './brokers/broker-witnesses.ts';
 export { hasCutLink, type LinkSurvey } from './brokers/cut-links.ts';
 export * from './brokers/unreachable-brokers.ts';
@@ -38,6 +51,7 @@ export {
   targetReplicas,
   type PartitionImage,
 } from './image/partition-image.ts';
+export type { ImpairmentKind } from './image/impairment.ts';
 export { recoveredImage } from './image/recovered-image.ts';
 export * from './image/image-builder.ts';
 export { applyPartitionChange } from './records/partition.ts';

@@ -12,6 +12,8 @@ import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION } from '@tidemark/core';
 export const formatLevels = {
   /** Everything that the first release reads. */
   initial: FIRST_METADATA_VERSION_LEVEL,
+  /** The settings of brokers, and the kinds of impairments that make them unfit. */
+  brokerFitness: 5,
 } as const;
 
 export type VersionedFormat = keyof typeof formatLevels;

@@ -75,11 +75,11 @@ export class TestCluster {
   #tasks: PeriodicTaskState = INITIAL_TASK_STATE;
   readonly #prng: Prng;
 
-  constructor(file = '', seed = 1) {
+  constructor(file = '', seed = 1, initialLevel = METADATA_VERSION_LEVEL) {
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new Error(describeProblems(resolved.problems));
     this.config = resolved.config;
-    this.#controller = new Controller(resolved.config, TEST_LEVEL);
+    this.#controller = new Controller(resolved.config, TEST_LEVEL, initialLevel);
     this.#prng = seededPrng(seed);
   }
 

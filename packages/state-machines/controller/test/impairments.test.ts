@@ -80,11 +80,19 @@ describe('impaired brokers', () => {
     impair(cluster, 2, 'disk');
     const none: ImpairmentRule = () => new Map();
     const clock: ImpairmentRule = () => new Map([1, 3].map((id) => [id as BrokerId, 'another cause']));
-    for (const command of impairmentChanges(cluster, { clock, disk: none, link: none }))
+    for (const command of impairmentChanges(cluster, {
+      clock,
+      disk: none,
+      link: none,
+      crashes: none,
+      settings: none,
+    }))
       cluster.must(command);
     const causes = cluster.image.brokers().map(({ id }) => cluster.image.impairments(id)[0]?.cause);
     expect(causes).to.deep.equal(['the first cause', undefined, 'another cause']);
-    expect(impairmentChanges(cluster, { clock, disk: none, link: none })).to.deep.equal([]);
+    expect(
+      impairmentChanges(cluster, { clock, disk: none, link: none, crashes: none, settings: none }),
+    ).to.deep.equal([]);
   });
 
   it('get new partitions on a full disk only if the others are too few', () => {

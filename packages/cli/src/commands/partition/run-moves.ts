@@ -7,6 +7,7 @@ import {
   followMoves,
   formatPartition,
   previewMoves,
+  requireFitTargets,
   requireNoMoves,
   type MovePreview,
   type PlannedPartition,
@@ -25,6 +26,8 @@ export interface RunMovesOptions {
    */
   readonly throttle?: number;
   readonly dryRun?: boolean;
+  /** Whether unfit brokers may get replicas. */
+  readonly allowUnfit?: boolean;
 }
 
 const columns: readonly Column<MovePreview>[] = [
@@ -46,10 +49,11 @@ export async function runMoves(
   admin: Admin,
   placements: readonly SizedPartition[],
   plan: readonly PlannedPartition[],
-  { throttle, dryRun = false }: RunMovesOptions,
+  { throttle, dryRun = false, allowUnfit = false }: RunMovesOptions,
   prepare: () => Promise<void> = () => Promise.resolve(),
 ): Promise<boolean> {
   const rows = previewMoves({ places: placements, plan });
+  if (!allowUnfit) await requireFitTargets(admin, rows);
   const copiedBytes = rows.reduce((sum, row) => sum + row.copiedBytes, 0);
   await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
   if (rows.length === 0) {
@@ -81,6 +85,7 @@ export async function runMoves(
     { places: placements, plan },
     {
       throttleBytesPerSecond: throttle,
+      allowUnfit,
       signal,
       onProgress: printProgress(context),
       onBrokerAway: printBrokerAway(context),

@@ -6,6 +6,7 @@ import { addressFindings } from './advertised-addresses.ts';
 import { certificateReasons } from './certificate-reasons.ts';
 import { clockReasons } from './clock-reasons.ts';
 import { clusterSummary } from './cluster-summary.ts';
+import { fitnessReasons } from './fitness-reasons.ts';
 import type { HealthInputs, HealthProblem, HealthReason } from './health-reason.ts';
 import { partitionHealth } from './partition-health.ts';
 import { partitionReasons } from './partition-reasons.ts';
@@ -60,6 +61,7 @@ export function clusterHealth(inputs: HealthInputs): ClusterHealth {
     ...brokenLinkReasons(inputs),
     ...unavailableNodeReasons(inputs, unavailable, partitions),
     ...quorumReasons(inputs),
+    ...fitnessReasons(inputs),
     ...certificateReasons(inputs),
     ...addresses.reasons,
     ...slowFollowerReasons(inputs),

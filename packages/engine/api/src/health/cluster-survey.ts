@@ -7,6 +7,7 @@ import type { NodeContext } from '../node-context.ts';
 import { PING, REPORT, type ReportRequest } from './health-calls.ts';
 import { inspectNode } from './inspect-node.ts';
 import type { ClusterSurvey } from './node-report.ts';
+import { settingsOfFirstRelease } from './shared-settings.ts';
 
 /**
  * Maximum timeout of one check. It allows for a lost SYN, which is retransmitted after a second, and for a
@@ -19,7 +20,7 @@ const MAX_WAIT_MS = 2_000;
 const REPORT_WAITS = 1.5;
 export const MAX_SURVEY_MS = MAX_WAIT_MS * REPORT_WAITS;
 
-/** Responds to the surveys of other nodes. */
+/** Responds to the surveys of other nodes, and lets the controller use the reports of brokers of 0.1.0. */
 export function serveSurveys(context: NodeContext): void {
   const { self, clock, metadata } = context;
   const calls = { self, clock, requests: metadata.peerRequests, image: () => metadata.image };
@@ -32,6 +33,16 @@ export function serveSurveys(context: NodeContext): void {
     ...REPORT,
     timeoutMs: MAX_WAIT_MS,
     handle: (request) => inspectNode(context, request),
+  });
+  metadata.askFirstReleaseWith(async (broker) => {
+    const request = { running: [], suspected: [], waitMs: MAX_WAIT_MS };
+    const report = await callPeer(
+      metadata.peerRequests,
+      { ...REPORT, timeoutMs: MAX_SURVEY_MS },
+      broker,
+      request,
+    );
+    return isFailure(report) ? undefined : settingsOfFirstRelease(report);
   });
 }
 

@@ -33,6 +33,8 @@ export type HealthProblem =
   | 'refused-connections'
   | 'full-disks'
   | 'held-retention'
+  | 'unfit-brokers'
+  | 'overruled-defaults'
   | 'differing-settings'
   | 'clock-offset'
   | 'expiring-certificates'

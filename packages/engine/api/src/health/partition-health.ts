@@ -1,13 +1,8 @@
 // Finds offline, under-min-ISR and under-replicated partitions. Pure; one pass over all partitions.
 
+import { minInsyncReplicas, topicConfigOf, type BrokerConfig, type TopicConfig } from '@tidemark/config';
 import {
-  brokerConfigWith,
-  minInsyncReplicas,
-  topicConfigOf,
-  type BrokerConfig,
-  type TopicConfig,
-} from '@tidemark/config';
-import {
+  effectiveConfig,
   establishedReplicaCount,
   hasLostLastCopy,
   lostCandidates,
@@ -77,7 +72,7 @@ export function partitionHealth(
   topics: Iterable<TopicImage> = image.topics(),
 ): PartitionHealth {
   const closed = new Set(unopened.map((each) => `${each.topicId}-${each.partition}@${each.brokerId}`));
-  const common = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+  const common = effectiveConfig(image, config);
   const withoutOverrides = topicConfigOf(common, new Map());
   const offline = new Counter();
   const lost = new Counter();

@@ -1,7 +1,7 @@
 // Reports nodes whose disk, memory or connection limit keeps them from serving clients.
 
-import { brokerConfigWith, minInsyncReplicas, topicConfigOf } from '@tidemark/config';
-import { establishedReplicaCount } from '@tidemark/controller';
+import { minInsyncReplicas, topicConfigOf } from '@tidemark/config';
+import { effectiveConfig, establishedReplicaCount } from '@tidemark/controller';
 import { groupBy, type NodeId } from '@tidemark/core';
 import { counted, listed, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 
@@ -79,7 +79,7 @@ function spaceReasons(inputs: HealthInputs): HealthReason[] {
       what: 'full-disks',
       detail: `the disk is full on ${listed('node', full)}: ${effect}`,
       remedy:
-        'delete records or topics, lower their retention, or enlarge the disk; writes resume without a restart (docs/operations/disk-failures.md)',
+        "delete records or topics, lower their retention, or enlarge the disk; a topic's own setting applies at once, and writes resume without a restart (docs/operations/disk-failures.md)",
       command: 'tidemark disk',
     },
   ];
@@ -87,7 +87,7 @@ function spaceReasons(inputs: HealthInputs): HealthReason[] {
 
 /** Whether a partition cannot do without its replicas on the `full` nodes. */
 function needsFullNodes({ image, config }: HealthInputs, full: readonly number[]): boolean {
-  const common = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+  const common = effectiveConfig(image, config);
   for (const { partitions, configs } of image.topics()) {
     const topic = topicConfigOf(common, configs);
     for (const partition of partitions) {

@@ -2,7 +2,17 @@
 // broker that serves it, and can change after a failover.
 
 import type { BrokerConfig } from '@tidemark/config';
-import { groupBy } from '@tidemark/core';
+import {
+  COMPARED_SETTINGS,
+  isClientListener,
+  NOT_REPORTED,
+  obstacleOf,
+  protocolSetting,
+  safestDefaults,
+  settingText,
+  type BrokerSettings,
+} from '@tidemark/controller';
+import { groupBy, type BrokerId } from '@tidemark/core';
 import { listed, type HealthInputs, type HealthReason } from './health-reason.ts';
 import type { NodeReport } from './node-report.ts';
 
@@ -51,11 +61,26 @@ const SHARED_SETTINGS = [
 ] as const;
 
 export function sharedSettings(config: BrokerConfig): NodeReport['settings'] {
-  return SHARED_SETTINGS.map((name) => {
-    // Without a value, this setting depends on the number of replicas of each partition.
-    if (name === 'min.insync.replicas' && !config.isSet(name)) return { name, value: '' };
-    return { name, value: [config.get(name)].flat().map(String).sort().join() };
-  });
+  return SHARED_SETTINGS.map((name) => ({ name, value: settingText(config, name) }));
+}
+
+/** The settings of a report, with the security protocols of its listeners. */
+const reportedSettings = ({ settings, listeners }: NodeReport): NodeReport['settings'] => [
+  ...settings,
+  ...listeners
+    .filter(({ name }) => name !== 'CONSOLE')
+    .map(({ name, securityProtocol }) => ({ name: protocolSetting(name), value: securityProtocol })),
+];
+
+/** The settings by which the controller judges a broker of 0.1.0, which tells them only in its report. */
+export function settingsOfFirstRelease(report: NodeReport): BrokerSettings {
+  const reported = new Map(reportedSettings(report).map(({ name, value }) => [name, value]));
+  const protocols = report.listeners
+    .filter(({ name }) => isClientListener(name))
+    .map(({ name }) => protocolSetting(name));
+  return new Map(
+    [...COMPARED_SETTINGS, ...protocols].map((name) => [name, reported.get(name) ?? NOT_REPORTED]),
+  );
 }
 
 /**
@@ -64,24 +89,23 @@ export function sharedSettings(config: BrokerConfig): NodeReport['settings'] {
  * health.
  */
 export function settingReasons({ image, reports = [] }: HealthInputs): HealthReason[] {
+  const overruled = safestDefaults(image).filter((each) => each.overruled.length > 0);
+  // `fitnessReasons` says more about these.
+  const isExplained = (name: string, ids: readonly number[]): boolean =>
+    ids.every((id) => image.broker(id) !== undefined) &&
+    (overruled.some((each) => each.name === name) ||
+      ids.some((id) => obstacleOf(image, id as BrokerId, 'unfit')?.text.includes(name)));
   const byRole = groupBy(reports, ({ nodeId }) => image.broker(nodeId) !== undefined);
   return [...byRole.values()].flatMap((peers) => {
     const settings = peers.flatMap((report) =>
-      [
-        ...report.settings,
-        ...report.listeners
-          .filter(({ name }) => name !== 'CONSOLE')
-          .map(({ name, securityProtocol }) => ({
-            name: `the security protocol of ${name}`,
-            value: securityProtocol,
-          })),
-      ].map((setting) => ({ ...setting, nodeId: report.nodeId })),
+      reportedSettings(report).map((setting) => ({ ...setting, nodeId: report.nodeId })),
     );
     const differences = [...groupBy(settings, ({ name }) => name)].flatMap(([name, all]) => {
       const [usual = [], ...others] = [...groupBy(all, ({ value }) => value).values()]
         .map((same) => same.map(({ nodeId }) => nodeId))
         .sort((one, other) => other.length - one.length);
-      return others.length === 0 ? [] : [{ name, usual, odd: others.flat() }];
+      const odd = others.flat();
+      return odd.length === 0 || isExplained(name, [...usual, ...odd]) ? [] : [{ name, usual, odd }];
     });
     return [...groupBy(differences, ({ odd }) => odd.join()).values()].map((found): HealthReason => {
       const [{ usual, odd }] = found;

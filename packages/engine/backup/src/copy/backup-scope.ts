@@ -3,13 +3,12 @@
 
 import {
   BACKUP_CONFIG,
-  brokerConfigWith,
   NO_LIMIT,
   topicConfigOf,
   type BrokerConfig,
   type TopicConfig,
 } from '@tidemark/config';
-import type { MetadataImage, TopicImage } from '@tidemark/controller';
+import { effectiveConfig, type MetadataImage, type TopicImage } from '@tidemark/controller';
 import { isInternalTopic } from '@tidemark/core';
 
 /**
@@ -22,7 +21,7 @@ export class BackupScope {
 
   constructor(config: BrokerConfig, image: MetadataImage) {
     this.image = image;
-    this.#defaults = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+    this.#defaults = effectiveConfig(image, config);
   }
 
   /**

@@ -13,6 +13,7 @@ import {
   topicConfigOf,
 } from '@tidemark/config';
 import {
+  admittedBrokers,
   borrowedPrefixesOf,
   EMPTY_REMOTE_LOG,
   originalReplicas,
@@ -78,7 +79,7 @@ export class TopicPlanner {
     source: MetadataImage,
   ) {
     const { image } = context.metadata;
-    this.hosts = Math.max(1, hostCount(image.brokers().filter(({ id }) => image.isActive(id))));
+    this.hosts = Math.max(1, hostCount(admittedBrokers(image).filter(({ id }) => image.isActive(id))));
     this.#context = context;
     this.#request = request;
     this.#manifest = manifest;

@@ -2,7 +2,13 @@
 // request to the controller at a time, shared by all callers. The controller validates the request.
 
 import { nodeRole, hasOtherNodes, type BrokerConfig } from '@tidemark/config';
-import type { BrokerImage, CreateTopicsCommand, MetadataImage, TopicImage } from '@tidemark/controller';
+import {
+  admittedBrokers,
+  type BrokerImage,
+  type CreateTopicsCommand,
+  type MetadataImage,
+  type TopicImage,
+} from '@tidemark/controller';
 import {
   partitionName,
   failure,
@@ -76,7 +82,7 @@ export class InternalTopic {
     const { replicationFactor, replicationFactorSetting } = this.#settings;
     const isOnlyVoter = nodeRole(config).membership === 'voter' && !hasOtherNodes(config);
     if (!isOnlyVoter || config.isSet(replicationFactorSetting)) return replicationFactor;
-    return Math.max(1, Math.min(replicationFactor, hostCount(this.#metadata.image.brokers())));
+    return Math.max(1, Math.min(replicationFactor, hostCount(admittedBrokers(this.#metadata.image))));
   }
 
   async #create(timeoutMs: number): Promise<Failure | undefined> {

@@ -1,8 +1,10 @@
 // What a feature gets from its broker, and what it provides. See `broker-features.ts` for the list of
 // features.
 
-import type { BrokerConfig } from '@tidemark/config';
+import type { BrokerConfig, BrokerSpecs, NamesOfType } from '@tidemark/config';
+import { effectiveConfig, hasEffectiveConfigChanged, type DataDefault } from '@tidemark/controller';
 import type { StateMemory } from '@tidemark/coordinators';
+import { type BrokerId } from '@tidemark/core';
 import type { MetadataNode, ProducerIdManager } from '@tidemark/quorum';
 import type { CallContext, InternalProducer, ReplicaManager } from '@tidemark/replica';
 import type { NodePorts } from '../node-ports.ts';
@@ -53,4 +55,20 @@ export function coordinatorContext(context: FeatureContext) {
     currentImage: async () => ((await readBarrier()).ok ? metadata.image : undefined),
     cleaningMs: config.get('offsets.retention.check.interval.ms'),
   };
+}
+
+/**
+ * Returns a function for the present value of a default that decides when stored state expires. Its result is
+ * undefined unless the value of other brokers overrules that of this one.
+ */
+export function overruledDefault(
+  { config, metadata }: FeatureContext,
+  name: DataDefault & NamesOfType<BrokerSpecs, 'int' | 'long'>,
+): () => number | undefined {
+  const self = config.get('node.id') as BrokerId;
+  let value = effectiveConfig(metadata.image, config).getInt(name);
+  metadata.onImage((image, previous) => {
+    if (hasEffectiveConfigChanged(image, previous, self)) value = effectiveConfig(image, config).getInt(name);
+  });
+  return () => (value === config.getInt(name) ? undefined : value);
 }

@@ -20,7 +20,7 @@ import {
   ShareStartOffsetResolver,
 } from '@tidemark/coordinators';
 import { defaultGroupSettings, type GroupSettings } from '@tidemark/group';
-import { coordinatorContext, type Feature, type FeatureContext } from './feature.ts';
+import { coordinatorContext, overruledDefault, type Feature, type FeatureContext } from './feature.ts';
 
 export interface GroupServices {
   /** The groups that this broker coordinates. */
@@ -71,12 +71,17 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
   const starts = new ShareStartOffsetResolver({ ...calls, replicas });
   const positions = new BindingPositions({ ...calls, replicas, readBarrier });
   const resetOf = (groupId: string) => shareOffsetResetPolicy(config, metadata.image.groupConfigs(groupId));
+  const retentionMinutes = overruledDefault(context, 'offsets.retention.minutes');
   const groups = new GroupCoordinator({
     ...settings,
     shardClock: metadata.listening,
     settings: {
       ...settings.settings,
       overrides: memberOverrides(() => metadata.image),
+      get offsetsRetentionMs() {
+        const minutes = retentionMinutes();
+        return minutes === undefined ? settings.settings.offsetsRetentionMs : minutes * 60_000;
+      },
     },
     ...coordinatorContext(context),
     prng,

@@ -12,7 +12,7 @@ import {
   type CoordinatorLimits,
   type TransactionCoordinatorOptions,
 } from '@tidemark/coordinators';
-import { coordinatorContext, type Feature, type FeatureContext } from './feature.ts';
+import { coordinatorContext, overruledDefault, type Feature, type FeatureContext } from './feature.ts';
 import type { GroupServices } from './groups.ts';
 
 export interface TransactionServices {
@@ -61,8 +61,19 @@ export function openTransactions(
     readBarrier,
     endOffsets: (partition, marker) => groups.endTransaction(partition, marker),
   });
+  const expirationMs = overruledDefault(context, 'transactional.id.expiration.ms');
+  const preparedMaxAgeMs = overruledDefault(context, 'transaction.prepared.max.age.ms');
   const transactions = new TransactionCoordinator({
     ...settings,
+    settings: {
+      ...settings.settings,
+      get expirationMs() {
+        return expirationMs() ?? settings.settings.expirationMs;
+      },
+      get preparedMaxAgeMs() {
+        return preparedMaxAgeMs() ?? settings.settings.preparedMaxAgeMs;
+      },
+    },
     ...coordinatorContext(context),
     shardClock: context.metadata.listening,
     markers,

@@ -8,12 +8,14 @@
 // because the next leader decides whether their records are committed.
 
 import type { ListeningClock } from '@tidemark/async';
+import type { BrokerConfig } from '@tidemark/config';
 import {
   applyRecords,
   BrokerSessions,
   RefusedConnections,
   type Controller,
   type ControllerCommand,
+  type HeartbeatResponse,
   type MetadataImage,
   type ResponseTo,
   type SessionsView,
@@ -36,6 +38,7 @@ import type { RaftQuorum } from '../raft/raft-quorum.ts';
 
 export interface ActiveControllerOptions {
   readonly controller: Controller;
+  readonly config: BrokerConfig;
   readonly quorum: Pick<
     RaftQuorum,
     'propose' | 'readIndex' | 'isServing' | 'term' | 'logEndOffset' | 'predecessor'
@@ -236,14 +239,18 @@ export class ActiveController {
    * if it changes no metadata. A report of offline replicas is stored in the session.
    */
   #touch(command: ControllerCommand, response: object): void {
-    const nowMs = this.#options.clock.monotonicMs();
+    const { clock, config } = this.#options;
+    const nowMs = clock.monotonicMs();
     if (command.type === 'heartbeat') {
       const { brokerId, brokerEpoch, appliedOffset } = command;
       this.sessions.touch(brokerId, brokerEpoch, nowMs, appliedOffset);
       this.sessions.reportDiskSpace(brokerId, command.diskSpace);
       this.sessions.reportPartitionState(brokerId, command.partitionStateBytes ?? 0);
+      if (!(response as HeartbeatResponse).fenced) this.sessions.unfenced(brokerId, this.pendingImage);
     } else if (command.type === 'registerBroker' && 'brokerEpoch' in response) {
-      this.sessions.touch(command.brokerId, response.brokerEpoch as BrokerEpoch, nowMs);
+      const epoch = response.brokerEpoch as BrokerEpoch;
+      this.sessions.registered(command, epoch, this.pendingImage, config, nowMs);
+      this.sessions.touch(command.brokerId, epoch, nowMs);
     } else if (command.type === 'reportOfflineReplicas') {
       this.sessions.reportOffline(command.brokerId, command.brokerEpoch, command.partitions, command.damaged);
     }

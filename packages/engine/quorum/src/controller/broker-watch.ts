@@ -5,29 +5,37 @@ import type { ListeningClock } from '@tidemark/async';
 import { dueTasks, type LinkSurvey, type RepairStatus } from '@tidemark/controller';
 import type { BrokerId, NodeId } from '@tidemark/core';
 import type { MetadataNodeOptions } from '../metadata-node-options.ts';
+import type { PeerRequests } from '../peer/peer-requests.ts';
 import { peerChannels, type PeerRouter } from '../peer/peer-router.ts';
 import { Reachability } from '../peer/reachability.ts';
 import type { MetadataState } from '../raft/metadata-state.ts';
 import type { RaftQuorum } from '../raft/raft-quorum.ts';
 import type { ActiveController } from './active-controller.ts';
 import { PeriodicTasks } from './periodic-tasks.ts';
+import { SettingsSurvey } from './settings-survey.ts';
 
 interface NodeParts {
   readonly active: ActiveController;
   readonly quorum: Pick<RaftQuorum, 'leader' | 'voters' | 'fail' | 'transferLeadership'>;
   readonly state: Pick<MetadataState, 'image' | 'onImage'>;
   readonly router: PeerRouter;
+  /** The lane of the `NODE_COMMANDS`. */
+  readonly requests: PeerRequests;
   readonly listening: ListeningClock;
 }
 
 export class BrokerWatch {
   readonly reachability: Reachability;
+  readonly settings: SettingsSurvey;
   readonly #options: MetadataNodeOptions;
   readonly #active: ActiveController;
   readonly #listening: ListeningClock;
   readonly #periodicTasks: PeriodicTasks;
 
-  constructor(options: MetadataNodeOptions, { active, quorum, state, router, listening }: NodeParts) {
+  constructor(
+    options: MetadataNodeOptions,
+    { active, quorum, state, router, requests, listening }: NodeParts,
+  ) {
     const { config, clock, prng, sessionTimeoutMs, broker, onTaskDone, onTaskFailed } = options;
     this.#options = options;
     this.#active = active;
@@ -60,7 +68,20 @@ export class BrokerWatch {
       onUnreachable: (id) => this.#unreachable(id),
       onSurvey: (survey) => this.#surveyed(survey, quorum),
     });
-    state.onImage(() => this.reachability.changed());
+    this.settings = new SettingsSurvey({
+      active,
+      broker,
+      config,
+      prng,
+      requests,
+      clock: listening,
+      onResponse: () => this.#periodicTasks.runSoon(),
+      onFatal: (cause) => quorum.fail(cause),
+    });
+    state.onImage((image, previous) => {
+      this.reachability.changed();
+      if (image.parts.brokers !== previous.parts.brokers) this.settings.update();
+    });
     router.onArriving((from) => this.reachability.messageArriving(from));
     router.onRouted(() => this.reachability.madeProgress());
   }
@@ -71,10 +92,12 @@ export class BrokerWatch {
 
   /** Called when this node has become the active controller. */
   activate(): void {
+    this.settings.activate();
     this.#periodicTasks.activate(this.#listening.monotonicMs());
   }
 
   deactivate(): void {
+    this.settings.deactivate();
     this.#periodicTasks.deactivate();
   }
 

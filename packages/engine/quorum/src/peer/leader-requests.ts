@@ -43,6 +43,7 @@ export const requestKinds = {
   shareActivations: 24,
   jobIds: 28,
   supportedLevel: 30,
+  brokerSettings: 31,
   diskHang: 37,
   verifyReplica: 38,
   updateVoter: 40,

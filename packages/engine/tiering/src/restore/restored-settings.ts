@@ -13,7 +13,7 @@ import {
   UNROUTABLE_POLICY_CONFIG,
   UNROUTABLE_TOPIC_CONFIG,
 } from '@tidemark/config';
-import type { MetadataImage } from '@tidemark/controller';
+import { admittedBrokers, type MetadataImage } from '@tidemark/controller';
 import { failure, hostCount, type Failure } from '@tidemark/core';
 import type { TopicDescription } from '../format/object-formats.ts';
 import type { PartitionReport, RestoreRequest } from './restore-types.ts';
@@ -66,7 +66,7 @@ export function restoredSettings(
   const problems = checkTopicOverrides(configs);
   if (problems.length > 0) return failure('INVALID_CONFIG', describeProblems(problems));
 
-  const hosts = Math.max(1, hostCount(image.brokers().filter(({ id }) => image.isActive(id))));
+  const hosts = Math.max(1, hostCount(admittedBrokers(image).filter(({ id }) => image.isActive(id))));
   const replicationFactor = request.replicationFactor || Math.min(source.replicationFactor, hosts);
   if (request.replicationFactor === 0 && hosts < source.replicationFactor)
     warnings.push(

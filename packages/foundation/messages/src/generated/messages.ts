@@ -4605,12 +4605,14 @@ export interface ReassignPartitionsRequest {
   'partitions'?: (PartitionReassignment)[];
   'timeoutMs'?: (number);
   'keepReplicationFactor'?: (boolean);
+  'allowUnfit'?: (boolean);
 }
 
 export interface ReassignPartitionsRequestOutput {
   'partitions': (PartitionReassignmentOutput)[];
   'timeoutMs': (number);
   'keepReplicationFactor': (boolean);
+  'allowUnfit': (boolean);
 }
 
 export interface ReassignPartitionsResponse {

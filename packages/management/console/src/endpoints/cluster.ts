@@ -21,7 +21,7 @@ const HEALTH_TIMEOUT_MS = 5_000;
 
 const broker = z.object({
   id: z.int(),
-  state: z.enum(['up', 'drained', 'stopping', 'fenced']),
+  state: z.enum(['up', 'unfit', 'drained', 'stopping', 'fenced']),
   address: z.string().optional(),
   rack: z.string(),
   activity: z.object({ leaderCount: z.int(), replicaCount: z.int(), sizeBytes: z.number() }).optional(),

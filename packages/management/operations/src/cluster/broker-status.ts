@@ -3,8 +3,9 @@
 import type { Admin, BrokerActivity, LogDirInfo, NodeInfo } from '@tidemark/client/admin';
 import { hostAndPort } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
+import { runningState } from './brokers.ts';
 
-export type BrokerState = 'up' | 'drained' | 'stopping' | 'fenced';
+export type BrokerState = 'up' | 'unfit' | 'drained' | 'stopping' | 'fenced';
 
 export interface BrokerStatus {
   readonly id: number;
@@ -18,9 +19,9 @@ export interface BrokerStatus {
   readonly error: TidemarkError | undefined;
 }
 
-export function brokerState({ fenced, inControlledShutdown, drained }: NodeInfo): BrokerState {
-  if (fenced) return 'fenced';
-  return inControlledShutdown ? 'stopping' : drained ? 'drained' : 'up';
+export function brokerState(node: NodeInfo): BrokerState {
+  if (node.fenced) return 'fenced';
+  return node.inControlledShutdown ? 'stopping' : runningState({ nodes: [node] }, node.id);
 }
 
 /** `host:port` for clients, or else of any listener. */

@@ -1,5 +1,6 @@
 // Lists brokers with their load, and moves leaders away from a broker and back.
 import type { Admin, BrokerInfo, ClusterDescription, UnreachableBroker } from '@tidemark/client/admin';
+import { replicaObstacles } from '@tidemark/controller';
 import { OperationError } from '../operation-error.ts';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import { brokerDisks } from './disk-usage.ts';
@@ -8,7 +9,7 @@ const DRAINED = 'broker.drained';
 
 export interface BrokerRow {
   readonly id: number;
-  readonly state: 'up' | 'drained' | 'fenced';
+  readonly state: 'up' | 'unfit' | 'drained' | 'fenced';
   readonly host: string;
   readonly port: number;
   readonly rack: string;
@@ -20,10 +21,20 @@ export interface BrokerRow {
   readonly usableBytes: number;
 }
 
-/** Brokers that can receive replicas: neither fenced nor drained. */
-export function availableBrokers({ brokers, nodes }: ClusterDescription): readonly BrokerInfo[] {
-  const drained = new Set(nodes.filter((node) => node.drained).map(({ id }) => id));
-  return brokers.filter(({ id, fenced }) => !fenced && !drained.has(id));
+/** The kinds of reasons why the controller would give the broker no new replica. */
+export function obstaclesOf({ nodes }: Pick<ClusterDescription, 'nodes'>, id: number): readonly string[] {
+  const { drained = false, impairments = [] } = nodes.find((node) => node.id === id) ?? {};
+  const condition = { id, isDrained: drained, impairments: impairments.map((kind) => ({ kind })) };
+  return replicaObstacles(condition).map(({ kind }) => kind);
+}
+
+/** The state of a broker that is neither fenced nor stopping. */
+export function runningState(
+  cluster: Pick<ClusterDescription, 'nodes'>,
+  id: number,
+): 'up' | 'unfit' | 'drained' {
+  const obstacles = obstaclesOf(cluster, id);
+  return (['drained', 'unfit'] as const).find((kind) => obstacles.includes(kind)) ?? 'up';
 }
 
 export async function brokerOverview(
@@ -31,7 +42,6 @@ export async function brokerOverview(
   timeoutMs: number,
 ): Promise<{ readonly rows: readonly BrokerRow[]; readonly unreachable: readonly UnreachableBroker[] }> {
   const cluster = await admin.cluster.describe();
-  const available = new Set(availableBrokers(cluster).map(({ id }) => id));
   const topics = await describeLatestTopics(admin);
   const [replicas, logDirs] = await Promise.all([
     admin.topics.describeReplicas([], { timeoutMs }),
@@ -41,7 +51,7 @@ export async function brokerOverview(
   const partitions = topics.flatMap((topic) => topic.partitions);
   const found = cluster.brokers.map(({ id, host, port, rack, fenced }): BrokerRow => ({
     id,
-    state: fenced ? 'fenced' : available.has(id) ? 'up' : 'drained',
+    state: fenced ? 'fenced' : runningState(cluster, id),
     host,
     port,
     rack,

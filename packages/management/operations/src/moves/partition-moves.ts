@@ -3,6 +3,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Admin, OngoingMove } from '@tidemark/client/admin';
 import type { TidemarkError } from '@tidemark/core';
+import { obstaclesOf } from '../cluster/brokers.ts';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
@@ -110,6 +111,8 @@ export interface FollowMovesOptions {
 export interface MoveOptions extends FollowMovesOptions {
   /** Limit of the data that each broker sends and receives for the moves. Default: no limit. */
   readonly throttleBytesPerSecond?: number | undefined;
+  /** Whether unfit brokers may get replicas. Default: such moves are refused. */
+  readonly allowUnfit?: boolean | undefined;
   /** See `startMovesInWaves`. Default: all moves start at once. */
   readonly inWaves?: boolean;
   /** Called before an error is thrown, if the throttle may still be set. */
@@ -145,6 +148,7 @@ export async function executeMoves(
       admin,
       plan,
       signal,
+      options.allowUnfit,
     );
     // The plan counts on the moves that were in progress. Later ones of the controller can go on for hours.
     const assumed = new Set(
@@ -182,11 +186,21 @@ export async function requireNoMoves(admin: Admin): Promise<void> {
   );
 }
 
+/** Fails if a move adds a replica to an unfit broker, before a part of the plan is carried out. */
+export async function requireFitTargets(admin: Admin, moves: readonly MovePreview[]): Promise<void> {
+  const cluster = await admin.cluster.describe();
+  const targets = new Set(moves.flatMap(({ from, to }) => to.filter((id) => !from.includes(id))));
+  const unfit = [...targets].find((id) => obstaclesOf(cluster, id).includes('unfit'));
+  if (unfit === undefined) return;
+  throw new OperationError({ type: 'broker-unfit' }, `broker ${unfit} is unfit and cannot take replicas`);
+}
+
 /** Stops at the first request in which a move is rejected, and does not begin if it is interrupted. */
 export async function startMoves(
   admin: Admin,
   plan: readonly PlannedPartition[],
   signal: AbortSignal,
+  allowUnfit = false,
 ): Promise<{ readonly started: number; readonly refused: TidemarkError | undefined }> {
   let started = 0;
   for (let at = 0; at < plan.length && (at > 0 || !signal.aborted); at += MOVES_PER_REQUEST) {
@@ -194,6 +208,7 @@ export async function startMoves(
       plan
         .slice(at, at + MOVES_PER_REQUEST)
         .map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas })),
+      { allowUnfit },
     );
     started += outcomes.filter(({ error }) => error === undefined).length;
     const error = outcomes.find(({ error }) => error !== undefined)?.error;
@@ -211,12 +226,13 @@ export async function startMovesInWaves(
   admin: Admin,
   plan: readonly PlannedPartition[],
   signal: AbortSignal,
+  allowUnfit = false,
 ): ReturnType<typeof startMoves> {
   const size = Math.max(MIN_WAVE_MOVES, Math.ceil(plan.length / MAX_WAVES));
   let started = 0;
   while (started < plan.length && (started > 0 || !signal.aborted)) {
     const wave = plan.slice(started, signal.aborted ? undefined : started + size);
-    const result = await startMoves(admin, wave, new AbortController().signal);
+    const result = await startMoves(admin, wave, new AbortController().signal, allowUnfit);
     started += result.started;
     if (result.refused !== undefined) return { started, refused: result.refused };
     if (started < plan.length) await awaitWave(admin, signal);

@@ -35,6 +35,8 @@ export interface ReassignmentOptions {
   /** Limit for the replication traffic of the moves, in bytes per second and broker. */
   readonly throttle?: number | undefined;
   readonly additional?: boolean;
+  /** Whether unfit brokers may get replicas. Default: such moves are refused. */
+  readonly allowUnfit?: boolean;
 }
 
 /**
@@ -44,7 +46,7 @@ export interface ReassignmentOptions {
 export async function beginReassignment(
   admin: Admin,
   plan: readonly PlannedPartition[],
-  { throttle: rate, additional = false }: ReassignmentOptions,
+  { throttle: rate, additional = false, allowUnfit }: ReassignmentOptions,
 ): Promise<{ readonly outcomes: readonly PartitionOutcome[]; readonly throttle: string }> {
   const ongoing = await listManualMoves(admin);
   if (ongoing.length > 0 && !additional) {
@@ -53,12 +55,13 @@ export async function beginReassignment(
   const topics = [...new Set(plan.map(({ topic }) => topic))];
   const placements = await currentAssignment(admin, topics);
   const moves = plan.map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas }));
-  if (rate === undefined) return { outcomes: await admin.cluster.reassignPartitions(moves), throttle: '' };
+  const begin = () => admin.cluster.reassignPartitions(moves, { allowUnfit });
+  if (rate === undefined) return { outcomes: await begin(), throttle: '' };
   let hasBegun = false;
   try {
     // Set the throttle before the reassignment, so that it applies from the start.
     const throttle = await setThrottle(admin, planMoveThrottle(placements, plan), rate);
-    const outcomes = await admin.cluster.reassignPartitions(moves);
+    const outcomes = await begin();
     hasBegun = outcomes.some(({ error }) => error === undefined);
     return { outcomes, throttle: hasBegun ? throttle : '' };
   } finally {

@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Admin, BrokerInfo, ClusterDescription } from '@tidemark/client/admin';
 import { hostLookup, jobEventsTopicName, parseQueueTopicName } from '@tidemark/core';
-import { availableBrokers } from '../cluster/brokers.ts';
+import { obstaclesOf } from '../cluster/brokers.ts';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import {
@@ -22,11 +22,13 @@ import {
 /** Measurement period in ms, long enough to distinguish busy partitions from idle ones. */
 const SAMPLE_MS = 5_000;
 
-/** The available brokers whose disks are not full. A move to any other would not finish. */
+/** The brokers whose replicas count for the balance. */
+const availableBrokers = (cluster: ClusterDescription): readonly BrokerInfo[] =>
+  cluster.brokers.filter(({ id, fenced }) => !fenced && !obstaclesOf(cluster, id).includes('drained'));
+
+/** The brokers that can get new replicas. */
 const receivers = (cluster: ClusterDescription): readonly BrokerInfo[] =>
-  availableBrokers(cluster).filter(
-    ({ id }) => !cluster.nodes.some((node) => node.id === id && node.impairments.includes('disk')),
-  );
+  availableBrokers(cluster).filter(({ id }) => obstaclesOf(cluster, id).length === 0);
 
 /**
  * Write rate of each partition in bytes per second, measured by its growth. A partition that shrank counts as

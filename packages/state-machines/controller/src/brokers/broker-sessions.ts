@@ -5,17 +5,27 @@
 // refused connection. Handlers and periodic tasks only read. A session that expires too early only causes a
 // leader change, because broker epochs and leader epochs fence the broker.
 
+import type { BrokerConfig } from '@tidemark/config';
 import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
+import type { RegisterBrokerCommand } from '../commands/register-broker.ts';
 import type { DiskSpace, OfflineReplica } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { ClockReport } from './clock-comparison.ts';
+import { afterStart, stableMs, type CrashSeries } from './crash-loops.ts';
 import { CutLinks, type LinksView } from './cut-links.ts';
+import { SettingsReports, type SettingsView } from './settings-reports.ts';
+import { canBeAccepted } from './unfit-settings.ts';
 
 /** Read access to the sessions for handlers and periodic tasks. */
 export interface SessionsView {
   /** Undefined until the current controller has compared the clocks of the nodes. */
   readonly clocks?: ClockReport | undefined;
   readonly links: LinksView;
+  readonly settings: SettingsView;
+  /** When this controller became active. */
+  readonly activeSinceMs: number;
+  /** Undefined unless the broker has restarted since this controller became active. */
+  crashes(id: BrokerId): CrashSeries | undefined;
   /**
    * Whether the broker has a valid session and has not refused a connection since it was last heard from.
    * Otherwise, a new incarnation may register at once, since a supervisor may restart a process before enough
@@ -78,6 +88,8 @@ interface ReplicaReport {
 
 export class BrokerSessions implements SessionsView {
   readonly links = new CutLinks();
+  readonly settings = new SettingsReports();
+  readonly #crashes = new Map<BrokerId, CrashSeries>();
   readonly #sessionTimeoutMs: number;
   readonly #refusedTimeoutMs: number;
   readonly #isReachable: SessionsView['isReachable'];
@@ -119,6 +131,40 @@ export class BrokerSessions implements SessionsView {
       appliedOffset: appliedOffset ?? known,
       isProof: true,
     });
+  }
+
+  /**
+   * Records a registration that the controller has accepted. `image` does not have it yet. Call this before
+   * `touch`.
+   */
+  registered(
+    command: RegisterBrokerCommand,
+    epoch: BrokerEpoch,
+    image: MetadataImage,
+    config: BrokerConfig,
+    nowMs: number,
+  ): void {
+    const { brokerId: id, incarnationId, previousBrokerEpoch } = command;
+    const before = image.broker(id);
+    if (before?.incarnationId === incarnationId) return;
+    this.settings.registered(id, epoch, before);
+    const isCrash = before !== undefined && previousBrokerEpoch !== before.epoch;
+    const start = { isCrash, endedMs: nowMs - this.silentMs(id, nowMs), nowMs };
+    this.#crashes.set(id, afterStart(this.#crashes.get(id), start, stableMs(image, config)));
+  }
+
+  /** Records that a heartbeat has left the broker unfenced, and so has been judged by its settings. */
+  unfenced(id: BrokerId, image: MetadataImage): void {
+    if (this.settings.former(id) !== undefined && canBeAccepted(image, this.settings, image.broker(id)!))
+      this.settings.accept(id);
+  }
+
+  crashes(id: BrokerId): CrashSeries | undefined {
+    return this.#crashes.get(id);
+  }
+
+  get activeSinceMs(): number {
+    return this.#activeSinceMs;
   }
 
   reportDiskSpace(id: BrokerId, space: DiskSpace | undefined): void {
@@ -262,6 +308,8 @@ export class BrokerSessions implements SessionsView {
     this.links.reset(nowMs);
     this.#activeSinceMs = nowMs;
     this.#clocks = undefined;
+    this.settings.clear();
+    this.#crashes.clear();
     this.#sessions.clear();
     this.#diskSpaces.clear();
     this.#reports.clear();
@@ -320,6 +368,9 @@ export interface InitialBrokerLiveness {
 /** No sessions, for images that are only read. */
 export const NO_SESSIONS: SessionsView = {
   links: { confirmed: [], sinceMs: Infinity },
+  settings: new SettingsReports(),
+  activeSinceMs: Infinity,
+  crashes: () => undefined,
   isAlive: () => false,
   silentMs: () => Infinity,
   hasReportedDisk: () => false,

@@ -6,14 +6,15 @@
 // so that they outlast a change of the controller or a restart of the broker.
 
 import type { BrokerConfig } from '@tidemark/config';
-import type { BrokerId } from '@tidemark/core';
-import type { ControllerCommand } from '../controller-command.ts';
-import { IMPAIRMENT_KINDS, type Impairment, type ImpairmentKind } from '../image/impairment.ts';
+import type { BrokerEpoch, BrokerId } from '@tidemark/core';
+import { IMPAIRMENT_KINDS, isUnfitKind, type Impairment, type ImpairmentKind } from '../image/impairment.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { SessionsView } from './broker-sessions.ts';
 import { wrongClocks } from './clock-comparison.ts';
+import { crashingBrokers } from './crash-loops.ts';
 import { brokersWithCutLinks } from './cut-links.ts';
 import { fullDisks } from './full-disks.ts';
+import { brokersWithUnfitSettings } from './unfit-settings.ts';
 
 export interface ImpairmentEvidence {
   readonly image: MetadataImage;
@@ -37,34 +38,53 @@ const IMPAIRMENT_RULES: Readonly<Record<ImpairmentKind, ImpairmentRule>> = {
   clock: ({ sessions }, stored) => wrongClocks(sessions.clocks, stored),
   disk: fullDisks,
   link: brokersWithCutLinks,
+  crashes: crashingBrokers,
+  settings: brokersWithUnfitSettings,
 };
 
 /** Evidence changes without any change of the metadata, so the rules run at least this often. */
 export const IMPAIRMENT_CHECK_MS = 1000;
 
+interface ImpairmentChange {
+  readonly type: 'alterImpairments';
+  readonly brokerId: BrokerId;
+  readonly brokerEpoch: BrokerEpoch;
+  readonly impairments: readonly Impairment[];
+}
+
 /**
- * Returns a command for each broker that has gained or lost an impairment. A cause stays as it was first
- * stored, so that a changing measurement writes no metadata.
+ * Returns a command for each broker whose impairments have changed. The cause of an unfit broker says what is
+ * left to correct. Any other stays as it was first stored, so that a changing measurement writes no metadata.
  */
 export function impairmentChanges(
   evidence: ImpairmentEvidence,
   rules = IMPAIRMENT_RULES,
-): readonly ControllerCommand[] {
+): readonly ImpairmentChange[] {
   const { image } = evidence;
   const verdicts = IMPAIRMENT_KINDS.map((kind) => {
     const stored = impairedBrokers(image, kind);
-    return { kind, stored, found: rules[kind](evidence, stored) };
+    const causes = [...rules[kind](evidence, stored)];
+    const found = new Map(
+      isUnfitKind(kind) ? causes : causes.map(([id, cause]) => [id, stored.get(id) ?? cause]),
+    );
+    return { kind, stored, found };
   });
   return image
     .brokers()
-    .filter(({ id }) => verdicts.some(({ stored, found }) => stored.has(id) !== found.has(id)))
+    .filter(({ id }) => verdicts.some(({ stored, found }) => stored.get(id) !== found.get(id)))
     .map(({ id, epoch }) => {
       const impairments = verdicts
         .filter(({ found }) => found.has(id))
-        .map(({ kind, stored, found }): Impairment => ({ kind, cause: stored.get(id) ?? found.get(id)! }));
+        .map(({ kind, found }): Impairment => ({ kind, cause: found.get(id)! }));
       return { type: 'alterImpairments', brokerId: id, brokerEpoch: epoch, impairments };
     });
 }
+
+/** Like `impairmentChanges`, but only for the impairments that make a broker unfit. */
+export const fitnessChanges = (evidence: ImpairmentEvidence): readonly ImpairmentChange[] =>
+  impairmentChanges(evidence, { ...IMPAIRMENT_RULES, clock: unchanged, disk: unchanged, link: unchanged });
+
+const unchanged: ImpairmentRule = (_, stored) => stored;
 
 /** The brokers for which the metadata has an impairment of this kind, each with its cause. */
 function impairedBrokers(image: MetadataImage, kind: ImpairmentKind): ReadonlyMap<BrokerId, string> {

@@ -24,14 +24,10 @@ import { failure, isFailure, type BrokerId, type Failure } from '@tidemark/core'
 import { checkCleanupPolicy, deadLetterOwnerRecords } from '../dead-letter-topics.ts';
 import { resultCodec, enumOf } from '../field-codecs.ts';
 import { checkGroupFilter } from '../group-filter.ts';
-import { applyRecords } from '../image/image-builder.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
 import { checkDeleteDelay, checkReferences } from '../namespaces/namespace-rules.ts';
-import { changePartition } from '../partitions/partition-change.ts';
-import { topicsOf } from '../partitions/partition-reconciliation.ts';
-import { TopicRules } from '../partitions/topic-rules.ts';
 import { alteredQueue, configChange, type ConfigChange } from '../queues/queue-changes.ts';
 import { queueRecords, withQueueTopicSettings } from '../queues/queue-parts.ts';
 import { checkQueueBackup, withQueueTiering } from '../queues/queue-tiering.ts';
@@ -150,7 +146,7 @@ export const alterConfigs = defineCommand({
     });
     if (validateOnly) return commandResult({ resources: results });
     records.push(...unroutable.records(owner));
-    return commandResult({ resources: results }, [...records, ...endedEligibility(records, context)]);
+    return commandResult({ resources: results }, records);
   },
 });
 
@@ -184,26 +180,6 @@ function deadLetterRecords(
   const change =
     type === 'group' ? changes.find((each) => each.name === DEAD_LETTER_TOPIC_CONFIG) : undefined;
   return change === undefined ? [] : deadLetterOwnerRecords(image, name, change.value, owner);
-}
-
-/**
- * Eligible replicas have all committed records only because nothing is committed below min.insync.replicas.
- * If that is lowered to the current ISR size, the guarantee ends with the same records that lower it
- * (KIP-966).
- */
-function endedEligibility(
-  configs: readonly MetadataRecord[],
-  { image, config, nextOffset }: CommandContext,
-): readonly MetadataRecord[] {
-  const changes = configs.filter((record) => 'name' in record && record.name === 'min.insync.replicas');
-  if (changes.length === 0 || image.index.withElr.size === 0) return [];
-  const after = applyRecords(image, changes, nextOffset);
-  const rules = new TopicRules(config, after, (id) => after.isActive(id));
-  return [...topicsOf(after, after.index.withElr)].flatMap((topic) =>
-    topic.partitions
-      .filter(({ elr }) => elr.length > 0)
-      .flatMap((partition) => changePartition(topic.id, partition, {}, rules.of(topic)) ?? []),
-  );
 }
 
 function findTarget({ type, name }: ConfigResource, image: MetadataImage): Target | Failure {

@@ -3,9 +3,9 @@
 
 import type { BrokerConfig } from '@tidemark/config';
 import { brokerIncarnation, int32 } from '../field-codecs.ts';
-import { impairmentList } from '../image/impairment.ts';
-import type { MetadataImage } from '../image/metadata-image.ts';
-import type { PartitionChangeRecord } from '../metadata-record.ts';
+import { impairmentList, toFirstLevel, type Impairment } from '../image/impairment.ts';
+import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
+import type { MetadataRecord, PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition } from '../partitions/partition-change.ts';
 import { MAX_RECONCILED_PARTITIONS, topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
@@ -21,8 +21,19 @@ export const alterImpairments = defineCommand({
   handle: ({ brokerId, brokerEpoch, impairments }, { image }) => {
     const broker = checkBrokerEpoch(image, brokerId, brokerEpoch);
     if ('error' in broker) return broker;
-    return commandResult({}, [{ type: 'brokerChange', brokerId, brokerEpoch, impairments }]);
+    return commandResult({}, [impairmentRecord(image, broker, impairments)]);
   },
+});
+
+export const impairmentRecord = (
+  image: MetadataImage,
+  { id, epoch }: BrokerImage,
+  impairments: readonly Impairment[],
+): MetadataRecord => ({
+  type: 'brokerChange',
+  brokerId: id,
+  brokerEpoch: epoch,
+  impairments: image.allows('brokerFitness') ? impairments : impairments.map(toFirstLevel),
 });
 
 export const handOverLeaders = defineCommand({

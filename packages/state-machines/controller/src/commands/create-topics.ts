@@ -24,6 +24,7 @@ import {
   type TopicName,
   isInternalTopic,
 } from '@tidemark/core';
+import { admittedBrokers } from '../brokers/fitness.ts';
 import { deadLetterRecreationRecords } from '../dead-letter-topics.ts';
 import { int32, resultCodec, signedVarint, textMap } from '../field-codecs.ts';
 import { topicCollisionKey, type MetadataImage, type TopicImage } from '../image/metadata-image.ts';
@@ -228,7 +229,7 @@ function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext):
     automaticPlacement(
       context,
       count,
-      replicationFactor || defaultReplicationFactor(config, hostCount(image.brokers())),
+      replicationFactor || defaultReplicationFactor(config, hostCount(admittedBrokers(image))),
     )
   );
 }

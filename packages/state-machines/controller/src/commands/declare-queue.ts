@@ -6,7 +6,6 @@
 
 import { flag, listOf, text } from '@tidemark/codec';
 import {
-  brokerConfigWith,
   DEAD_LETTER_TOPIC_CONFIG,
   fixedGroupSettings,
   lacksRetentionGroup,
@@ -27,6 +26,7 @@ import {
   type QueueTopicRole,
 } from '@tidemark/core';
 import { hasOnlyPlaceholder } from '../bindings/binding-rules.ts';
+import { effectiveConfig } from '../brokers/safest-defaults.ts';
 import { int64, signedVarint } from '../field-codecs.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -183,7 +183,7 @@ function checkNotCompacted(
   queue: string,
   { topic, role }: Adoption,
 ): Failure | undefined {
-  const defaults = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+  const defaults = effectiveConfig(image, config);
   if (role === 'bound' || !topicConfigOf(defaults, topic.configs).get('cleanup.policy').includes('compact'))
     return undefined;
   const message = `Topic ${topic.name} is compacted, so it cannot be part of the queue ${queue}. Use another name, or set cleanup.policy=delete first.`;

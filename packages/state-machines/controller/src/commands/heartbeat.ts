@@ -4,11 +4,14 @@
 
 import { flag, type FieldsOf } from '@tidemark/codec';
 import type { BrokerId, Offset } from '@tidemark/core';
+import { areSameSettings } from '../brokers/broker-settings.ts';
+import { fitnessChanges } from '../brokers/impairments.ts';
 import { brokerIncarnation, diskSpace, int64 } from '../field-codecs.ts';
 import type { OptionalFields } from '../frame.ts';
 import type { BrokerImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { needsReconciliation, reconcilePartitions } from '../partitions/partition-reconciliation.ts';
+import { impairmentRecord } from './alter-impairments.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
 import { checkBrokerEpoch, fencingRecords } from './fence-broker.ts';
 
@@ -53,7 +56,8 @@ export const heartbeat = defineCommand({
     if ('error' in broker) return broker;
     const caughtUp = requested.appliedOffset > broker.epoch;
     const state = nextState(broker, requested, context);
-    return commandResult({ ...state, caughtUp }, stateRecords(broker, state, context));
+    const fitness = state.fenced ? [] : fitnessRecords(broker, context);
+    return commandResult({ ...state, caughtUp }, [...fitness, ...stateRecords(broker, state, context)]);
   },
 });
 
@@ -73,10 +77,11 @@ function nextState(
   if (broker.fenced) {
     if (wantShutDown || broker.inControlledShutdown) return MAY_STOP;
     // The broker must know its own registration, so that it does not act on an outdated state. Its previous
-    // partitions must be settled.
+    // partitions must be settled, and its settings must be known.
     const isReady =
       appliedOffset > broker.epoch &&
       !needsReconciliation(image, broker.id) &&
+      sessions.settings.responseOf(broker) !== 'awaited' &&
       // The broker's heartbeats arrive, but others may be unable to reach it.
       sessions.isReachable(broker.id, broker.epoch, nowMs);
     return wantFence || !isReady ? FENCED : UNFENCED;
@@ -95,6 +100,23 @@ function isReleased({ id, controlledShutdownOffset }: BrokerImage, context: Comm
     .brokers()
     .filter((other) => other.id !== id && isPresent(other.id))
     .every((other) => (sessions.appliedOffset(other.id) ?? 0) > controlledShutdownOffset);
+}
+
+/**
+ * Stores the settings that the broker has reported. The verdict on a starting broker is committed together
+ * with its unfencing, so that there is no moment at which an unfit broker could be taken for a fit one.
+ */
+function fitnessRecords(broker: BrokerImage, context: CommandContext): readonly MetadataRecord[] {
+  const { image, sessions } = context;
+  const records: MetadataRecord[] = [];
+  const verdict = broker.fenced
+    ? fitnessChanges(context).find(({ brokerId }) => brokerId === broker.id)
+    : undefined;
+  if (verdict !== undefined) records.push(impairmentRecord(image, broker, verdict.impairments));
+  const settings = image.allows('brokerFitness') ? sessions.settings.current(broker) : undefined;
+  if (settings !== undefined && !areSameSettings(settings, broker.settings))
+    records.push({ type: 'brokerChange', brokerId: broker.id, brokerEpoch: broker.epoch, settings });
+  return records;
 }
 
 function stateRecords(

@@ -7,6 +7,7 @@
 
 import { listOf, text, uuid, type FieldsOf } from '@tidemark/codec';
 import { failure, isTopicId, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
+import { settingOf } from '../brokers/broker-settings.ts';
 import { endpoint, int32, int64, enumOf } from '../field-codecs.ts';
 import type { OptionalFields } from '../frame.ts';
 import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
@@ -79,12 +80,13 @@ export const registerBroker = defineCommand({
       ...(stateCapacityBytes === undefined ? {} : { stateCapacityBytes }),
       ...(before?.impairments && { impairments: before.impairments }),
       ...(awaitsReplicas && { awaitsReplicas }),
+      ...(before?.settings && { settings: before.settings }),
     };
     const isUnclean = before !== undefined && previousBrokerEpoch !== before.epoch;
     const changes = reconcilePartitions(image, config, {
       brokerId,
       isActive: false,
-      ...(isUnclean ? { lost: lostBy(before, registration, image) } : {}),
+      ...(isUnclean ? { lost: lostBy(before, registration, context) } : {}),
     });
     return commandResult({ brokerEpoch }, [record, ...changes]);
   },
@@ -111,10 +113,12 @@ function checkHost({ brokerId, hostId }: Registration, image: MetadataImage): Fa
 function lostBy(
   before: BrokerImage,
   { brokerId, directoryId, flushPolicy }: Registration,
-  image: MetadataImage,
+  { image, sessions }: CommandContext,
 ): BrokerDataLoss {
   if (before.directoryId !== directoryId) return { brokerId, from: before.directoryId, to: directoryId };
-  return { flushPolicy: brokerFlushPolicy(image, brokerId) ?? flushPolicy };
+  // The records were written by the previous incarnation, which may have had another policy.
+  const hasNotSynced = settingOf(image, brokerId, sessions.settings.of(before), 'flush.policy') === 'os';
+  return { flushPolicy: brokerFlushPolicy(image, brokerId) ?? (hasNotSynced ? 'os' : flushPolicy) };
 }
 
 function rejectRegistration(

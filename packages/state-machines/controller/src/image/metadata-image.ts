@@ -24,6 +24,7 @@ import {
   type RestoredPartition,
 } from '../backups/backup-tables.ts';
 import { bindingTable, boundTopicsByGroup, type TopicBindings } from '../bindings/binding-table.ts';
+import type { BrokerSettings } from '../brokers/broker-settings.ts';
 import type { Endpoint } from '../field-codecs.ts';
 import { formatLevels, type VersionedFormat } from '../metadata-version.ts';
 import { withGroupDefaults } from '../namespaces/group-defaults.ts';
@@ -42,7 +43,7 @@ import {
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
 import type { ImageTables } from './image-table.ts';
-import { severityOf, type Impairment, type ImpairmentKind } from './impairment.ts';
+import { fromFirstLevel, severityOf, type Impairment, type ImpairmentKind } from './impairment.ts';
 import { missedDeletionKey, missedDeletionTable } from './missed-deletions.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { PersistentMap } from './persistent-map.ts';
@@ -75,8 +76,10 @@ export interface BrokerImage {
   readonly hostId?: string | undefined;
   /** The broker's `state.max.bytes` without the part for producers. Undefined means no limit. */
   readonly stateCapacityBytes?: number | undefined;
-  /** See `MetadataImage.impairments`. */
+  /** The stored form of `MetadataImage.impairments`. */
   readonly impairments?: readonly Impairment[] | undefined;
+  /** The settings with which the broker was last unfenced. Undefined below `metadata.version` 5. */
+  readonly settings?: BrokerSettings | undefined;
   /**
    * The controller owes the broker its share of the replicas, because it has joined a cluster that had
    * partitions, or because its replicas were moved away while it was absent or drained.
@@ -399,6 +402,10 @@ export class MetadataImage {
     return this.index.brokers.get(id) ?? ZERO_REPLICA_COUNTS;
   }
 
+  hasReplicas(id: BrokerId): boolean {
+    return this.replicaCounts(id).replicas > 0;
+  }
+
   /**
    * Whether the broker may lead partitions and join the ISR: it is registered, unfenced and not shutting
    * down.
@@ -418,7 +425,7 @@ export class MetadataImage {
 
   /** Why the controller prefers other brokers as leaders. Empty for a healthy or unknown broker. */
   impairments(id: BrokerId): readonly Impairment[] {
-    return this.parts.brokers.get(id)?.impairments ?? [];
+    return this.parts.brokers.get(id)?.impairments?.map(fromFirstLevel) ?? [];
   }
 
   hasImpairment(id: BrokerId, kind: ImpairmentKind): boolean {

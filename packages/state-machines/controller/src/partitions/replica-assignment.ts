@@ -12,10 +12,12 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
+import { admittedBrokers, isAdmitted, obstacleOf, type ReplicaObstacle } from '../brokers/fitness.ts';
 import type { CommandContext } from '../commands/command.ts';
-import { signedVarint } from '../field-codecs.ts';
+import { NO_LEADER, signedVarint } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionRecord } from '../metadata-record.ts';
+import { preferredLeader } from './partition-change.ts';
 import { placeReplicas } from './replica-placer.ts';
 
 /** Broker ids, preferred leader first, for each partition. */
@@ -26,8 +28,8 @@ export type ReplicaPlacementResult =
   | Failure;
 
 /**
- * Places partitions on registered brokers. Stopped, fenced, drained and full ones are used if the others are
- * too few.
+ * Places partitions on admitted brokers. Full, stopped, drained and unfit ones are used, in this order, if
+ * the others are too few.
  */
 export function automaticPlacement(
   { image, prng }: CommandContext,
@@ -35,13 +37,32 @@ export function automaticPlacement(
   replicationFactor: number,
 ): ReplicaPlacementResult {
   // A broker that was stopped is as likely to return as one that has crashed, so both are treated alike.
-  const registered = image.brokers().map((broker) => ({ ...broker, fenced: !image.isActive(broker.id) }));
-  const undrained = registered.filter(({ id }) => !image.isDrained(id));
-  const withRoom = undrained.filter(({ id }) => !image.hasImpairment(id, 'disk'));
-  const isEnough = hostCount(undrained) >= replicationFactor && undrained.some(({ fenced }) => !fenced);
-  // A full broker is still better than a stopped one.
+  const admitted = admittedBrokers(image).map((broker) => ({
+    ...broker,
+    fenced: !image.isActive(broker.id),
+  }));
+  const without = (kind: ReplicaObstacle['kind'], brokers: typeof admitted) =>
+    brokers.filter(({ id }) => obstacleOf(image, id, kind) === undefined);
+  const isEnough = (brokers: typeof admitted): boolean =>
+    hostCount(brokers) >= replicationFactor && brokers.some(({ fenced }) => !fenced);
+  const fit = without('unfit', admitted);
+  const undrained = without('drained', fit);
+  const withRoom = without('disk', undrained);
   const hasRoom = hostCount(withRoom.filter(({ fenced }) => !fenced)) >= replicationFactor;
-  const brokers = hasRoom ? withRoom : isEnough ? undrained : registered;
+  const inUse = admitted.filter((broker) => fit.includes(broker) || image.hasReplicas(broker.id));
+  const brokers = hasRoom ? withRoom : ([undrained, fit, inUse].find(isEnough) ?? admitted);
+  const excluded = isEnough(brokers)
+    ? undefined
+    : checkAdmitted(
+        image,
+        image.brokers().map(({ id }) => id),
+      );
+  if (excluded !== undefined) {
+    return failure(
+      'INVALID_REPLICATION_FACTOR',
+      `The replication factor is ${replicationFactor}, but too few brokers can take a replica, because ${excluded}`,
+    );
+  }
   if (replicationFactor > brokers.length) {
     return failure(
       'INVALID_REPLICATION_FACTOR',
@@ -98,8 +119,8 @@ export function manualPlacement(
     if (unknown !== undefined) {
       return reject(`Partition ${partition} is assigned to broker ${unknown}, which is not registered.`);
     }
-    const shared = checkDistinctHosts(image, replicas);
-    if (shared !== undefined) return reject(`Partition ${partition}: ${shared}`);
+    const problem = checkDistinctHosts(image, replicas) ?? checkAdmitted(image, replicas);
+    if (problem !== undefined) return reject(`Partition ${partition}: ${problem}`);
     if (!replicas.some((id) => image.isActive(id as BrokerId))) {
       return reject(
         `All brokers of partition ${partition} are fenced or shutting down, so it would have no leader.`,
@@ -107,6 +128,13 @@ export function manualPlacement(
     }
   }
   return { ok: true, replicas: sorted.map(({ replicas }) => replicas as readonly BrokerId[]) };
+}
+
+/** Returns an error message if one of the registered brokers `ids` is not among the `admittedBrokers`. */
+function checkAdmitted(image: MetadataImage, ids: readonly number[]): string | undefined {
+  const excluded = ids.find((id) => !isAdmitted(image, image.broker(id)!)) as BrokerId | undefined;
+  if (excluded === undefined) return undefined;
+  return `${obstacleOf(image, excluded, 'unfit')!.text}. Run "tidemark cluster health" to see what to change.`;
 }
 
 /** Returns an error message if two of the brokers are on one host. */
@@ -124,7 +152,7 @@ export function checkDistinctHosts(image: MetadataImage, replicas: readonly numb
   return undefined;
 }
 
-/** The first active replica becomes the leader, and all active replicas are in sync. */
+/** The first of the best active replicas becomes the leader, and all active replicas are in sync. */
 export function partitionRecord(
   image: MetadataImage,
   topicId: TopicId,
@@ -138,7 +166,7 @@ export function partitionRecord(
     partition: partition as PartitionIndex,
     replicas,
     isr,
-    leader: isr[0] ?? -1,
+    leader: isr.length === 0 ? NO_LEADER : preferredLeader(isr, (id) => image.leaderRank(id)),
     leaderEpoch: 0 as LeaderEpoch,
     partitionEpoch: 0 as PartitionEpoch,
   };

@@ -1,15 +1,9 @@
 // Topic configs that the controller uses for its own decisions, such as min.insync.replicas and
-// unclean.leader.election.enable. They come from the topic, the dynamic configs of all brokers, or the
-// controller's config file, in this order.
+// unclean.leader.election.enable. They come from the topic, or else from `effectiveConfig`.
 
-import {
-  brokerConfigWith,
-  minInsyncReplicas,
-  topicConfigOf,
-  type BrokerConfig,
-  type TopicConfig,
-} from '@tidemark/config';
+import { minInsyncReplicas, topicConfigOf, type BrokerConfig, type TopicConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
+import { effectiveConfig } from '../brokers/safest-defaults.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { PartitionRules } from './partition-change.ts';
 
@@ -24,7 +18,7 @@ export class TopicRules {
   readonly #withoutOverrides: PartitionRules;
 
   constructor(config: BrokerConfig, image: MetadataImage, isActive: (id: BrokerId) => boolean) {
-    this.#cluster = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+    this.#cluster = effectiveConfig(image, config);
     this.#isActive = isActive;
     this.#leaderRank = (id) => image.leaderRank(id);
     this.#withoutOverrides = this.#rules(topicConfigOf(this.#cluster, new Map()), undefined);

@@ -2,7 +2,7 @@
 
 import { constant, flag, listOf, nullable, text, uuid } from '@tidemark/codec';
 import type { BrokerEpoch, BrokerId } from '@tidemark/core';
-import { endpoint, int64, sortedInt32 } from '../field-codecs.ts';
+import { endpoint, int64, sortedInt32, textMap } from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
 import { impairmentList } from '../image/impairment.ts';
 import { changedValues, defineRecord } from './record.ts';
@@ -33,7 +33,9 @@ export const registerBroker = defineRecord({
     stateCapacityBytes: int64(),
     impairments: impairmentList,
     awaitsReplicas: flag,
+    settings: textMap,
   },
+  fieldFormats: { settings: 'brokerFitness' },
   apply: (draft: ImageDraft, { type: _, brokerId, brokerEpoch, controlledShutdownOffset, ...rest }) => {
     const inControlledShutdown = controlledShutdownOffset !== undefined;
     const shutdown = { inControlledShutdown, controlledShutdownOffset: controlledShutdownOffset ?? -1 };
@@ -59,10 +61,12 @@ export const brokerChange = defineRecord({
     inControlledShutdown: constant(true),
     impairments: impairmentList,
     awaitsReplicas: flag,
+    settings: textMap,
   },
+  fieldFormats: { settings: 'brokerFitness' },
   apply: (
     draft: ImageDraft,
-    { brokerId, brokerEpoch, fenced, inControlledShutdown, impairments, awaitsReplicas },
+    { brokerId, brokerEpoch, fenced, inControlledShutdown, impairments, awaitsReplicas, settings },
     offset,
   ) => {
     const broker = draft.parts.brokers.get(brokerId);
@@ -74,6 +78,7 @@ export const brokerChange = defineRecord({
       ...shutdown,
       ...(impairments && { impairments }),
       ...(awaitsReplicas !== undefined && { awaitsReplicas }),
+      ...(settings && { settings }),
     });
   },
 });

@@ -9,6 +9,7 @@ import {
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from '@tidemark/core';
+import { admittedBrokers } from '../brokers/fitness.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 
@@ -53,7 +54,7 @@ export function internalReplication(
   image: MetadataImage,
   config: BrokerConfig,
 ): readonly InternalReplication[] {
-  const hosts = hostCount(image.brokers());
+  const hosts = hostCount(admittedBrokers(image));
   return SETTINGS.flatMap(({ name, factor: setting }) => {
     const topic = image.topicByName(name);
     if (topic === undefined) return [];

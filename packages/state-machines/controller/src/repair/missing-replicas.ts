@@ -24,8 +24,13 @@ export function replaceReplicas(
     return topic.partitions.flatMap((partition) => {
       const { replicas, isr } = partition;
       if (isReassigning(partition)) return [];
-      for (const from of replicas.filter((id) => !isr.includes(id)).sort((a, b) => a - b)) {
-        const fault = faultOf({ topicId: topic.id, partition: partition.partition, brokerId: from });
+      for (const from of replicas.toSorted(
+        (a, b) => Number(isr.includes(a)) - Number(isr.includes(b)) || a - b,
+      )) {
+        const fault = faultOf(
+          { topicId: topic.id, partition: partition.partition, brokerId: from },
+          isr.includes(from),
+        );
         if (fault !== undefined)
           return { topic, partition, from, fault, spare: isr.length - minInSync(replicas.length) };
       }

@@ -12,6 +12,7 @@ import {
 } from '@tidemark/core';
 import type { BrokerConfig } from '@tidemark/config';
 import type { ReportedReplica, SessionsView } from '../brokers/broker-sessions.ts';
+import { conditionOf, replicaObstacles, type ReplicaRoom } from '../brokers/fitness.ts';
 import type { RepairMove } from '../commands/repair-replicas.ts';
 import { NO_LEADER, type RepairCause } from '../field-codecs.ts';
 import { REPLICA_BYTES, replicaBytes, type ImageSize } from '../image/image-size.ts';
@@ -123,29 +124,20 @@ export class RepairRound implements BrokerLayout {
       ({ brokerId, partition }) => brokerId === id && partition === nameOf(place),
     );
     if (failed !== undefined) return `a recent copy was given up (${failed.obstacle})`;
-    if (!this.#hasMemory(place, id)) return `broker ${id} lacks the memory (state.max.bytes)`;
-    return this.brokerObstacle(id) ?? this.storageObstacle(place, id, 'start');
+    const room = { ...this.#diskRoom(id, 'start'), hasMemory: this.#hasMemory(place, id) };
+    return replicaObstacles(conditionOf(this.image, id), room)[0]?.text ?? this.#replicaFault(place, id);
   }
 
-  /** Why the broker should copy no partition now. A wrong clock does not keep it from following. */
+  /** Why the broker should copy no partition now. */
   brokerObstacle(id: BrokerId): string | undefined {
-    if (this.image.isDrained(id)) return `broker ${id} is drained`;
-    const impairment = this.image.impairments(id).find(({ kind }) => kind !== 'clock');
-    return impairment && `broker ${id} is impaired (${impairment.cause})`;
+    return replicaObstacles(conditionOf(this.image, id))[0]?.text;
   }
 
-  /** Why the broker cannot store the partition. */
-  storageObstacle(
-    place: TopicPartitionImage,
-    id: BrokerId,
-    step: keyof typeof FREE_SPACE_FACTOR,
-  ): string | undefined {
-    const { sessions, minFreeBytes } = this.#inputs;
-    const { freeBytes, totalBytes } = sessions.diskSpace(id) ?? { freeBytes: Infinity, totalBytes: 0 };
-    const neededBytes = Math.min(minFreeBytes, totalBytes * FREE_PART_OF_DISK) * FREE_SPACE_FACTOR[step];
-    if (freeBytes < neededBytes)
-      return `broker ${id} has less than ${Math.ceil(neededBytes / 2 ** 20)} MiB of disk space free (auto.replica.repair.min.free.bytes)`;
-    return this.#isFaulty(place, id) ? `broker ${id} cannot store the replica` : undefined;
+  /** Why the broker cannot store the rest of a partition that it is copying. */
+  storageObstacle(place: TopicPartitionImage, id: BrokerId): string | undefined {
+    const room = { ...this.#diskRoom(id, 'continue'), hasMemory: true };
+    const obstacles = replicaObstacles(conditionOf(this.image, id), room);
+    return obstacles.find(({ kind }) => kind === 'space')?.text ?? this.#replicaFault(place, id);
   }
 
   /** Returns the event log of a queue for partition 0 of its jobs, and the other way round. */
@@ -185,6 +177,17 @@ export class RepairRound implements BrokerLayout {
     if (added === undefined) return;
     this.loads.set(added, this.loads.get(added)! + 1);
     this.#addedStateBytes.set(added, (this.#addedStateBytes.get(added) ?? 0) + this.#stateBytes(place));
+  }
+
+  #diskRoom(id: BrokerId, step: keyof typeof FREE_SPACE_FACTOR): Omit<ReplicaRoom, 'hasMemory'> {
+    const { sessions, minFreeBytes } = this.#inputs;
+    const { freeBytes, totalBytes } = sessions.diskSpace(id) ?? { freeBytes: Infinity, totalBytes: 0 };
+    const neededBytes = Math.min(minFreeBytes, totalBytes * FREE_PART_OF_DISK) * FREE_SPACE_FACTOR[step];
+    return { freeBytes, neededBytes };
+  }
+
+  #replicaFault(place: TopicPartitionImage, id: BrokerId): string | undefined {
+    return this.#isFaulty(place, id) ? `broker ${id} cannot store the replica` : undefined;
   }
 
   #isFaulty({ topic, partition: { partition } }: TopicPartitionImage, brokerId: BrokerId): boolean {

@@ -16,6 +16,7 @@ import { listReassignments } from '../partitions/reassignment.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { endAbandonedMoves } from './abandoned-moves.ts';
 import {
+  loopingBrokers,
   observeAbsences,
   observeStorageFaults,
   unusableReplicas,
@@ -101,10 +102,14 @@ export function dueRepairs(
   const config = brokerConfigWith(inputs.config, image.brokerConfigs(''), new Map());
   const delayMs = config.get('auto.replica.repair.delay.ms');
   const ids = image.brokers().map(({ id }) => id);
-  const { awaySinceMs, returns } = observeAbsences(image, nowMs, delayMs, before);
-  const isDisturbed =
-    awaySinceMs.size !== before.awaySinceMs.size ||
-    [...awaySinceMs.values()].some((sinceMs) => nowMs - sinceMs < delayMs);
+  const { awaySinceMs, returns } = observeAbsences(image, sessions, nowMs, delayMs, before);
+  // A broker that keeps crashing would keep the others from being filled for ever.
+  const isDisturbed = ids.some(
+    (id) =>
+      !image.hasImpairment(id, 'crashes') &&
+      (awaySinceMs.has(id) !== before.awaySinceMs.has(id) ||
+        nowMs - (awaySinceMs.get(id) ?? -Infinity) < delayMs),
+  );
   const state = { ...before, awaySinceMs, returns, disturbedMs: isDisturbed ? nowMs : before.disturbedMs };
   if (!config.get('auto.replica.repair.enable'))
     return { commands: [], state: { ...state, stuck: [], causes: [], storageFaults: NO_STORAGE_FAULTS } };
@@ -115,8 +120,11 @@ export function dueRepairs(
   const marks = setAwaiting(image, emptied, true);
   const futileMs = state.futileOffset === image.offset ? Math.min(FUTILE_ROUND_INTERVAL_MS, delayMs) : 0;
   const isDue = nowMs >= state.roundMs + Math.max(ROUND_INTERVAL_MS, futileMs);
-  // The disk and memory of a broker are unknown until its first heartbeat to this controller.
-  const isInformed = ids.every((id) => !image.isActive(id) || sessions.appliedOffset(id) !== undefined);
+  // The disk, memory and settings of a broker are unknown until it has reported them to this controller.
+  const hasReported = (id: BrokerId): boolean =>
+    sessions.appliedOffset(id) !== undefined &&
+    typeof sessions.settings.responseOf(image.broker(id)!) !== 'string';
+  const isInformed = ids.every((id) => !image.isActive(id) || hasReported(id));
   if (isBusy || marks.length > 0 || !isDue || !isInformed) return { commands: marks, state };
   return planRound(inputs, config, state);
 }
@@ -137,12 +145,13 @@ function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairSt
 
   const absent = awayFor(delayMs);
   const storageFaults = observeStorageFaults(image, sessions, nowMs, state.storageFaults);
-  const unusable = unusableReplicas(absent, storageFaults, hasLasted);
+  const looping = loopingBrokers(image, sessions, delayMs);
+  const unusable = unusableReplicas(absent, looping, storageFaults, hasLasted);
   if (unusable.brokers.size > 0)
     replaceReplicas(round, unusable, new TopicRules(config, image, (id) => image.isActive(id)));
   // A broker that was full is not filled again, because its replicas would move back and forth.
   const replaced = [...round.moves].flatMap(([{ replicas }, move]) =>
-    replicas.filter((id) => absent.includes(id) && move.replicas?.includes(id) === false),
+    replicas.filter((id) => [...absent, ...looping].includes(id) && move.replicas?.includes(id) === false),
   );
   endAbandonedMoves(round, absent);
 
@@ -203,7 +212,7 @@ function cancelHopelessMoves(
   for (const place of round.ongoing) {
     const { addingReplicas, repairCause } = place.partition;
     const brokerId = addingReplicas[0]!;
-    const obstacle = round.storageObstacle(place, brokerId, 'continue');
+    const obstacle = round.storageObstacle(place, brokerId);
     if (obstacle !== undefined)
       failed.push({ partition: nameOf(place), brokerId, obstacle, retryAtMs: nowMs + COPY_RETRY_MS });
     const reason = gone.includes(brokerId)

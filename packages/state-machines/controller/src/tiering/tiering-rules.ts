@@ -1,7 +1,6 @@
 // Which topics can be tiered, and the records that switch tiering on and off (KIP-405, KIP-950).
 
 import {
-  brokerConfigWith,
   NO_LIMIT,
   REMOTE_STORAGE_CONFIG,
   SAME_AS_TOTAL,
@@ -16,6 +15,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
+import { effectiveConfig } from '../brokers/safest-defaults.ts';
 import type { CommandContext } from '../commands/command.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -142,4 +142,4 @@ const isTiered = (context: CommandContext, overrides: Overrides): boolean =>
   overrides.has(REMOTE_STORAGE_CONFIG) && configOf(context, overrides).get(REMOTE_STORAGE_CONFIG);
 
 const configOf = ({ config, image }: CommandContext, overrides: Overrides): TopicConfig =>
-  topicConfigOf(brokerConfigWith(config, image.brokerConfigs(''), new Map()), overrides);
+  topicConfigOf(effectiveConfig(image, config), overrides);

@@ -10,6 +10,7 @@ import {
   minInsyncReplicas,
   topicConfigOf,
 } from '@tidemark/config';
+import { admittedBrokers, effectiveConfig } from '@tidemark/controller';
 import { failure, type Failure, hostCount, isFailure } from '@tidemark/core';
 import {
   errorDetail,
@@ -103,7 +104,7 @@ function withDefaults(
 
 function brokerEntries(context: NodeContext): readonly Entry[] {
   const config = effectiveBrokerConfig(context);
-  const factor = defaultReplicationFactor(config, hostCount(context.metadata.image.brokers()));
+  const factor = defaultReplicationFactor(config, hostCount(admittedBrokers(context.metadata.image)));
   return withDefaults(config.entries(), {
     'default.replication.factor': factor,
     'min.insync.replicas': minInsyncReplicas(topicConfigOf(config, new Map()), factor),
@@ -120,7 +121,7 @@ function entriesOf(context: NodeContext, resource: ConfigResourceOutput): readon
       if (topic === undefined) {
         return failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} does not exist`);
       }
-      const config = topicConfigOf(effectiveBrokerConfig(context), image.topicConfigs(name));
+      const config = topicConfigOf(effectiveConfig(image, context.config), image.topicConfigs(name));
       const factor = topic.partitions.reduce(
         (least, { replicas }) => Math.min(least, replicas.length),
         Infinity,

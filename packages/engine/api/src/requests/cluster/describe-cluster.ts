@@ -7,7 +7,7 @@ import {
   type TopicImage,
   topicsInNamespace,
 } from '@tidemark/controller';
-import type { NodeId } from '@tidemark/core';
+import type { BrokerId, NodeId } from '@tidemark/core';
 import type {
   ClusterNode,
   DescribeClusterRequestOutput,
@@ -102,7 +102,7 @@ function nodeResponses({ metadata }: QuorumContext): ClusterNode[] {
         inControlledShutdown: broker?.inControlledShutdown ?? false,
         endpoints: endpointsOf(broker, peer),
         drained: broker !== undefined && image.isDrained(broker.id),
-        impairments: broker?.impairments?.map(({ kind }) => kind) ?? [],
+        impairments: image.impairments(id as BrokerId).map(({ kind }) => kind),
         leaderRank: broker === undefined ? 0 : image.leaderRank(broker.id),
         membership: voter === undefined ? 'QUORUM_MEMBERSHIP_OBSERVER' : 'QUORUM_MEMBERSHIP_VOTER',
       };

@@ -8,7 +8,7 @@ import { formatBytes, formatCount, UNKNOWN } from '../../format.ts';
 
 type Broker = Output<'cluster/brokers'>['rows'][number];
 
-const TONES = { up: 'good', drained: 'info', stopping: 'warning', fenced: 'bad' } as const;
+const TONES = { up: 'good', unfit: 'warning', drained: 'info', stopping: 'warning', fenced: 'bad' } as const;
 /** As in the alert TidemarkDiskLow. */
 const LOW_SPACE_RATIO = 0.1;
 

@@ -70,6 +70,7 @@ export const alterPartitionReassignmentsHandler = defineHandler(alterPartitionRe
       brokerIds: brokersOf(topic, partition, replicas),
     }));
     const { error, results: moved = [] } = await run(requests.reassignPartitions, {
+      allowUnfit: false,
       timeoutMs,
       keepReplicationFactor: !allowReplicationFactorChange,
       partitions: checked.valid,

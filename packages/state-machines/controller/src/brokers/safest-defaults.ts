@@ -1,0 +1,107 @@
+// While the brokers that hold replicas disagree about a default for data, the value that keeps most data
+// applies on all nodes. So a shorter retention begins with the last restart of a rolling change, and a
+// mistake on one broker deletes nothing.
+//
+// A stopped broker counts until its replicas are replaced. A broker without replicas never counts, because it
+// could otherwise stop the retention of data that it has nothing to do with, and fill all disks.
+
+import {
+  brokerConfigs,
+  brokerConfigWith,
+  checkSetting,
+  formatConfigValue,
+  NO_LIMIT,
+  nodeRole,
+  type BrokerConfig,
+  type ConfigSetting,
+} from '@tidemark/config';
+import type { BrokerId } from '@tidemark/core';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import { DATA_DEFAULTS, settingOf, settingText, type DataDefault } from './broker-settings.ts';
+
+export interface SafestDefault {
+  readonly name: DataDefault;
+  /**
+   * As text; see `settingText`. No broker has this value if their cleanup policies have nothing in common.
+   */
+  readonly value: string;
+  /** The brokers with replicas that have this value. */
+  readonly holders: readonly BrokerId[];
+  /** The brokers with replicas that have another value. */
+  readonly overruled: readonly BrokerId[];
+}
+
+/**
+ * Returns the value that applies for each default. The result is empty while no broker has replicas, and
+ * below `metadata.version` 5, where the metadata lacks the settings of brokers.
+ */
+export function safestDefaults(image: MetadataImage): readonly SafestDefault[] {
+  const brokers = image
+    .brokers()
+    .filter(({ id, settings }) => settings !== undefined && image.hasReplicas(id));
+  if (brokers.length === 0) return [];
+  const ids = brokers.map(({ id }) => id);
+  return (Object.keys(DATA_DEFAULTS) as DataDefault[]).map((name) => {
+    const values = brokers.map(({ id, settings }) => settingOf(image, id, settings, name)!);
+    const value = values.reduce((one, other) => DATA_DEFAULTS[name](one, other));
+    const holders = ids.filter((_, at) => values[at] === value);
+    return { name, value, holders, overruled: ids.filter((_, at) => values[at] !== value) };
+  });
+}
+
+/** Whether `effectiveConfig` can differ between two images for the node `self`. */
+export function hasEffectiveConfigChanged(
+  image: MetadataImage,
+  previous: MetadataImage,
+  self: BrokerId,
+): boolean {
+  if (image.brokerConfigs('') !== previous.brokerConfigs('')) return true;
+  if (image.brokerConfigs(self) !== previous.brokerConfigs(self)) return true;
+  if (image.hasReplicas(self) !== previous.hasReplicas(self)) return true;
+  const hasSameInputs =
+    image.parts.brokerConfigs === previous.parts.brokerConfigs &&
+    image.parts.brokers.size === previous.parts.brokers.size &&
+    image
+      .brokers()
+      .every(
+        ({ id, settings }) =>
+          settings === previous.broker(id)?.settings && image.hasReplicas(id) === previous.hasReplicas(id),
+      );
+  const valuesOf = (each: MetadataImage) => safestDefaults(each).map(({ value }) => value);
+  return !hasSameInputs && valuesOf(image).join(';') !== valuesOf(previous).join(';');
+}
+
+/**
+ * Returns the configuration that applies on a node: `config`, which it was started with, overlaid with the
+ * dynamic settings and the safest defaults. Everything that reads a default for data must use this.
+ */
+export function effectiveConfig(image: MetadataImage, config: BrokerConfig): BrokerConfig {
+  const self = config.get('node.id') as BrokerId;
+  let effective = brokerConfigWith(config, image.brokerConfigs(''), image.brokerConfigs(self));
+  for (const { name, value: safest, overruled } of safestDefaults(image)) {
+    const own = settingText(effective, name);
+    if (own === safest) continue;
+    // As in Kafka, a node without the broker role may have its own rules for elections.
+    if (overruled.length === 0 && !nodeRole(config).isBroker) continue;
+    // A broker that has just started knows its new value before the metadata does.
+    const value = image.hasReplicas(self) ? DATA_DEFAULTS[name](own, safest) : safest;
+    if (value === own) continue;
+    effective =
+      name === 'min.insync.replicas' && value === ''
+        ? effective.without(name)
+        : effective.overlaid(new Map([[name, settingFrom(name, value)]]));
+  }
+  return effective;
+}
+
+function settingFrom(name: DataDefault, value: string): ConfigSetting {
+  const { noLimit = formatConfigValue(NO_LIMIT) }: { readonly noLimit?: number | string } =
+    brokerConfigs.specs[name];
+  const source = { kind: 'file', where: 'the configuration of another broker' } as const;
+  return checkSetting(
+    brokerConfigs,
+    name,
+    value === String(NO_LIMIT) ? noLimit : value,
+    source,
+  ) as ConfigSetting;
+}

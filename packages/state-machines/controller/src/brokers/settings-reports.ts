@@ -1,0 +1,88 @@
+// What the active controller knows about the settings of brokers. It is not replicated: each new controller
+// asks all brokers again. From `metadata.version` 5 on, the metadata also has the settings of stopped
+// brokers.
+
+import type { BrokerEpoch, BrokerId } from '@tidemark/core';
+import type { BrokerImage } from '../image/metadata-image.ts';
+import type { BrokerSettings } from './broker-settings.ts';
+
+/** How a broker ran before its latest start. Undefined parts are not known. */
+export interface FormerBroker {
+  readonly settings: BrokerSettings | undefined;
+  readonly listeners: readonly string[] | undefined;
+}
+
+interface Report {
+  readonly epoch: BrokerEpoch;
+  /** `unsupported` is the response of 0.1.0, which tells its settings only after it is unfenced. */
+  readonly response: BrokerSettings | 'awaited' | 'unsupported';
+}
+
+export class SettingsReports {
+  readonly #reports = new Map<BrokerId, Report>();
+  /** The latest settings of each broker, which can be those of an earlier incarnation. */
+  readonly #latest = new Map<BrokerId, BrokerSettings>();
+  /** The brokers that have started, and whose changes have not been accepted yet. */
+  readonly #former = new Map<BrokerId, FormerBroker>();
+
+  clear(): void {
+    this.#reports.clear();
+    this.#latest.clear();
+    this.#former.clear();
+  }
+
+  /** Records that a new incarnation has replaced `before`, or has joined if that is undefined. */
+  registered(id: BrokerId, epoch: BrokerEpoch, before: BrokerImage | undefined): void {
+    this.#reports.set(id, { epoch, response: 'awaited' });
+    if (before === undefined) {
+      this.#latest.delete(id);
+      this.#former.delete(id);
+    }
+    if (this.#former.has(id)) return;
+    const listeners = before?.endpoints.map(({ name }) => name);
+    this.#former.set(id, { settings: before && this.of(before), listeners });
+  }
+
+  /** Records that the broker is being asked. It stays fenced until it has responded. */
+  requested(broker: BrokerImage): void {
+    this.#reports.set(broker.id, { epoch: broker.epoch, response: 'awaited' });
+    // The broker may have registered with the previous controller.
+    if (broker.fenced && !this.#former.has(broker.id))
+      this.#former.set(broker.id, { settings: broker.settings, listeners: undefined });
+  }
+
+  responded({ id, epoch }: BrokerImage, response: BrokerSettings | 'unsupported'): void {
+    if (this.#reports.get(id)?.epoch !== epoch) return;
+    this.#reports.set(id, { epoch, response });
+    if (response !== 'unsupported') this.#latest.set(id, response);
+  }
+
+  /** From now on, the broker is one of those with which others are compared, unless it is unfit. */
+  accept(id: BrokerId): void {
+    this.#former.delete(id);
+  }
+
+  /** The response of the broker's present incarnation. Undefined if that has not been asked. */
+  responseOf({ id, epoch }: BrokerImage): Report['response'] | undefined {
+    const report = this.#reports.get(id);
+    return report?.epoch === epoch ? report.response : undefined;
+  }
+
+  /** The settings of the broker's present incarnation, if it has reported them. */
+  current(broker: BrokerImage): BrokerSettings | undefined {
+    const response = this.responseOf(broker);
+    return typeof response === 'string' ? undefined : response;
+  }
+
+  /** The latest settings that are known of the broker. */
+  of(broker: BrokerImage): BrokerSettings | undefined {
+    return this.#latest.get(broker.id) ?? broker.settings;
+  }
+
+  /** Defined from the start of a broker until its changes are accepted. */
+  former(id: BrokerId): FormerBroker | undefined {
+    return this.#former.get(id);
+  }
+}
+
+export type SettingsView = Pick<SettingsReports, 'current' | 'former' | 'of' | 'responseOf'>;
