@@ -8,24 +8,20 @@ import { REPOSITORY, run } from '../deploy/compose/steps.js';
 
 const git = (...args) => spawnSync('git', args, { cwd: REPOSITORY, encoding: 'utf8' }).stdout?.trim() ?? '';
 
-/**
- * The tag of a release. In a clone without it, the commit that has written the fixtures of the release, which
- * has the same formats. Throws `Skipped` if the clone has neither.
- */
+/** The commits of the releases that have no tag. */
+const UNTAGGED = { '0.1.0': 'b3ee540026eb3056f01c8aafaed4c6d80b53a396' };
+
+/** Throws `Skipped` if the clone does not have the commit. */
 function commitOfRelease(version) {
-  const tagged = git('rev-parse', '--quiet', '--verify', `refs/tags/v${version}`);
-  if (tagged !== '') return tagged;
-  // The oldest commit of a shallow clone seems to add every file, and has no parent.
-  const [commit, parent] = git(
-    'log',
-    '-1',
-    '--format=%H %P',
-    '--',
-    `test/compatibility/releases/${version}`,
-  ).split(' ');
-  if (parent !== undefined) return commit;
+  const commit = git(
+    'rev-parse',
+    '--quiet',
+    '--verify',
+    `${UNTAGGED[version] ?? `refs/tags/v${version}`}^{commit}`,
+  );
+  if (commit !== '') return commit;
   throw new Skipped(
-    `this clone does not have the commit of ${version}: run \`git fetch --unshallow\`, or use --from`,
+    `this clone does not have the commit of ${version}: run \`git fetch --unshallow --tags\`, or use --from`,
   );
 }
 

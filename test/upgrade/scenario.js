@@ -60,7 +60,10 @@ async function testUpgrade({ from }, context) {
       const startedMs = performance.now();
       await until('all replicas are in sync', signal, async () => {
         const cluster = await admin.cluster.describe();
-        return cluster.underReplicatedPartitionCount === 0 && cluster.nodes.every(({ fenced }) => !fenced);
+        return (
+          cluster.underReplicatedPartitionCount === 0 &&
+          cluster.nodes.every(({ id, fenced }) => !fenced || id === newcomer.id)
+        );
       });
       await pause(STAY_MS, signal);
       const ended = nodes.find(({ isRunning }) => !isRunning);
@@ -74,11 +77,29 @@ async function testUpgrade({ from }, context) {
       signal,
     });
 
+  /** The verdict stays in the metadata, so the previous version has to read it after the rollback. */
+  async function joinWithMistake(version) {
+    await check(`a broker of ${version.name} with a short retention is unfit`, async (signal) => {
+      await newcomer.start([cliOf(version.checkout)]);
+      await until('the broker is unfit', signal, async () => {
+        const { fenced, impairments } = (await admin.cluster.describe()).nodes.at(-1);
+        return !fenced && impairments.includes('settings');
+      });
+      const name = `created-next-to-${version === current ? 'this' : 'previous'}`;
+      await admin.topics.create({ name, partitions: PARTITIONS });
+      const { partitions } = await admin.topics.describe(name);
+      if (partitions.some(({ replicas }) => replicas.includes(newcomer.id)))
+        throw new Error('it got a replica');
+      await newcomer.stop();
+    });
+  }
+
   async function upgradeAndRollBack() {
     const initialLevel = await level();
     const isRaised = initialLevel < METADATA_VERSION_LEVEL;
     const [first, second, third] = nodes;
     for (const node of nodes) await restart(node, current);
+    if (isRaised) for (const version of [previous, current]) await joinWithMistake(version);
     // After a crash, the previous version has to recover the files of this one.
     await restart(third, previous, 'SIGKILL');
     if (isRaised) {
@@ -90,6 +111,7 @@ async function testUpgrade({ from }, context) {
     await restart(second, current, 'SIGKILL');
     for (const node of [third, first]) await restart(node, current);
     if (!isRaised) return;
+    await check('unregister the unfit broker', () => admin.cluster.unregisterBroker(newcomer.id));
     await check(
       `raise metadata.version from ${initialLevel} to ${METADATA_VERSION_LEVEL}`,
       async (signal) => {
@@ -112,7 +134,14 @@ async function testUpgrade({ from }, context) {
     async (signal) => void (previous.checkout = await previousBuild(from, context.folder, signal)),
     900_000,
   );
-  const { nodes } = await LocalCluster.create({ command: [cliOf(previous.checkout)], nodes: 3, settings });
+  const mistaken = { id: 4, roles: 'broker', settings: { 'log.retention.ms': '1000' } };
+  const local = await LocalCluster.create({
+    command: [cliOf(previous.checkout)],
+    nodes: [{ id: 1 }, { id: 2 }, { id: 3 }, mistaken],
+    settings,
+  });
+  const nodes = local.nodes.slice(0, 3);
+  const newcomer = local.node(mistaken.id);
   await check(`start three nodes of ${previous.name}`, async () => {
     await Promise.all(nodes.map((node) => node.start()));
   });
