@@ -86,6 +86,8 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       scene.register(4, '');
       scene.heartbeat(4);
       expect(scene.image.broker(4)!.fenced).to.equal(true);
+      expect(scene.create('meanwhile', 12, 3)).to.equal('ok');
+      expect(scene.replicaCounts).to.deep.equal([24, 24, 24, 0]);
       scene.report(4);
       scene.heartbeat(4);
       expect(scene.image.broker(4)!.fenced).to.equal(false);

@@ -15,7 +15,7 @@ import {
 import { admittedBrokers, isAdmitted, obstacleOf, type ReplicaObstacle } from '../brokers/fitness.ts';
 import type { CommandContext } from '../commands/command.ts';
 import { NO_LEADER, signedVarint } from '../field-codecs.ts';
-import type { MetadataImage } from '../image/metadata-image.ts';
+import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionRecord } from '../metadata-record.ts';
 import { preferredLeader } from './partition-change.ts';
 import { placeReplicas } from './replica-placer.ts';
@@ -32,7 +32,7 @@ export type ReplicaPlacementResult =
  * the others are too few.
  */
 export function automaticPlacement(
-  { image, prng }: CommandContext,
+  { image, prng, sessions }: CommandContext,
   partitionCount: number,
   replicationFactor: number,
 ): ReplicaPlacementResult {
@@ -45,7 +45,12 @@ export function automaticPlacement(
     brokers.filter(({ id }) => obstacleOf(image, id, kind) === undefined);
   const isEnough = (brokers: typeof admitted): boolean =>
     hostCount(brokers) >= replicationFactor && brokers.some(({ fenced }) => !fenced);
-  const fit = without('unfit', admitted);
+  // A new broker may turn out to be unfit when it reports its settings.
+  const isJudged = (broker: BrokerImage): boolean =>
+    image.hasReplicas(broker.id) ||
+    sessions.settings.of(broker) !== undefined ||
+    sessions.settings.responseOf(broker) === undefined;
+  const fit = without('unfit', admitted).filter(isJudged);
   const undrained = without('drained', fit);
   const withRoom = without('disk', undrained);
   const hasRoom = hostCount(withRoom.filter(({ fenced }) => !fenced)) >= replicationFactor;
