@@ -98,7 +98,8 @@ describe('reading with bindings @extended', () => {
     expect((await read({ groupId: 'idle' })).results[0]?.error?.name).to.equal('GROUP_AUTHORIZATION_FAILED');
     const listed = await ann.call(logService.ListOffsets, { partitions, groupId: 'idle' });
     expect(listed.results[0]?.error?.name).to.equal('GROUP_AUTHORIZATION_FAILED');
-    await admin.security.alterQuotas({ user: 'ann' }, { consumer_byte_rate: 200 });
+    // The first batch alone exceeds this quota.
+    await admin.security.alterQuotas({ user: 'ann' }, { consumer_byte_rate: 20 });
     const { results } = await read({ inlineBindings: { bindings: [] } });
     expect([recordsOf(results[0]!), results[0]!.filtered]).to.deep.equal([[], true]);
     const page = await (await fetch(`http://127.0.0.1:${broker.port('HTTP')}/metrics`)).text();

@@ -174,6 +174,7 @@ export interface FetchRequest {
   readonly maxWaitMs: number;
   /** With `read_committed` only bytes below the last stable offset count. */
   readonly minBytes: number;
+  /** The first batch can exceed it. With 0, the response has only the partitions' offsets and errors. */
   readonly maxBytes: number;
   /** Default: `read_uncommitted`. */
   readonly isolationLevel?: IsolationLevel | undefined;

@@ -40,6 +40,11 @@ export class ClientConnection {
    * Principal and client ID of the latest request. Only `ClientConnections.identify` may change this field.
    */
   identity = { principal: '', clientId: '' };
+  /**
+   * When the throttle time of the latest Fetch ends, on the monotonic clock. Undefined if it had none. Only
+   * `FetchQuota` may change this field.
+   */
+  fetchTurnMs: number | undefined;
 
   constructor(id: string, sequence: number, endpoint: ConnectionEndpoint, connectTimestampMs: number) {
     this.id = id;

@@ -1,6 +1,6 @@
 // Enforces client quotas on this broker: bytes produced and fetched, request time, partitions created and
 // deleted, and new connections. A client over its quota receives `throttle_ms`. The broker also enforces the
-// delay: it stops reading the client's streams and delays its fetches and unary calls.
+// delay: it stops reading the client's streams, delays its unary calls and sends it no records.
 
 import { TokenBucket } from '@tidemark/async';
 import { IP_QUOTA, type AccessImage, type QuotaName } from '@tidemark/controller';
@@ -61,6 +61,8 @@ interface Bucket {
 export interface CallerQuotas {
   /** Returns true if the client or its namespace has this quota. */
   has(name: QuotaName): boolean;
+  /** The lower of the client's rate and its namespace's, per second. Infinity without a quota. */
+  limit(name: QuotaName): number;
   /** Consumes `amount` of the quota. Returns the resulting throttle time in ms. */
   use(name: QuotaName, amount: number): number;
   /** Remaining throttle time in ms, or 0. */
@@ -155,6 +157,7 @@ export class ClientQuotas {
     };
     return {
       has: (name) => quotas(name).length > 0,
+      limit: (name) => quotas(name).reduce((lowest, { limit }) => Math.min(lowest, limit), Infinity),
       waitMs,
       use: (name, amount) => {
         let longestMs = 0;

@@ -225,14 +225,18 @@ export class FetchSession {
 
   /**
    * The next push: at least one outcome with data, an error or a redirect. Its bytes stay reserved in the
-   * session's memory until the caller releases them. `lease`: see `FetchRequest`. `undefined` after `close`.
+   * session's memory until the caller releases them. `lease`: see `FetchRequest`. `maxBytes` further
+   * limits the size of the push. `undefined` after `close`.
    */
-  async next(lease?: BufferLease): Promise<readonly SessionPush[] | undefined> {
+  async next(
+    lease?: BufferLease,
+    maxBytes = (): number => Infinity,
+  ): Promise<readonly SessionPush[] | undefined> {
     for (;;) {
       if (this.#closed) return undefined;
       if (this.#rejected.length > 0) return this.#rejected.splice(0);
       if (this.#mayPush()) {
-        const pushes = await this.#collect(lease);
+        const pushes = await this.#collect(lease, maxBytes());
         if (pushes === undefined || pushes.length > 0) return pushes;
         lease?.clear();
         continue;
@@ -274,8 +278,11 @@ export class FetchSession {
   }
 
   /** Returns undefined if the reader is gone before memory is free. */
-  async #collect(lease: BufferLease | undefined): Promise<readonly SessionPush[] | undefined> {
-    const taken = Math.min(this.#limits.maxBytes, this.#credit, this.#memory?.maxBytes ?? Infinity);
+  async #collect(
+    lease: BufferLease | undefined,
+    maxBytes: number,
+  ): Promise<readonly SessionPush[] | undefined> {
+    const taken = Math.min(maxBytes, this.#limits.maxBytes, this.#credit, this.#memory?.maxBytes ?? Infinity);
     if (!(await (this.#memory?.acquire(taken) ?? true))) return undefined;
     this.#held?.cancel();
     this.#held = undefined;

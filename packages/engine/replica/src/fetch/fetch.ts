@@ -237,7 +237,7 @@ export class FetchPath {
         location,
         isolationLevel,
         maxBytes: Math.min(request.maxBytes, left),
-        atLeastOne: !hasRecords,
+        atLeastOne: !hasRecords && maxBytes > 0,
         earlierDownloads,
         isForClient: true,
         lease,

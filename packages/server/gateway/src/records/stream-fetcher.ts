@@ -171,9 +171,11 @@ export class StreamFetcher implements FeedOwner {
     if (this.#due.size === 0 || this.awaitsClient) return 0;
     const windowBytes = this.#windowBytes();
     const activeCount = this.#due.size + this.fetched.size + this.#pendingCount;
+    const { sliceBytes } = this.#quota;
     const shareBytes = Math.min(
       Math.floor(windowBytes / Math.min(MAX_SHARES, Math.max(2, activeCount))),
       this.#readAhead.memory.maxBytes,
+      sliceBytes,
     );
     let count = 0;
     // A partition that is due again after its read comes last, and waits for the next call.
@@ -181,7 +183,7 @@ export class StreamFetcher implements FeedOwner {
       const partition = this.#due.values().next().value;
       if (partition === undefined) break;
       const isShort = this.#neededBytes > 0 || !this.#cover(shareBytes);
-      const maxBytes = isShort ? MIN_READ_BYTES : Math.min(MAX_READ_BYTES, shareBytes);
+      const maxBytes = isShort ? Math.min(MIN_READ_BYTES, sliceBytes) : Math.min(MAX_READ_BYTES, shareBytes);
       const reservedBytes = Math.max(maxBytes, this.#neededBytes);
       if (!this.#cover(reservedBytes)) {
         if (this.#heldBytes + this.#pendingBytes === 0) this.#waitForMemory(reservedBytes);

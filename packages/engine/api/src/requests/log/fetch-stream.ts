@@ -162,7 +162,7 @@ async function push(
   const next = async () => {
     if (quota.waitMs > 0) await quota.ready(() => stream.isClosed);
     const lease = new BufferLease();
-    return { lease, pushes: await session.next(lease) };
+    return { lease, pushes: await session.next(lease, () => quota.sliceBytes) };
   };
   let upcoming = next();
   for (;;) {

@@ -20,6 +20,7 @@ import { entriesAt } from '../../cost.ts';
 import { DataMemory } from '../../memory/data-memory.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
+import { FetchQuota } from '../../quotas/fetch-quota.ts';
 import { ReadQuota } from '../../quotas/read-quota.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkEpoch, checkOffset, checkPartitionCount } from '../partition-validation.ts';
@@ -95,9 +96,16 @@ async function fetched(
 ): Promise<FetchResponseData> {
   const { caller } = call;
   const permission = topicPermission(context, caller, 'read');
-  const quota = new ReadQuota(context.quotas.of(caller));
-  if (quota.waitMs > 0) await quota.ready(() => call.isClosed);
-  const filter = readerFilterOf(context, caller, request, quota);
+  const meter = new ReadQuota(context.quotas.of(caller));
+  const quota = new FetchQuota(meter, context.clock, call);
+  let maxWaitMs = Math.min(request.maxWaitMs, MAX_WAIT_MS);
+  const held = quota.hold(maxWaitMs);
+  if (held !== undefined) {
+    const endMs = context.clock.monotonicMs() + maxWaitMs;
+    await held;
+    maxWaitMs = Math.max(0, Math.floor(endMs - context.clock.monotonicMs()));
+  }
+  const filter = readerFilterOf(context, caller, request, meter);
   if (isFailure(filter)) {
     return {
       results: request.partitions.map((wire) => toFetchPartitionResponse(wire, wire.positionId, filter)),
@@ -106,8 +114,13 @@ async function fetched(
   }
   let throttleMs = 0;
   const isolationLevel = isolationLevelOf(request.isolationLevel);
-  const serverMax = context.config.get('fetch.max.bytes');
-  const maxBytes = request.maxBytes === 0 ? serverMax : Math.min(request.maxBytes, serverMax);
+  const maxBytes = Math.min(
+    request.maxBytes || Infinity,
+    context.config.get('fetch.max.bytes'),
+    quota.admit(),
+  );
+  // A fetch that was held has already been counted.
+  if (maxBytes === 0 && held === undefined) context.metrics.security.throttled('consumer_byte_rate');
   const results = await handlePartitions(
     request.partitions,
     (wire, address) => permission(wire) ?? checkFetchPartition(wire, address),
@@ -116,10 +129,8 @@ async function fetched(
       // The end of the call would be too early. The adapter still reads the batches if the client has left.
       call.memory.onFree(() => lease.release());
       const fetching = context.replicas.fetch({
-        // If a partition was rejected during validation, respond immediately so that the client learns of the
-        // error.
-        maxWaitMs:
-          partitions.length < request.partitions.length ? 0 : Math.min(request.maxWaitMs, MAX_WAIT_MS),
+        // Respond immediately if the client must learn of a rejected partition or of its throttle time.
+        maxWaitMs: partitions.length < request.partitions.length || maxBytes === 0 ? 0 : maxWaitMs,
         minBytes: request.minBytes,
         maxBytes,
         isolationLevel,
@@ -132,15 +143,21 @@ async function fetched(
       call.onEnd(() => fetching.cancel());
       const response = await fetching.response;
       if (isFailure(response)) throw TidemarkError.from(response);
-      throttleMs = Math.max(response.throttleMs, quota.sent(fetchSizeBytes(response.outcomes)));
-      context.traffic.of(caller).fetched(response.outcomes);
-      context.metrics.rpc('Fetch').responseBytes += fetchSizeBytes(response.outcomes);
-      return response.outcomes.length === 0 ? partitions.map(() => cancelled) : response.outcomes;
+      const fits = quota.maySend(fetchSizeBytes(response.outcomes));
+      const outcomes = fits ? response.outcomes : response.outcomes.map(withoutRecords);
+      const sizeBytes = fetchSizeBytes(outcomes);
+      throttleMs = Math.max(response.throttleMs, quota.sent(sizeBytes));
+      context.traffic.of(caller).fetched(outcomes);
+      context.metrics.rpc('Fetch').responseBytes += sizeBytes;
+      return outcomes.length === 0 ? partitions.map(() => cancelled) : outcomes;
     },
     (wire, result) => toFetchPartitionResponse(wire, wire.positionId, result),
   );
   return { results, throttleMs };
 }
+
+const withoutRecords = (outcome: FetchOutcome): FetchOutcome =>
+  outcome.sizeBytes === 0 ? outcome : { ...outcome, parts: [], sizeBytes: 0, aborted: [] };
 
 const cancelled = failure('REQUEST_TIMED_OUT', 'the request was cancelled');
 

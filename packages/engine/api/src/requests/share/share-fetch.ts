@@ -20,7 +20,7 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import { entriesAt } from '../../cost.ts';
 import { DataMemory } from '../../memory/data-memory.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { ReadQuota } from '../../quotas/read-quota.ts';
+import { MAX_THROTTLE_MS, MIN_THROTTLED_WAIT_MS, ReadQuota } from '../../quotas/read-quota.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { handlePartitions, checkPartitionCount, type WirePartition } from '../partition-validation.ts';
@@ -29,8 +29,6 @@ import { checkShareMember, toSharePartitionResponse } from './share-requests.ts'
 
 /** Upper limit for `maxWaitMs`. Clients that want to wait longer send another request. */
 const MAX_WAIT_MS = 5 * 60_000;
-/** A throttled fetch waits at least this long, so that a client with `maxWaitMs` 0 cannot spin. */
-const MIN_THROTTLED_WAIT_MS = 500;
 /** Used when `max_records` is 0. Same as Kafka's default for max.poll.records. */
 const DEFAULT_RECORDS = 500;
 
@@ -82,12 +80,12 @@ export const shareFetch = defineRequest({
           memory: new DataMemory(context.memoryShares, call, 'fetch'),
           worker: workerName(call.caller),
           maxRecords,
-          maxBytes,
+          maxBytes: Math.min(maxBytes, quota.sliceBytes),
           isExact,
           endsFormerLocks,
           withMarkers,
           meter: quota,
-          minBytes: request.minBytes,
+          minBytes: Math.min(request.minBytes, quota.sliceBytes),
           reportsStarts: request.reportsStarts,
           // If a partition cannot be read, respond immediately so that the client learns of the error.
           maxWaitMs: partitions.length < request.partitions.length ? 0 : maxWaitMs,
@@ -109,7 +107,7 @@ export const shareFetch = defineRequest({
     );
     const lockDurationMs = context.sharePartitions.lockMs(groupId);
     const waitedMs = lockedAtMs === Infinity ? 0 : Math.floor(lockedAtMs - startedMs);
-    const throttleMs = quota.sent(sizeBytes);
+    const throttleMs = Math.min(quota.sent(sizeBytes), MAX_THROTTLE_MS);
     const deliveryLimit = context.sharePartitions.deliveryLimit(groupId);
     const prefetchLimited = context.sharePartitions.limitsPrefetch(groupId);
     return { results, throttleMs, lockDurationMs, waitedMs, rateLimited, prefetchLimited, deliveryLimit };
