@@ -38,6 +38,7 @@ export { definePublicStream, type PublicStreamContext } from './public/public-st
 export { invalidTokenError, openToken, sealToken } from './public/token.ts';
 export { ClientQuotas } from './quotas/client-quotas.ts';
 export { ReadQuota } from './quotas/read-quota.ts';
+export { RefusalDelays } from './quotas/refusal-delays.ts';
 export { defineRequest, type ApiCall, type RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';
 export { EventReaders } from './requests/jobs/event-readers.ts';

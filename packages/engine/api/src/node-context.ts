@@ -16,6 +16,7 @@ import type { MemoryShares } from './memory/memory-shares.ts';
 import type { ActivityHistory, RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { PublicCalls } from './public/public-calls.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
+import type { RefusalDelays } from './quotas/refusal-delays.ts';
 import type { EventReaders } from './requests/jobs/event-readers.ts';
 import type { TrafficMeter } from './traffic/traffic-meter.ts';
 
@@ -50,6 +51,8 @@ export interface NodeContext {
   readonly authorizer: Authorizer;
   /** Enforces client quotas. */
   readonly quotas: ClientQuotas;
+  /** Slows down clients that repeat a refused request. */
+  readonly refusals: RefusalDelays;
   /** The root of the memory accounts of all connections, calls and streams of clients. */
   readonly memory: NodeMemory;
   /** Limits the memory of public gRPC calls and streams. */

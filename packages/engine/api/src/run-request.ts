@@ -3,6 +3,7 @@
 
 import type { MemoryAccount, LongWork } from '@tidemark/async';
 import { decodeUtf8, encodeUtf8, errorTable, isFailure, TidemarkError } from '@tidemark/core';
+import type { ResponseError } from '@tidemark/messages';
 import { Authorization } from './access/authorization.ts';
 import type { Caller } from './access/caller.ts';
 import { topicNameResolver } from './access/topic-permission.ts';
@@ -62,6 +63,7 @@ export async function runRequest<Context extends NodeContext, Request, Response 
     let work = bytes < MIN_LONG_PRICE_BYTES ? undefined : longWork(context, call.caller);
     if (work !== undefined) await work.pause();
     const response = await respond(context, definition, request, call, onDenied, work);
+    if (isRefusal(response)) await context.refusals.delay(name, call);
     if (itemsOf(response).length >= MIN_LONG_ITEMS) work ??= longWork(context, call.caller);
     const turn = call.isClosed ? undefined : (work?.pause() ?? turnToRespond(context, call));
     if (turn !== undefined) {
@@ -72,6 +74,10 @@ export async function runRequest<Context extends NodeContext, Request, Response 
     failed = hasError(response);
     if (work === undefined || encode === undefined || call.isClosed) return response;
     return await encode(response, work, call);
+  } catch (thrown) {
+    if (thrown instanceof TidemarkError && thrown.error === 'POLICY_VIOLATION')
+      await context.refusals.delay(name, call);
+    throw thrown;
   } finally {
     price.close();
     call.memory.unhold();
@@ -163,6 +169,15 @@ function itemsOf(response: object): readonly object[] {
 const hasError = (response: object): boolean => hasOwnError(response) || itemsOf(response).some(hasOwnError);
 
 const hasOwnError = (message: object): boolean => 'error' in message && message.error != null;
+
+/** True if a limit has refused the request, or all of its items. */
+function isRefusal(response: object): boolean {
+  const items = itemsOf(response);
+  return isRefused(response) || (items.length > 0 && items.every(isRefused));
+}
+
+const isRefused = (message: object): boolean =>
+  (message as { readonly error?: ResponseError | null }).error?.code === errorTable.POLICY_VIOLATION.code;
 
 // Some requests can only be served by the active controller. If clients can reach it, they are redirected. If
 // it has no client listener, because it is not a broker, this node forwards the request over the PEER
