@@ -3,14 +3,26 @@ rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
   # 1,000 records per minute are written. `stuck` has a member but commits nothing. The members of `died` are gone after fifteen minutes.
-  # `slow` lags but commits. `left` has had no members for a long time. `done` has read everything. The coordinator of `done` is not the
-  # partition's leader, and it moves after twenty minutes.
+  # `slow` lags but commits. `left` has had no members for a long time. `done` has read everything, and 100 scheduled records follow its
+  # offset. The coordinator of `stuck` moves after twenty minutes.
   - interval: 1m
     input_series:
       - series: 'kafka_topic_partition_current_offset{instance="a",topic="orders",partition="0"}'
         values: '0+1000x60'
       - series: 'kafka_topic_partition_current_offset{instance="a",topic="quiet",partition="0"}'
-        values: '500x60'
+        values: '600x60'
+      - series: 'kafka_consumergroup_lag{instance="b",consumergroup="stuck",topic="orders",partition="0"}'
+        values: '0 990+1000x18 _x41'
+      - series: 'kafka_consumergroup_lag{instance="c",consumergroup="stuck",topic="orders",partition="0"}'
+        values: '_x20 19990+1000x40'
+      - series: 'kafka_consumergroup_lag{instance="b",consumergroup="slow",topic="orders",partition="0"}'
+        values: '0+500x60'
+      - series: 'kafka_consumergroup_lag{instance="b",consumergroup="left",topic="orders",partition="0"}'
+        values: '0 990+1000x59'
+      - series: 'kafka_consumergroup_lag{instance="b",consumergroup="died",topic="orders",partition="0"}'
+        values: '0x15 1000+1000x44'
+      - series: 'kafka_consumergroup_lag{instance="b",consumergroup="done",topic="quiet",partition="0"}'
+        values: '0x60'
       - series: 'kafka_consumergroup_current_offset{instance="b",consumergroup="stuck",topic="orders",partition="0"}'
         values: '10x19 _x41'
       - series: 'kafka_consumergroup_current_offset{instance="c",consumergroup="stuck",topic="orders",partition="0"}'

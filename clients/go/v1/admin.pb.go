@@ -2570,9 +2570,9 @@ type PartitionProgress struct {
 	CommittedOffset *int64 `protobuf:"varint,4,opt,name=committed_offset,json=committedOffset,proto3,oneof" json:"committed_offset,omitempty"`
 	// The offset after the last committed record (the high watermark).
 	EndOffset *int64 `protobuf:"varint,5,opt,name=end_offset,json=endOffset,proto3,oneof" json:"end_offset,omitempty"`
-	// The number of retained offsets from `committed_offset` (or from the start of the log, if that field is
-	// absent) to `end_offset`. The group can have fewer records to process, because of compaction, transactions
-	// and filters.
+	// The number of committed records from `committed_offset` (or from the start of the log, if that field is
+	// absent) to `end_offset`. The group can have fewer records to process: it can have a filter, and in a large
+	// lag, each offset that the leader has not read counts as a record.
 	Lag *int64 `protobuf:"varint,6,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
 	// The error that prevented reading `end_offset` and `lag`, if any.
 	Error         *ItemError `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`

@@ -80,7 +80,7 @@ groups:
     rules:
       - alert: TidemarkGroupStalled
         expr: >-
-          sum by (consumergroup, topic) (clamp_min(max by (topic, partition) (kafka_topic_partition_current_offset) - on (topic, partition) group_right max by (consumergroup, topic, partition) (kafka_consumergroup_current_offset), 0)) > 0
+          sum by (consumergroup, topic) (max by (consumergroup, topic, partition) (kafka_consumergroup_lag)) > 0
           and sum by (consumergroup, topic) (max by (consumergroup, topic, partition) (kafka_consumergroup_current_offset))
           == sum by (consumergroup, topic) (max by (consumergroup, topic, partition) (kafka_consumergroup_current_offset offset 10m))
           and on (consumergroup) max by (consumergroup) (max_over_time(kafka_consumergroup_members[1h])) > 0

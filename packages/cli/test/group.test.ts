@@ -117,6 +117,8 @@ describe('group describe', () => {
           // Each partition has 10 records. No transaction is open.
           listOffsets: (targets: readonly { readonly spec: string }[]) =>
             Promise.resolve(targets.map(({ spec }) => ({ offset: spec === 'start' ? 0 : 10 }))),
+          countRecords: (targets: readonly { readonly fromOffset: number }[]) =>
+            Promise.resolve(targets.map(({ fromOffset }) => ({ count: 10 - fromOffset }))),
         },
       }) as unknown as Admin;
     const lagsOf = async (info: GroupInfo): Promise<readonly number[]> => {
@@ -142,6 +144,8 @@ describe('group describe', () => {
         listOffsets: () => Promise.resolve([]),
         listShareOffsets: () => Promise.resolve([{ topic: 'orders', partition: 0, startOffset: 4, lag: 7 }]),
       },
+      // The group has finished two of these records.
+      topics: { countRecords: () => Promise.resolve([{ count: 9 }]) },
     } as unknown as Admin;
     const [head, partitions, table] = groupView(await fetchGroupStatus(admin, 'billing'), false, NOW);
     expect(head)

@@ -229,11 +229,15 @@ export class TopicCalls {
   }
 
   /**
-   * Counts the committed records from an offset to the end of each partition. Name each partition once.
-   * Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does not exist.
+   * Counts the committed records from an offset to the end of each partition. A partition can be named with
+   * several offsets, unless its leader has version 0.1.0. Rejects with UNKNOWN_TOPIC_OR_PARTITION if one does
+   * not exist.
    */
-  countRecords(targets: readonly RecordsToCount[]): Promise<readonly RecordCount[]> {
-    return countRecordsOf(this.#context.leaders, targets, this.#context.settings.apiTimeoutMs);
+  countRecords(
+    targets: readonly RecordsToCount[],
+    { timeoutMs = this.#context.settings.apiTimeoutMs }: { readonly timeoutMs?: number } = {},
+  ): Promise<readonly RecordCount[]> {
+    return countRecordsOf(this.#context.leaders, targets, timeoutMs);
   }
 
   /**

@@ -87,7 +87,7 @@ export interface ActivitySample extends TrafficRates {
    * count of slower requests.
    */
   readonly produceLatencyCounts: readonly number[];
-  /** The lag of the consumer groups that the broker coordinates, in offsets; -1 if unknown. */
+  /** The lag of the consumer groups that the broker coordinates, in records; -1 if unknown. */
   readonly consumerLag: number;
   /** The number of waiting jobs in the partitions that the broker leads; -1 if unknown. */
   readonly waitingJobs: number;

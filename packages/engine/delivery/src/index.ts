@@ -2,6 +2,7 @@ export { BacklogLimits } from './backlog/backlog-limits.ts';
 export { JobMetrics } from './backlog/job-metrics.ts';
 export type { ListedJob } from './backlog/job-page.ts';
 export { JobQueries, type PartitionJobCounts } from './backlog/job-queries.ts';
+export { RecordCounter } from './backlog/record-counter.ts';
 export { shareSubscriptions, type Subscribe } from './backlog/share-subscriptions.ts';
 export { WaitingJobs } from './backlog/waiting-jobs.ts';
 export type { DeadLetterAction } from './dead-letters/close-request.ts';

@@ -198,7 +198,9 @@ describe('other features on a tiered topic', () => {
     const jobs = await succeed(queries.count('t', addressOf(), cluster.clock.monotonicMs() + 1_000));
     expect(jobs).to.include({ waiting: 20, isUpperBound: true });
     expect(jobs.oldestWaitingMs).to.be.at.most(cluster.clock.wallMs() - 1_500);
-    const { counts } = await succeed(queries.countRecords([{ address: addressOf(), fromOffset: 5 }]));
+    const { counts } = await succeed(
+      cluster.leader.recordCounter.count([{ address: addressOf(), fromOffset: 5 }]),
+    );
     expect(counts[0]).to.include({ count: 15, isUpperBound: true });
     expect(cluster.store.requests.get).to.equal(before);
     const page = await succeed(

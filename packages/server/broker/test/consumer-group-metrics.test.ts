@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { groupService } from '@tidemark/grpc';
-import type { ReplicaDescription } from '@tidemark/replica';
 import { writeConsumerGroupMetrics } from '../src/metrics/consumer-group-metrics.ts';
 import { PrometheusWriter } from '../src/metrics/prometheus-writer.ts';
 import { ScenarioMember, type Call } from './group-scenario.ts';
@@ -105,14 +104,7 @@ describe('consumer group metrics', () => {
 });
 
 describe('consumer group lag', () => {
-  it('is omitted for partitions without a local in-sync replica, and so is the sum of the topic', async () => {
-    const replica = (partition: number, isLeader: boolean, inSync: boolean): unknown => ({
-      topic: 'orders',
-      partition,
-      isLeader,
-      inSync,
-      highWatermark: 10,
-    });
+  it('is omitted for partitions whose leader does not respond, and so is the sum of the topic', async () => {
     const committed = [0, 1, 2, 3].map((partition) => ({
       topic: 'orders',
       partition,
@@ -121,16 +113,14 @@ describe('consumer group lag', () => {
     const context = {
       config: testConfig('/nowhere'),
       replicas: { groupSelectors: { isFiltered: () => false } },
+      consumerLag: { each: () => Promise.resolve([6, 6, undefined, undefined]) },
       groups: {
         listEach: () => [[{ groupId: 'g', state: 'Empty', memberCount: 0, offsetCount: 4 }]],
         fetchOffsets: () => ({ ok: true, offsets: committed }),
       },
     } as unknown as BrokerContext;
     const page = new PrometheusWriter();
-    // Partition 0 is led here, 1 is followed and in sync, 2 is followed and lagging, and 3 is on another
-    // broker.
-    const replicas = [replica(0, true, true), replica(1, false, true), replica(2, false, false)];
-    await writeConsumerGroupMetrics(page, context, replicas as ReplicaDescription[]);
+    await writeConsumerGroupMetrics(page, context);
     const lines = page.text.split('\n').filter((line) => !line.startsWith('#') && line !== '');
     const topic = 'consumergroup="g",topic="orders"';
     expect(lines.filter((line) => line.startsWith('kafka_consumergroup_lag'))).to.deep.equal([

@@ -166,15 +166,8 @@ async function totalLag(admin: Admin): Promise<number> {
   const offsets = (await Promise.all(groups.map(({ groupId }) => admin.groups.listOffsets(groupId))))
     .flat()
     .filter(({ offset }) => offset >= 0);
-  const lookUp = (spec: 'start' | 'end') =>
-    Promise.all(
-      offsets.map(
-        async ({ topic, partition }) => (await admin.topics.listOffsets([{ topic, partition, spec }]))[0],
-      ),
-    );
-  const [starts, ends] = [await lookUp('start'), await lookUp('end')];
-  return offsets.reduce(
-    (sum, { offset }, at) => sum + Math.max(0, ends[at]!.offset - Math.max(offset, starts[at]!.offset)),
-    0,
+  const counts = await admin.topics.countRecords(
+    offsets.map(({ topic, partition, offset }) => ({ topic, partition, fromOffset: offset })),
   );
+  return counts.reduce((sum, { count }) => sum + count, 0);
 }

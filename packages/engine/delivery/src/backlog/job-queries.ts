@@ -9,13 +9,12 @@ import type { ScheduleCallResponse, ScheduleClient } from '@tidemark/coordinator
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { JobStates } from '@tidemark/queue';
 import type { Codecs } from '@tidemark/record';
-import { CpuThrottle, type Partition, type ReplicaManager, type PartitionAddress } from '@tidemark/replica';
+import type { Partition, ReplicaManager, PartitionAddress } from '@tidemark/replica';
 import { jobSelection } from '../scan/job-selection.ts';
 import { checkLeaderCaughtUp } from '../scan/scan-records.ts';
 import type { SharePartitions } from '../share-partition/share-partitions.ts';
 import { BacklogCounter } from './backlog-counter.ts';
 import { readJobPage, type JobPage, type JobRange, type JobView } from './job-page.ts';
-import { countCommittedRecords, type RecordCount } from './record-count.ts';
 
 export interface JobQueriesOptions {
   readonly clock: Clock;
@@ -56,8 +55,6 @@ interface View extends JobView {
   readonly owner: object;
 }
 
-/** Maximum number of bytes that one call of `countRecords` reads, in total and per partition. */
-const COUNT_BYTES = { total: 4 * 1024 * 1024, perPartition: 256 * 1024 };
 const LIST_MS = 2_000;
 const SCHEDULES_TIMEOUT_MS = 5_000;
 
@@ -126,29 +123,6 @@ export class JobQueries {
         remoteCount > 0 || backlog.isUpperBound || !view.isInspected || subtracted < cancelledCount,
       oldestWaitingMs: timestamps.find((ms) => ms >= 0),
     };
-  }
-
-  /**
-   * Counts the committed records from each given offset to the end of its partition. This gives the lag of a
-   * consumer group, whose offsets only the caller knows.
-   */
-  async countRecords(
-    ranges: readonly { readonly address: PartitionAddress; readonly fromOffset: number }[],
-  ): Promise<{ readonly counts: (RecordCount | Failure)[]; readonly workedMs: number }> {
-    const { clock, codecs, replicas } = this.#options;
-    const throttle = new CpuThrottle(clock);
-    const counts: (RecordCount | Failure)[] = [];
-    let leftBytes = COUNT_BYTES.total;
-    for (const [at, { address, fromOffset }] of ranges.entries()) {
-      const maxBytes = Math.min(COUNT_BYTES.perPartition, Math.ceil(leftBytes / (ranges.length - at)));
-      const partition = replicas.findPartition(address);
-      const count = isFailure(partition)
-        ? partition
-        : await countCommittedRecords({ partition, clock, codecs }, fromOffset, { maxBytes, throttle });
-      if (!isFailure(count)) leftBytes -= count.readBytes;
-      counts.push(count);
-    }
-    return { counts, workedMs: throttle.workedMs };
   }
 
   async list(

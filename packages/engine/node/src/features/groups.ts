@@ -4,8 +4,7 @@ import type { BrokerConfig } from '@tidemark/config';
 import {
   BindingCoordinator,
   BindingPositions,
-  consumerLag,
-  type ConsumerLag,
+  ConsumerLag,
   type CoordinatorLimits,
   GroupCoordinator,
   type GroupCoordinatorOptions,
@@ -19,6 +18,7 @@ import {
   shareOffsetResetPolicy,
   ShareStartOffsetResolver,
 } from '@tidemark/coordinators';
+import { RecordCounter } from '@tidemark/delivery';
 import { defaultGroupSettings, type GroupSettings } from '@tidemark/group';
 import { coordinatorContext, overruledDefault, type Feature, type FeatureContext } from './feature.ts';
 
@@ -27,6 +27,8 @@ export interface GroupServices {
   readonly groups: GroupCoordinator;
   readonly bindings: BindingCoordinator;
   readonly consumerLag: ConsumerLag;
+  /** Counts the records in the partitions that this broker leads. */
+  readonly recordCounter: RecordCounter;
   readonly offsetsTopic: InternalTopic;
   readonly checkQueueGroup: CheckQueueGroup;
   readonly removeQueueGroup: RemoveQueueGroup;
@@ -67,7 +69,7 @@ function groupSettings(config: BrokerConfig): GroupSettings {
 }
 
 export function openGroups(context: FeatureContext, settings: GroupFeatureSettings): Feature<GroupServices> {
-  const { calls, config, metadata, prng, readBarrier, replicas } = context;
+  const { calls, clock, codecs, config, metadata, prng, readBarrier, replicas } = context;
   const starts = new ShareStartOffsetResolver({ ...calls, replicas });
   const positions = new BindingPositions({ ...calls, replicas, readBarrier });
   const resetOf = (groupId: string) => shareOffsetResetPolicy(config, metadata.image.groupConfigs(groupId));
@@ -106,6 +108,7 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
   });
   const offsetsTopic = new InternalTopic(context, offsetsTopicSettings(config));
   const bindings = new BindingCoordinator({ ...coordinatorContext(context), metadata, groups, positions });
+  const recordCounter = new RecordCounter({ clock, codecs, replicas });
   return {
     services: {
       bindings,
@@ -113,7 +116,8 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
       offsetsTopic,
       checkQueueGroup: queueGroupChecks({ ...calls, groups }),
       removeQueueGroup: queueGroupRemovals({ ...calls, groups }),
-      consumerLag: consumerLag({ ...calls, groups, replicas }),
+      consumerLag: new ConsumerLag({ ...calls, groups, recordCounter }),
+      recordCounter,
     },
     close: async () => {
       await Promise.all([groups.close(), bindings.close()]);

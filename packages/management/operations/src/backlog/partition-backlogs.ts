@@ -3,6 +3,7 @@
 import { Semaphore } from '@tidemark/async';
 import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
+import { isAtOpenTransaction } from '../groups/unread-records.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import type { GroupPartition, PartitionBacklog } from './backlog-types.ts';
 import type { GroupScope } from './group-scope.ts';
@@ -43,25 +44,18 @@ async function countRecords(
     fromOffset: Math.max(0, committedOffset),
   }));
   const counts = await admin.topics.countRecords(targets);
-  return counts.map(
-    ({ count, isUpperBound, firstOffset, firstTimestampMs = -1, lastStableOffset, highWatermark }, at) => {
-      const { fromOffset } = targets[at]!;
-      const nextOffset = count === 0 ? highWatermark : (firstOffset ?? fromOffset);
-      return {
-        ...partitions[at]!,
-        lag: count,
-        isUpperBound: count > 0 && (isUpperBound || group?.isFiltered === true),
-        oldestTimestampMs: firstTimestampMs < 0 ? undefined : firstTimestampMs,
-        nextOffset: firstOffset,
-        highWatermark,
-        // A group that has passed the last stable offset reads uncommitted records.
-        isAtOpenTransaction:
-          lastStableOffset < highWatermark &&
-          fromOffset <= lastStableOffset &&
-          nextOffset >= lastStableOffset,
-      };
-    },
-  );
+  return counts.map((counted, at) => {
+    const { count, isUpperBound, firstOffset, firstTimestampMs = -1, highWatermark } = counted;
+    return {
+      ...partitions[at]!,
+      lag: count,
+      isUpperBound: count > 0 && (isUpperBound || group?.isFiltered === true),
+      oldestTimestampMs: firstTimestampMs < 0 ? undefined : firstTimestampMs,
+      nextOffset: firstOffset,
+      highWatermark,
+      isAtOpenTransaction: isAtOpenTransaction(targets[at]!, counted),
+    };
+  });
 }
 
 async function countJobs(

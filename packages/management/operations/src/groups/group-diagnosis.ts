@@ -1,6 +1,7 @@
 // Explains the state, the rebalances and the lag of a group. Pure functions.
 import type { TopicPartition } from '@tidemark/client';
 import type { GroupMemberInfo, RebalanceInfo } from '@tidemark/client/admin';
+import { formatPartition } from '../partitions/partition-names.ts';
 import type { UnstablePartition } from '../partitions/unstable-partitions.ts';
 import { lagPrecision, type GroupStatus } from './group-status.ts';
 
@@ -97,8 +98,9 @@ function meaningOf(group: GroupStatus, awaited: readonly string[]): string {
     case 'Stable': {
       const reading =
         members.length === 1 ? 'one member is reading' : `${members.length} members are reading`;
+      const names = new Set(blocked.map(formatPartition));
       // Whether the members use read_committed is not known to the cluster.
-      return blocked.length > 0 && blocked.length === partitions.filter(({ lag }) => lag > 0).length
+      return names.size > 0 && partitions.every((row) => row.lag <= 0 || names.has(formatPartition(row)))
         ? `${reading}; with isolation.level=read_committed, there are no more records until a transaction ends`
         : reading;
     }

@@ -1,13 +1,14 @@
 // A snapshot of a group: its members, committed offsets and the partitions' end offsets. The committed
 // offsets are read before the end offsets, so that the lag is never too low.
 import type { CommittedOffset, TopicPartition } from '@tidemark/client';
-import type { Admin, GroupInfo, GroupList, GroupListing } from '@tidemark/client/admin';
+import type { Admin, GroupInfo, GroupList, GroupListing, RecordsToCount } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { pausedDeadLetters, type PausedDeadLetters } from '../dead-letters/paused-dead-letters.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import { fetchOffsetRanges, type PartitionOffsetRange } from '../partitions/partition-selection.ts';
 import { unstablePartitions, type UnstablePartition } from '../partitions/unstable-partitions.ts';
 import { listBindings, type BindingSet } from './group-bindings.ts';
+import { countUnread, isAtOpenTransaction, type UnreadRecords } from './unread-records.ts';
 
 export interface LagPrecision {
   /** Only present if the lag includes records that may not match the group's bindings or filter. */
@@ -25,6 +26,7 @@ export interface GroupPartitionRow extends TopicPartition, LagPrecision {
   readonly endOffset: number;
   /**
    * Number of records after the committed offset. Without one, all records of the partition. -1 if unknown.
+   * In a large lag, each offset that the leader has not read counts as a record.
    */
   readonly lag: number;
   readonly metadata: string;
@@ -66,20 +68,46 @@ async function readGroup(admin: Admin, groupId: string): Promise<GroupReading> {
 export async function fetchGroupStatus(admin: Admin, groupId: string): Promise<GroupStatus> {
   const reading = await readGroup(admin, groupId);
   const { group } = reading;
-  if (group.type === 'share') return { ...group, ...(await shareRows(admin, group)), blocked: [] };
-  const rows = await rowsOrUnknown(admin, reading);
-  const totalLag = rows.reduce((sum, { lag }) => sum + Math.max(0, lag), 0);
-  return { ...group, totalLag, partitions: rows, blocked: await blockedPartitions(admin, rows) };
+  const offsetRows =
+    group.type === 'share' ? await shareRows(admin, group) : await rowsOrUnknown(admin, reading);
+  const unread = await countUnread(admin, unreadPositions(offsetRows));
+  const partitions = offsetRows.map((row) => withCountedLag(row, unread));
+  const totalLag = partitions.reduce((sum, { lag }) => sum + Math.max(0, lag), 0);
+  const blocked = group.type === 'share' ? [] : await blockedPartitions(admin, offsetRows, unread);
+  return { ...group, totalLag, partitions, blocked };
+}
+
+const positionOf = ({
+  topic,
+  partition,
+  committedOffset,
+  startOffset,
+}: GroupPartitionRow): RecordsToCount => ({
+  topic,
+  partition,
+  fromOffset: Math.max(committedOffset, startOffset),
+});
+
+const unreadPositions = (rows: readonly GroupPartitionRow[]): readonly RecordsToCount[] =>
+  rows.filter(({ lag }) => lag > 0).map(positionOf);
+
+/**
+ * Replaces a lag in offsets with the number of records. That number can be the higher one, because it has
+ * later records, and those that a share group has finished out of order.
+ */
+function withCountedLag(row: GroupPartitionRow, unread: UnreadRecords): GroupPartitionRow {
+  const count = unread(positionOf(row))?.count ?? Infinity;
+  return count < row.lag ? { ...row, lag: count } : row;
 }
 
 /** A share group has no committed offsets. Several members can read a partition, so it has no member here. */
 async function shareRows(
   admin: Admin,
   { groupId, isFiltered }: GroupInfo,
-): Promise<Pick<GroupStatus, 'partitions' | 'totalLag'>> {
+): Promise<readonly GroupPartitionRow[]> {
   const offsets = await admin.groups.listShareOffsets(groupId);
   const noMember = { memberId: '', clientId: '', clientHost: '', metadata: '' };
-  const partitions = offsets.map(({ topic, partition, startOffset, lag }) => ({
+  return offsets.map(({ topic, partition, startOffset, lag }) => ({
     topic,
     partition,
     startOffset,
@@ -89,7 +117,6 @@ async function shareRows(
     committedOffset: startOffset,
     endOffset: -1,
   }));
-  return { partitions, totalLag: partitions.reduce((sum, { lag }) => sum + Math.max(0, lag), 0) };
 }
 
 /** If a partition has no leader at the moment, the rest of the group is still shown. */
@@ -140,27 +167,20 @@ export function sharedTopics({ group, committed }: GroupReading): readonly strin
   return [...new Set([...subscribed, ...committed.map(({ topic }) => topic)])];
 }
 
+/** `rows` have their lag in offsets, because the records of an open transaction are not counted. */
 async function blockedPartitions(
   admin: Admin,
   rows: readonly GroupPartitionRow[],
+  unread: UnreadRecords,
 ): Promise<readonly UnstablePartition[]> {
-  const behind = rows.filter(({ lag }) => lag > 0);
-  const positions = new Map(behind.map((row) => [formatPartition(row), row.endOffset - row.lag]));
-  const ends = behind.map(({ topic, partition, endOffset }) => ({
-    topic,
-    partition,
-    highWatermark: endOffset,
-  }));
-  const unstable = await unstablePartitions(admin, ends);
-  return unstable.filter((each) => isNext(positions.get(formatPartition(each))!, each.lastStableOffset));
+  const ends = rows.flatMap((row) => {
+    const position = positionOf(row);
+    const counted = unread(position);
+    if (counted === undefined || !isAtOpenTransaction(position, counted)) return [];
+    return [{ topic: row.topic, partition: row.partition, highWatermark: row.endOffset }];
+  });
+  return unstablePartitions(admin, ends);
 }
-
-/**
- * Returns true if a group at `position` has reached the last stable offset. The position may be one lower: an
- * application that commits the offset after its last record stops before the transaction marker that follows.
- */
-const isNext = (position: number, lastStableOffset: number): boolean =>
-  position === lastStableOffset || position === lastStableOffset - 1;
 
 /** The partitions that the group reads, in order. */
 function placesOf(reading: GroupReading, topics: PartitionsByTopic): readonly TopicPartition[] {
@@ -176,8 +196,8 @@ function placesOf(reading: GroupReading, topics: PartitionsByTopic): readonly To
 }
 
 /**
- * Returns one row for each partition that the group reads. `topics` has the partitions of subscribed topics.
- * Pure function.
+ * Returns one row for each partition that the group reads, with its lag in offsets. `topics` has the
+ * partitions of subscribed topics. Pure function.
  */
 export function groupRows(
   group: GroupInfo,
@@ -234,7 +254,7 @@ export async function topicLags(admin: Admin, ids: readonly string[]): Promise<r
       try {
         const reading = await readGroup(admin, groupId);
         if (reading.group.type !== 'share') readings.push(reading);
-        else groups.push([groupId, (await shareRows(admin, reading.group)).partitions]);
+        else groups.push([groupId, await shareRows(admin, reading.group)]);
       } catch (error) {
         if (!(error instanceof TidemarkError)) throw error;
       }
@@ -243,7 +263,12 @@ export async function topicLags(admin: Admin, ids: readonly string[]): Promise<r
   }
   const rows = await rowsOf(admin, readings);
   groups.push(...readings.map(({ group }, at) => [group.groupId, rows[at]!] as const));
-  return groups.flatMap(([groupId, partitions]) => {
+  const unread = await countUnread(
+    admin,
+    groups.flatMap(([, partitions]) => unreadPositions(partitions)),
+  );
+  return groups.flatMap(([groupId, offsetRows]) => {
+    const partitions = offsetRows.map((row) => withCountedLag(row, unread));
     const lags = new Map<string, number>();
     for (const { topic, lag } of partitions) lags.set(topic, (lags.get(topic) ?? 0) + Math.max(0, lag));
     return [...lags].map(([topic, lag]) => ({

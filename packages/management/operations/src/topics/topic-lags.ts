@@ -1,10 +1,7 @@
-// The lag of groups on topics. A difference of offsets includes transaction markers and compacted records, so
-// an idle group would seem to be behind. The leaders therefore count short ranges. The cost of that is
-// limited, and the remaining lags are upper bounds.
-import type { RecordCount, RecordsToCount, TopicGroupInfo } from '@tidemark/client/admin';
-import { undefinedOnError, type OperationContext } from '../operation-context.ts';
-import { formatPartition } from '../partitions/partition-names.ts';
-import { withinBrokerTimeout } from '../records/partition-bounds.ts';
+// The lag of groups on topics, in records. It is an upper bound where the leaders have not counted them all.
+import type { RecordsToCount, TopicGroupInfo } from '@tidemark/client/admin';
+import { countUnread } from '../groups/unread-records.ts';
+import type { OperationContext } from '../operation-context.ts';
 import type { PartitionRow } from './topic-inspection.ts';
 
 export interface TopicGroupRow extends Pick<TopicGroupInfo, 'groupId' | 'topic' | 'type'> {
@@ -27,10 +24,6 @@ interface UnreadRange extends RecordsToCount {
 
 type PartitionOffsets = Pick<PartitionRow, 'highWatermark' | 'logStartOffset' | 'partition'>;
 
-const MAX_COUNTED = { offsets: 1_000, ranges: 200, rangesPerPartition: 4 };
-
-const rangeKey = (range: RecordsToCount): string => `${formatPartition(range)}@${range.fromOffset}`;
-
 /** Returns the lag of each group on its topic. Unknown lags come first, followed by the largest. */
 export async function topicGroupRows(
   context: Pick<OperationContext, 'admin' | 'brokerTimeoutMs'>,
@@ -38,23 +31,15 @@ export async function topicGroupRows(
   partitionsByTopic: ReadonlyMap<string, readonly PartitionRow[]>,
 ): Promise<readonly TopicGroupRow[]> {
   const unread = groups.map((group) => unreadRanges(group, partitionsByTopic.get(group.topic) ?? []));
-  const counts = new Map<string, RecordCount>();
-  await Promise.all(
-    countRequests(unread.flatMap((ranges) => ranges ?? [])).map(async (ranges) => {
-      const counted = await undefinedOnError(
-        withinBrokerTimeout(context, 'a leader', context.admin.topics.countRecords(ranges)),
-      );
-      for (const [at, count] of counted?.entries() ?? []) counts.set(rangeKey(ranges[at]!), count);
-    }),
-  );
+  const positions = unread.flatMap((ranges) => ranges ?? []);
+  const countOf = await countUnread(context.admin, positions, context.brokerTimeoutMs);
   const rows = groups.map(({ groupId, topic, type, memberCount, isFiltered }, at): TopicGroupRow => {
-    const parts = unread[at]?.map(
-      (range) =>
-        (range.hasGaps ? undefined : counts.get(rangeKey(range))) ?? {
-          count: range.offsets,
-          isUpperBound: true,
-        },
-    );
+    const parts = unread[at]?.map((range) => {
+      const counted = countOf(range);
+      if (counted !== undefined && !range.hasGaps) return counted;
+      const count = Math.min(range.offsets, counted?.count ?? Infinity);
+      return { count, isUpperBound: count > 0 };
+    });
     const lag = parts?.reduce((sum, { count }) => sum + count, 0) ?? -1;
     const isUpperBound = lag > 0 && (isFiltered || parts!.some((part) => part.isUpperBound));
     return { groupId, topic, type, consumers: memberCount, lag, isUpperBound };
@@ -98,21 +83,4 @@ function unreadRanges(
         ]
       : [];
   });
-}
-
-/** Selects the shortest ranges. A request can name each partition only once. */
-function countRequests(ranges: readonly UnreadRange[]): readonly (readonly RecordsToCount[])[] {
-  const short = ranges
-    .filter(({ offsets, hasGaps }) => !hasGaps && offsets <= MAX_COUNTED.offsets)
-    .sort((one, other) => one.offsets - other.offsets);
-  const distinct = [...new Map(short.map((range) => [rangeKey(range), range])).values()];
-  const requests = Array.from(
-    { length: MAX_COUNTED.rangesPerPartition },
-    () => new Map<string, RecordsToCount>(),
-  );
-  for (const range of distinct.slice(0, MAX_COUNTED.ranges)) {
-    const name = formatPartition(range);
-    requests.find((request) => !request.has(name))?.set(name, range);
-  }
-  return requests.filter(({ size }) => size > 0).map((request) => [...request.values()]);
 }

@@ -23,7 +23,7 @@ export function recordActivity(
     },
     async backlog() {
       const [consumerLag = -1, waitingJobs = -1] = await Promise.all([
-        broker.consumerLag(),
+        broker.consumerLag.total(),
         broker.jobs.waiting.count(),
       ]);
       return { consumerLag, waitingJobs };

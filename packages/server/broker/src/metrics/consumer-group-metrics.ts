@@ -2,19 +2,18 @@
 // choose the group names, so the number of groups is limited and omitted groups are counted. The values are
 // collected during the scrape. Commits have no extra cost.
 //
-// The coordinator has all committed offsets, but only the high watermarks of partitions for which it has an
-// in-sync replica. For other partitions it reports no lag, and no lag sum for the topic. The leaders' pages
-// contain all high watermarks (`kafka_topic_partition_current_offset`).
+// The lags come from the leaders of the partitions. Without a leader's response, a partition has no lag, and
+// its topic has no sum.
 
 import { setImmediate } from 'node:timers/promises';
 import { isBrokerContext, type BrokerContext, type NodeContext } from '@tidemark/api';
-import { partitionName } from '@tidemark/core';
 import type { GroupSummary, ListedGroup } from '@tidemark/group';
-import type { ReplicaDescription } from '@tidemark/replica';
 import { escapeLabelValue, type PrometheusWriter } from './prometheus-writer.ts';
 
 /** Yields to the event loop after this many partitions, so that a large page does not delay requests. */
 const PARTITIONS_PER_YIELD = 500;
+
+type GroupPosition = Parameters<BrokerContext['consumerLag']['each']>[0][number];
 
 interface GroupRow {
   readonly labels: string;
@@ -37,12 +36,8 @@ class Shown {
   partitionsWithoutLag = 0;
 }
 
-export async function writeConsumerGroupMetrics(
-  page: PrometheusWriter,
-  context: NodeContext,
-  replicas: readonly ReplicaDescription[],
-): Promise<void> {
-  const shown = isBrokerContext(context) ? await collect(context, highWatermarks(replicas)) : new Shown();
+export async function writeConsumerGroupMetrics(page: PrometheusWriter, context: NodeContext): Promise<void> {
+  const shown = isBrokerContext(context) ? await collect(context) : new Shown();
   for (const [name, help, rows] of families(shown)) {
     if (rows.length >= PARTITIONS_PER_YIELD) await setImmediate();
     page.family(
@@ -65,7 +60,7 @@ export async function writeConsumerGroupMetrics(
     ],
     [
       'tidemark_group_partitions_without_lag',
-      'Number of committed offsets without a lag, because this broker has no in-sync replica of the partition.',
+      'Number of committed offsets without a lag, because the leader of the partition has not reported it.',
       shown.partitionsWithoutLag,
     ],
   ] as const) {
@@ -88,12 +83,12 @@ const families = (
   ],
   [
     'kafka_consumergroup_lag',
-    'Current Approximate Lag of a ConsumerGroup at Topic/Partition, if this broker has an in-sync replica',
+    'Current Approximate Lag of a ConsumerGroup at Topic/Partition, in records that a consumer can get',
     shown.lags,
   ],
   [
     'kafka_consumergroup_lag_sum',
-    'Current Approximate Lag of a ConsumerGroup at Topic for all partitions, if this broker has an in-sync replica of each',
+    'Current Approximate Lag of a ConsumerGroup at Topic for all partitions, if each has a lag',
     shown.lagSums,
   ],
   [
@@ -114,11 +109,17 @@ const families = (
   ],
 ];
 
-async function collect(context: BrokerContext, ends: ReadonlyMap<string, number>): Promise<Shown> {
+async function collect(context: BrokerContext): Promise<Shown> {
   const shown = new Shown();
   const { groups, config } = context;
   let left = config.get('metrics.max.partitions');
   let sinceYield = 0;
+  const pace = async (cost: number): Promise<void> => {
+    sinceYield += cost;
+    if (sinceYield < PARTITIONS_PER_YIELD) return;
+    sinceYield = 0;
+    await setImmediate();
+  };
   const all: GroupSummary[] = [];
   for (const some of groups.listEach()) {
     for (const group of some) {
@@ -127,6 +128,7 @@ async function collect(context: BrokerContext, ends: ReadonlyMap<string, number>
     }
     await setImmediate();
   }
+  const chosen: { readonly group: GroupSummary; readonly committed: readonly GroupPosition[] }[] = [];
   for (const group of inOrder(all, left)) {
     const cost = costOf(group);
     if (cost > left) {
@@ -142,28 +144,26 @@ async function collect(context: BrokerContext, ends: ReadonlyMap<string, number>
       // Negative offsets stand for the start or the end of the partition.
       at === undefined || at.offset < 0 ? [] : [{ topic, partition, offset: at.offset }],
     );
-    show(shown, group, committed, ends, context.replicas.groupSelectors.isFiltered(group.groupId));
-    sinceYield += cost;
-    if (sinceYield < PARTITIONS_PER_YIELD) continue;
-    sinceYield = 0;
-    await setImmediate();
+    chosen.push({ group, committed });
+    await pace(cost);
+  }
+  const lags = await context.consumerLag.each(chosen.flatMap(({ committed }) => committed));
+  let next = 0;
+  for (const { group, committed } of chosen) {
+    const own = lags.slice(next, (next += committed.length));
+    show(shown, group, committed, own, context.replicas.groupSelectors.isFiltered(group.groupId));
+    await pace(costOf(group));
   }
   return shown;
 }
 
 const costOf = ({ offsetCount }: GroupSummary): number => offsetCount + 1;
 
-interface CommittedPartition {
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-}
-
 function show(
   shown: Shown,
   { groupId, state, memberCount }: ListedGroup,
-  committed: readonly CommittedPartition[],
-  ends: ReadonlyMap<string, number>,
+  committed: readonly GroupPosition[],
+  lags: readonly (number | undefined)[],
   isFiltered: boolean,
 ): void {
   const group = `consumergroup="${escapeLabelValue(groupId)}"`;
@@ -171,12 +171,10 @@ function show(
   if (isFiltered) shown.upperBounds.push({ labels: group, value: 1 });
   shown.states.push({ labels: `${group},state="${state}"`, value: 1 });
   const sums = new Map<string, { offset: number; lag: number | undefined }>();
-  for (const { topic, partition, offset } of committed) {
+  for (const [at, { topic, partition, offset }] of committed.entries()) {
     const ofTopic = `${group},topic="${escapeLabelValue(topic)}"`;
     const labels = `${ofTopic},partition="${partition}"`;
-    const end = ends.get(partitionName(topic, partition));
-    // A follower's high watermark may be older than the committed offset.
-    const lag = end === undefined ? undefined : Math.max(0, end - offset);
+    const lag = lags[at];
     shown.offsets.push({ labels, value: offset });
     if (lag === undefined) shown.partitionsWithoutLag += 1;
     else shown.lags.push({ labels, value: lag });
@@ -197,13 +195,4 @@ function inOrder(groups: readonly GroupSummary[], limit: number): readonly Group
   const byName = (a: GroupSummary, b: GroupSummary): number => (a.groupId < b.groupId ? -1 : 1);
   const isEmpty = ({ memberCount }: GroupSummary): number => (memberCount === 0 ? 1 : 0);
   return [...groups].sort((a, b) => isEmpty(a) - isEmpty(b) || byName(a, b));
-}
-
-/** High watermarks of the partitions for which this broker is the leader or an in-sync follower. */
-function highWatermarks(replicas: readonly ReplicaDescription[]): ReadonlyMap<string, number> {
-  const ends = new Map<string, number>();
-  for (const { topic, partition, isLeader, inSync, highWatermark } of replicas) {
-    if (isLeader || inSync) ends.set(partitionName(topic, partition), highWatermark);
-  }
-  return ends;
 }

@@ -100,7 +100,7 @@ export class MetricsPage {
     writeOverloadMetrics(page, context.scheduler);
     writeUnroutableMetrics(page, context);
     await writePartitionMetrics(page, context, replicas);
-    await writeConsumerGroupMetrics(page, context, replicas);
+    await writeConsumerGroupMetrics(page, context);
     return { contentType: registry.contentType, text: (await registry.metrics()) + page.text };
   }
 

@@ -153,10 +153,11 @@ async function describeProgress(
     [...new Set([...known.values()].map(({ topic }) => topic!))].sort(),
   );
   for (const topic of topics) chargeTopic(call, topic);
+  const startedMs = clock.monotonicMs();
   const described = await Promise.all(
     topics.map((topic) => describePartitions(admin, topic, clock, timeoutMs)),
   );
-  return topics.flatMap(({ name }, at) =>
+  const inOffsets = topics.flatMap(({ name }, at) =>
     described[at]!.flatMap(({ partition, startOffset = 0, endOffset, error = null }): PartitionProgress[] => {
       const progress = known.get(partitionName(name, partition!));
       if (progress === undefined) return [];
@@ -165,6 +166,29 @@ async function describeProgress(
       return [{ endOffset, lag, ...progress }];
     }),
   );
+  return withCountedLags(admin, inOffsets, timeoutMs - (clock.monotonicMs() - startedMs));
+}
+
+/** Lets the leaders count the records in each lag. If that fails, the lags stay differences of offsets. */
+async function withCountedLags(
+  admin: Admin,
+  partitions: PartitionProgress[],
+  timeoutMs: number,
+): Promise<PartitionProgress[]> {
+  const behind = partitions.filter(({ lag = 0 }) => lag > 0);
+  if (behind.length === 0 || timeoutMs < 1) return partitions;
+  const positions = behind.map(({ topic, partition, endOffset, lag }) => ({
+    topic: topic!,
+    partition: partition!,
+    fromOffset: endOffset! - lag!,
+  }));
+  try {
+    const counts = await admin.topics.countRecords(positions, { timeoutMs: Math.floor(timeoutMs) });
+    for (const [at, each] of behind.entries()) each.lag = Math.min(each.lag!, counts[at]!.count);
+  } catch (thrown) {
+    if (!(thrown instanceof TidemarkError)) throw thrown;
+  }
+  return partitions;
 }
 
 const EDGES = {

@@ -14,7 +14,7 @@ export const countRecords = defineRequest({
   cost: perEntry,
   allow: onTopics('partitions', 'describe'),
   async handle(
-    { jobs, quotas, scheduler }: BrokerContext,
+    { quotas, recordCounter, scheduler }: BrokerContext,
     request: CountRecordsRequestOutput,
     { caller }: ApiCall,
   ): Promise<CountRecordsResponse> {
@@ -26,7 +26,7 @@ export const countRecords = defineRequest({
       },
       async (accepted) => {
         await longWork({ scheduler }, caller).step(accepted.length);
-        const { counts, workedMs } = await jobs.queries.countRecords(accepted);
+        const { counts, workedMs } = await recordCounter.count(accepted, { findsFirst: true });
         quotas.of(caller).use('request_percentage', workedMs);
         return counts;
       },
@@ -36,6 +36,8 @@ export const countRecords = defineRequest({
         const oldest = first && { firstOffset: first.offset, firstTimestampMs: first.timestampMs };
         return { topic, topicId, partition, count, isUpperBound, lastStableOffset, highWatermark, ...oldest };
       },
+      // Groups are at different offsets of a partition, so it may be named more than once.
+      new Set(),
     );
     return { results };
   },
