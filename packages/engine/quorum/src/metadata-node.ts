@@ -155,14 +155,8 @@ export class MetadataNode {
       onActive: (isActive) => this.#activated(isActive),
     });
     this.#nodeCommands = this.#requestsOn(peerChannels.nodeCommand, peerChannels.nodeCommandResponse);
-    this.#watch = new BrokerWatch(options, {
-      active: this.#active,
-      quorum: this.#quorum,
-      state: this.#state,
-      router,
-      requests: this.#nodeCommands,
-      listening,
-    });
+    const watched = { active: this.#active, quorum: this.#quorum, state: this.#state };
+    this.#watch = new BrokerWatch(options, { ...watched, router, requests: this.#nodeCommands, listening });
     this.reachability = this.#watch.reachability;
     this.#state.onImage((image) => checkImage(options, image));
     this.imageSize = options.controller.imageSize;

@@ -290,7 +290,9 @@ describe('verdicts below metadata.version 5', () => {
     scene.cluster.onRecords = (some) => records.push(...some);
     scene.start(3, '');
     scene.restart(3);
-    const kinds = records.flatMap((each) => ('impairments' in each ? (each.impairments ?? []) : []));
+    const kinds = records.flatMap((each) =>
+      each.type === 'brokerChange' || each.type === 'registerBroker' ? (each.impairments ?? []) : [],
+    );
     expect(new Set(kinds.map(({ kind }) => kind))).to.deep.equal(new Set(['clock']));
     expect(records.filter((each) => 'settings' in each)).to.deep.equal([]);
 

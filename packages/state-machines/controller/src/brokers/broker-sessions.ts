@@ -7,7 +7,6 @@
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
-import type { RegisterBrokerCommand } from '../commands/register-broker.ts';
 import type { DiskSpace, OfflineReplica } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { ClockReport } from './clock-comparison.ts';
@@ -58,6 +57,12 @@ export interface SessionsView {
    * False if the broker is known to be unresponsive, even if its heartbeats arrive. It must then stay fenced.
    */
   isReachable(id: BrokerId, epoch: BrokerEpoch, nowMs: number): boolean;
+}
+
+interface RegistrationIds {
+  readonly brokerId: BrokerId;
+  readonly incarnationId: string;
+  readonly previousBrokerEpoch: number;
 }
 
 interface Session {
@@ -138,7 +143,7 @@ export class BrokerSessions implements SessionsView {
    * `touch`.
    */
   registered(
-    command: RegisterBrokerCommand,
+    command: RegistrationIds,
     epoch: BrokerEpoch,
     image: MetadataImage,
     config: BrokerConfig,

@@ -4,7 +4,6 @@
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
-import type { ImpairmentEvidence } from './impairments.ts';
 
 /** One crash is an accident, and a second one often has the same passing cause. */
 const LOOP_CRASHES = 3;
@@ -44,8 +43,19 @@ export function afterStart(
   return { count: isCrash ? 1 : 0, sinceMs: endedMs, startedMs: nowMs };
 }
 
+interface CrashEvidence {
+  readonly image: MetadataImage;
+  readonly sessions: {
+    readonly activeSinceMs: number;
+    crashes(id: BrokerId): CrashSeries | undefined;
+    silentMs(id: BrokerId, nowMs: number): number;
+  };
+  readonly nowMs: number;
+  readonly config: BrokerConfig;
+}
+
 export function crashingBrokers(
-  { image, sessions, nowMs, config }: ImpairmentEvidence,
+  { image, sessions, nowMs, config }: CrashEvidence,
   stored: ReadonlyMap<BrokerId, string>,
 ): ReadonlyMap<BrokerId, string> {
   const looping = image.brokers().flatMap(({ id }) => {

@@ -5,7 +5,7 @@
 // the broker that has changed is the suspect. So a rolling change never turns against a running leader: each
 // changed broker is unfit from its restart, when it leads nothing, until the last one has followed.
 
-import { brokerConfigWith } from '@tidemark/config';
+import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
 import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
 import {
@@ -15,10 +15,16 @@ import {
   settingOf,
   type BrokerSettings,
 } from './broker-settings.ts';
-import type { ImpairmentEvidence } from './impairments.ts';
 import type { FormerBroker, SettingsView } from './settings-reports.ts';
 
 const MAX_NAMED_BROKERS = 3;
+
+interface SettingsEvidence {
+  readonly image: MetadataImage;
+  readonly sessions: { readonly settings: SettingsView; silentMs(id: BrokerId, nowMs: number): number };
+  readonly nowMs: number;
+  readonly config: BrokerConfig;
+}
 
 interface Judged {
   readonly id: BrokerId;
@@ -38,7 +44,7 @@ interface Differences {
 }
 
 export function brokersWithUnfitSettings(
-  evidence: ImpairmentEvidence,
+  evidence: SettingsEvidence,
   stored: ReadonlyMap<BrokerId, string>,
 ): ReadonlyMap<BrokerId, string> {
   const { image } = evidence;
@@ -79,7 +85,7 @@ export const canBeAccepted = (image: MetadataImage, reports: SettingsView, broke
   reports.current(broker) !== undefined &&
   image.brokers().every((other) => !image.hasReplicas(other.id) || reports.of(other) !== undefined);
 
-function judgedBrokers({ image, sessions, nowMs, config }: ImpairmentEvidence): readonly Judged[] {
+function judgedBrokers({ image, sessions, nowMs, config }: SettingsEvidence): readonly Judged[] {
   const settings = brokerConfigWith(config, image.brokerConfigs(''), new Map());
   const delayMs = settings.get('auto.replica.repair.delay.ms');
   return image.brokers().map((broker) => ({

@@ -24,7 +24,6 @@ import {
   type RestoredPartition,
 } from '../backups/backup-tables.ts';
 import { bindingTable, boundTopicsByGroup, type TopicBindings } from '../bindings/binding-table.ts';
-import type { BrokerSettings } from '../brokers/broker-settings.ts';
 import type { Endpoint } from '../field-codecs.ts';
 import { formatLevels, type VersionedFormat } from '../metadata-version.ts';
 import { withGroupDefaults } from '../namespaces/group-defaults.ts';
@@ -78,8 +77,8 @@ export interface BrokerImage {
   readonly stateCapacityBytes?: number | undefined;
   /** The stored form of `MetadataImage.impairments`. */
   readonly impairments?: readonly Impairment[] | undefined;
-  /** The settings with which the broker was last unfenced. Undefined below `metadata.version` 5. */
-  readonly settings?: BrokerSettings | undefined;
+  /** The `BrokerSettings` with which it was last unfenced. Undefined below `metadata.version` 5. */
+  readonly settings?: ReadonlyMap<string, string> | undefined;
   /**
    * The controller owes the broker its share of the replicas, because it has joined a cluster that had
    * partitions, or because its replicas were moved away while it was absent or drained.
