@@ -10,6 +10,7 @@ const REQUIREMENTS = {
   'client-tools': 'Python 3.11, Go 1.26 and their gRPC packages: make client-tools',
   minio: 'MinIO: micromamba install -c conda-forge minio-server',
   'own-minio': 'a store that it can control: unset TEST_S3_BUCKET',
+  postgresql: 'PostgreSQL: apt-get install postgresql',
   ps: 'ps: apt-get install procps',
   linux: 'Linux',
   'ephemeral-ports': 'Linux with net.ipv4.ip_local_port_range above 12000',

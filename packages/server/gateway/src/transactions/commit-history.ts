@@ -51,7 +51,8 @@ export function lookUpSequence(
   throw new TidemarkError(
     'OUT_OF_ORDER_SEQUENCE_NUMBER',
     `sequence.number is ${number}, but the last committed number is ${last}${detail}. ` +
-      'This call stored nothing. Use a higher number, and a separate transactional_id for each writer',
+      'This call stored nothing, and its records may never have been stored. Number transactions in the order ' +
+      'in which you send them, and use a separate transactional_id for each writer',
   );
 }
 
