@@ -17,3 +17,4 @@ export { finishUploads } from './restore/unfinished-uploads.ts';
 export { deleteObjects, listFolderNames, listPartitions, listSizes } from './store-listing.ts';
 export { isTransient } from './write/topic-description.ts';
 export { RetriedTask } from './write/retried-task.ts';
+export { WatchedStore } from './watched-store.ts';

@@ -1,5 +1,5 @@
 // Collects the problems that brokers have with the object store, for the health of the cluster. Contract: it
-// never waits for the store.
+// waits for no broker for longer than a second, even if the store hangs.
 
 import { integer, listOf, struct, text, type FieldCodec } from '@tidemark/codec';
 import { isFailure, type BrokerId } from '@tidemark/core';
@@ -7,6 +7,7 @@ import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, callPeer, type CallContext } from '@tidemark/replica';
 
 const ACTIVITIES = [
+  'access',
   'upload',
   'read',
   'deletion',
@@ -63,8 +64,11 @@ function summarize(brokerId: BrokerId, problems: readonly TieringProblem[]): rea
   });
 }
 
-export function serveTieringProblems(context: CallContext, problems: () => Iterable<TieringProblem>): void {
-  brokerCalls(context, { ...CALL, handle: () => Promise.resolve(summarize(context.self, [...problems()])) });
+export function serveTieringProblems(
+  context: CallContext,
+  problems: () => Promise<readonly TieringProblem[]>,
+): void {
+  brokerCalls(context, { ...CALL, handle: async () => summarize(context.self, await problems()) });
 }
 
 /**
@@ -73,13 +77,16 @@ export function serveTieringProblems(context: CallContext, problems: () => Itera
  */
 export async function collectTieringProblems(
   { self, requests, image }: Omit<CallContext, 'clock'>,
-  own: Iterable<TieringProblem>,
+  own: Promise<readonly TieringProblem[]> | undefined,
 ): Promise<readonly TieringReport[]> {
   const others = image()
     .brokers()
     .filter(({ id, fenced }) => id !== self && !fenced);
-  const responses = await Promise.all(others.map(({ id }) => callPeer(requests, CALL, id, {})));
-  return [...summarize(self, [...own]), ...responses.flatMap((each) => (isFailure(each) ? [] : each))].sort(
+  const [problems = [], responses] = await Promise.all([
+    own,
+    Promise.all(others.map(({ id }) => callPeer(requests, CALL, id, {}))),
+  ]);
+  return [...summarize(self, problems), ...responses.flatMap((each) => (isFailure(each) ? [] : each))].sort(
     (one, other) => one.brokerId - other.brokerId,
   );
 }

@@ -4,10 +4,11 @@ import { collectTieringProblems } from '../src/index.ts';
 import { addressOf, range, TIERED, TieredCluster, withRemoteRecords } from './tiered-cluster.ts';
 
 describe('the status of tiered storage', () => {
-  /** Of the brokers other than node 1. */
-  function problems({ clock, controller }: TieredCluster) {
+  /** Of the brokers other than node 1, and without the report that the store as a whole cannot be used. */
+  async function problems({ clock, controller }: TieredCluster) {
     const context = { self: 1 as BrokerId, requests: controller.peerRequests, image: () => controller.image };
-    return clock.settle(collectTieringProblems(context, []));
+    const reports = await clock.settle(collectTieringProblems(context, undefined));
+    return reports.filter(({ activity }) => activity !== 'access');
   }
 
   it('lists the same offsets as Kafka, also while the store is down', async () => {

@@ -42,6 +42,7 @@ export type HealthProblem =
   | 'quorum-at-risk'
   | 'voters-share-host'
   | 'lagging-observers'
+  | 'unusable-bucket'
   | 'overdue-uploads'
   | 'failed-remote-reads'
   | 'failed-remote-deletions'

@@ -6,6 +6,14 @@ const BACKUP_STATUS = 'tidemark backup status';
 
 const TIERING_REASONS = [
   {
+    activity: 'access',
+    what: 'unusable-bucket',
+    summary: () => 'the bucket cannot be used',
+    remedy:
+      'check the object store, the access key and its permissions, and the settings remote.log.storage.*; until then, backups, uploads and reads from the bucket can fail (docs/operations/tiered-storage.md)',
+    command: BACKUP_STATUS,
+  },
+  {
     activity: 'ownership',
     what: 'doubtful-objects',
     summary: () => 'the bucket has objects that another cluster may need',

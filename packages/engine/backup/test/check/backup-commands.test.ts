@@ -89,6 +89,21 @@ describe('the commands for backups @extended', () => {
       expect(await summary()).to.include({ backupTimestampMs: Number.parseInt(backup, 10) });
     }));
 
+  it('send the operator to a health report that names the cause, until the bucket works again', () =>
+    BackedUpCluster.run(async (cluster) => {
+      const { admin, fixture } = cluster;
+      await cluster.createTopics(['copied'], {});
+      await admin.backups.create();
+      for (const state of ['rejecting', 'down', 'frozen'] as const) {
+        fixture.store.inject({ state });
+        expect(await failureOf(admin.backups.create())).to.contain('KAFKA_STORAGE_ERROR');
+        expect(await cluster.health(), state).to.match(/unusable-bucket: .* on brokers? 1\b/);
+        fixture.store.clearFaults();
+        await fixture.pause(3 * fixture.store.timeoutMs);
+        expect(await cluster.health(), state).to.equal('');
+      }
+    }));
+
   it('continue on the next broker', () =>
     BackedUpCluster.run(async (cluster) => {
       const { admin, fixture } = cluster;

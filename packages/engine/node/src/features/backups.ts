@@ -13,13 +13,13 @@ import type { TransactionServices } from './transactions.ts';
 export interface BackupServices {
   readonly backups: BackupManager;
   /** What keeps this broker from using the object store, for uploads and for backups. */
-  readonly storeProblems: () => readonly TieringProblem[];
+  readonly storeProblems: () => Promise<readonly TieringProblem[]>;
 }
 
 export function openBackups(
   context: FeatureContext,
   settings: TieredStorageSettings,
-  { remoteLogs, restores }: TieredStorageServices,
+  { remoteLogs, restores, watchedStore }: TieredStorageServices,
   { transactions }: TransactionServices,
   { scheduleForwarder }: ScheduleServices,
   { jobs }: JobServices,
@@ -49,7 +49,11 @@ export function openBackups(
     onFatal: context.fatalIn('a backup'),
   });
   if (context.objectStore !== undefined) backups.start();
-  const storeProblems = () => [...remoteLogs.problems(), ...backups.problems()];
+  const storeProblems = async () => [
+    ...((await watchedStore?.problems()) ?? []),
+    ...remoteLogs.problems(),
+    ...backups.problems(),
+  ];
   serveTieringProblems(calls, storeProblems);
   return { services: { backups, storeProblems }, close: () => backups.close() };
 }

@@ -2,12 +2,19 @@
 import { brokerConfigWith } from '@tidemark/config';
 import { brokerConfigsChanged, type MetadataImage } from '@tidemark/controller';
 import { BufferPool, type ObjectStore, ObjectStoreError } from '@tidemark/core';
-import { RemoteLogManager, RestoreManager, type TieredStorageSettings } from '@tidemark/tiering';
+import {
+  RemoteLogManager,
+  RestoreManager,
+  WatchedStore,
+  type TieredStorageSettings,
+} from '@tidemark/tiering';
 import type { Feature, FeatureContext } from './feature.ts';
 
 export interface TieredStorageServices {
   readonly remoteLogs: RemoteLogManager;
   readonly restores: RestoreManager;
+  /** Undefined on a broker without an object store. */
+  readonly watchedStore: WatchedStore | undefined;
 }
 
 const reject = (operation: keyof ObjectStore) => (key: string) =>
@@ -37,7 +44,8 @@ export function openTieredStorage(
   settings: TieredStorageSettings,
 ): Feature<TieredStorageServices> {
   const { calls, clock, codecs, config, metadata, onError, prng, replicas } = context;
-  const store = context.objectStore ?? NO_STORE;
+  const watchedStore = context.objectStore && new WatchedStore(context.objectStore, clock, calls.self);
+  const store = watchedStore ?? NO_STORE;
   const remoteLogs = new RemoteLogManager({
     self: calls.self,
     clock,
@@ -63,7 +71,7 @@ export function openTieredStorage(
   follow(metadata.image);
   const stopListening = metadata.onImage(follow);
   return {
-    services: { remoteLogs, restores: new RestoreManager(clock, prng, store, metadata) },
+    services: { remoteLogs, restores: new RestoreManager(clock, prng, store, metadata), watchedStore },
     close: () => {
       stopListening();
       remoteLogs.close();

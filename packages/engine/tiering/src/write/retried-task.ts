@@ -24,6 +24,10 @@ const MAX_BACKOFF_INTERVALS = 15;
  */
 const TOLERATED_FAILURES = 2;
 
+/** Whether the last of `failures` consecutive errors has repeated itself or needs an operator. */
+export const isPersistent = (error: Error | undefined, failures: number): boolean =>
+  (error instanceof ObjectStoreError && error.code === 'rejected') || failures > TOLERATED_FAILURES;
+
 export class RetriedTask {
   readonly #context: TaskContext;
   readonly #options: RetriedTaskOptions;
@@ -42,8 +46,7 @@ export class RetriedTask {
 
   /** The error of the last run, if it has repeated itself or needs an operator. */
   get persistentError(): Error | undefined {
-    const isRejected = this.error instanceof ObjectStoreError && this.error.code === 'rejected';
-    return isRejected || this.#retry.failures > TOLERATED_FAILURES ? this.error : undefined;
+    return isPersistent(this.error, this.#retry.failures) ? this.error : undefined;
   }
 
   /** Starts a run if one is due. */

@@ -78,7 +78,7 @@ async function tieringReports({
   const hasStore = metadata.image.usesObjectStore || config.get('remote.log.storage.url') !== '';
   if (requests === undefined || !hasStore) return [];
   const self = metadata.self.nodeId as number as BrokerId;
-  return collectTieringProblems({ self, requests, image: () => metadata.image }, storeProblems?.() ?? []);
+  return collectTieringProblems({ self, requests, image: () => metadata.image }, storeProblems?.());
 }
 
 function mayRespond(context: QuorumContext, { allowStale }: { readonly allowStale: boolean }): boolean {
