@@ -107,6 +107,17 @@ describe('rebalance plan', () => {
     expect(balanceLeaderPlan(after(before, plan)), 'a second plan is empty').to.deep.equal([]);
   });
 
+  it('balances the leaders of each topic, even if the totals are even', () => {
+    const before = [
+      ...[0, 1].map((at) => partition(at, [1, 2])),
+      ...[0, 1].map((at) => ({ ...partition(at, [2, 1]), topic: 'idle' })),
+    ];
+    expect(balanceLeaderPlan(before)).to.deep.equal([
+      { topic: 'orders', partition: 0, replicas: [2, 1] },
+      { topic: 'idle', partition: 0, replicas: [1, 2] },
+    ]);
+  });
+
   it('balances replicas by size, and stops if nothing improves', () => {
     const before = [partition(0, [1, 2], 100), partition(1, [1, 2], 50), partition(2, [1, 2], 50)];
     const plan = balanceReplicaPlan(before, brokers, 100);

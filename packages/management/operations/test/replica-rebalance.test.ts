@@ -2,13 +2,13 @@ import { expect } from 'chai';
 import type { Admin } from '@tidemark/client/admin';
 import { planEvacuation, planRebalance, planReplicationFactor } from '../src/moves/replica-rebalance.ts';
 
-/** Broker 1 has both partitions of `orders`. Brokers 1 and 2 are full. */
-function adminOfFullCluster(): Admin {
-  const nodes = [1, 2, 3].map((id) => ({ id, rack: '', impairments: id < 3 ? ['disk'] : [] }));
-  const partitions = [0, 1].map((partition) => ({
+/** `lists` has the replicas of each partition of `orders`. */
+function adminOf(ids: readonly number[], lists: readonly number[][], full: readonly number[] = []): Admin {
+  const nodes = ids.map((id) => ({ id, rack: '', impairments: full.includes(id) ? ['disk'] : [] }));
+  const partitions = lists.map((replicas, partition) => ({
     topic: 'orders',
     partition,
-    replicas: [1],
+    replicas,
     addingReplicas: [],
     removingReplicas: [],
     sizeBytes: 10,
@@ -27,7 +27,7 @@ function adminOfFullCluster(): Admin {
 
 describe('plans for a cluster with full disks', () => {
   it('move replicas from full brokers, but never to them', async () => {
-    const admin = adminOfFullCluster();
+    const admin = adminOf([1, 2, 3], [[1], [1]], [1, 2]);
     const plans = [
       await planRebalance(admin, { by: 'disk', maxMoves: 10 }, 1),
       await planEvacuation(admin, [1], 1),
@@ -38,5 +38,17 @@ describe('plans for a cluster with full disks', () => {
       '3,3',
       '13,13',
     ]);
+  });
+});
+
+describe('a plan that evens out the disks', () => {
+  it('gives an empty broker its share of the preferred leaders, and reorders only what it moves', async () => {
+    const lists = Array.from({ length: 12 }, (_, at) => [1, 2, 3].map((id) => ((id + 2 * at) % 3) + 1));
+    const { plan } = await planRebalance(adminOf([1, 2, 3, 4], lists), { by: 'disk', maxMoves: 100 }, 1);
+    expect(plan.map(({ replicas }) => replicas.includes(4))).to.deep.equal(Array(9).fill(true));
+    const leaders = lists.map(
+      (list, at) => (plan.find((move) => move.partition === at)?.replicas ?? list)[0],
+    );
+    expect(leaders.toSorted().join('')).to.equal('111222333444');
   });
 });

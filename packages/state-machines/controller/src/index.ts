@@ -81,6 +81,7 @@ export { MAX_RECONCILED_PARTITIONS } from './partitions/partition-reconciliation
 export { type ReplicaIndex } from './image/replica-index.ts';
 export { placeReplicas } from './partitions/replica-placer.ts';
 export * from './partitions/reassignment.ts';
+export * from './placement/leader-planner.ts';
 export * from './placement/queue-pairs.ts';
 export * from './placement/replica-planner.ts';
 export type { RepairCause } from './field-codecs.ts';

@@ -41,6 +41,13 @@ class Scene {
     return image.brokers().map(({ id }) => image.replicaCounts(id).replicas);
   }
 
+  /** For each broker, how many partitions of the topics have it as their first replica. */
+  preferredLeaders(...topics: readonly string[]): readonly number[] {
+    const { image } = this.cluster;
+    const partitions = topics.flatMap((name) => image.topicByName(name)!.partitions);
+    return image.brokers().map(({ id }) => partitions.filter(({ replicas }) => replicas[0] === id).length);
+  }
+
   start(...ids: readonly number[]): void {
     for (const id of ids) {
       this.cluster.start(id, this.#rackOf(id));
@@ -58,6 +65,15 @@ class Scene {
   create(name: string, replicas: readonly number[], count = 1, configs = new Map<string, string>()): void {
     const assignments = Array.from({ length: count }, (_, partition) => ({ partition, replicas }));
     expect(this.cluster.createErrors({ name, assignments, configs })).to.deep.equal(['ok']);
+  }
+
+  /** Spreads the replicas and leaders of a topic evenly over the first three brokers. */
+  createSpread(name: string, count: number, factor: number): void {
+    const assignments = Array.from({ length: count }, (_, partition) => ({
+      partition,
+      replicas: Array.from({ length: factor }, (_id, at) => ((partition + at) % 3) + 1),
+    }));
+    expect(this.cluster.createErrors({ name, assignments })).to.deep.equal(['ok']);
   }
 
   configure(broker: number | '', name: string, value: string): void {
@@ -369,8 +385,47 @@ describe('the repair of replicas', () => {
       expect(scene.startedMoves).to.equal(120);
       const small = scene.cluster.image.topicByName('small')!.partitions;
       expect(small.filter(({ replicas }) => replicas.includes(4 as BrokerId)).length).to.be.within(9, 15);
+      for (const count of scene.preferredLeaders('large')) expect(count).to.be.closeTo(16, 1);
+      for (const count of scene.preferredLeaders('small')) expect(count).to.be.closeTo(4, 1);
       scene.create('placed-by-hand', [1], 10);
       scene.expectNoMoreMoves();
+    });
+
+    it('gives a new broker its share of the preferred leaders of each topic', () => {
+      for (const rackOf of [undefined, (id: number) => `rack-${id % 3}`]) {
+        const scene = new Scene(3, rackOf);
+        scene.createSpread('orders', 12, 3);
+        scene.createSpread('idle', 24, 3);
+        scene.start(4);
+        scene.work();
+        expect(scene.preferredLeaders('orders')).to.deep.equal([3, 3, 3, 3]);
+        expect(scene.preferredLeaders('idle')).to.deep.equal([6, 6, 6, 6]);
+        expect(scene.cluster.image.broker(4)!.awaitsReplicas).not.to.equal(true);
+      }
+    });
+
+    it('shares the leaders of topics with one partition among the brokers that are not drained', () => {
+      const scene = new Scene(3);
+      const topics = Array.from({ length: 24 }, (_, at) => `t${at}`);
+      for (const name of topics) scene.create(name, [1, 2, 3]);
+      scene.configure(3, 'broker.drained', 'true');
+      scene.start(4);
+      scene.work();
+      expect(scene.preferredLeaders(...topics)).to.deep.equal([8, 8, 0, 8]);
+    });
+
+    it('gives a new broker its share of the leaders for any number of partitions @extended', () => {
+      for (const factor of [2, 3])
+        for (let count = 4; count <= 40; count++) {
+          const scene = new Scene(3);
+          scene.createSpread('a', count, factor);
+          scene.start(4);
+          scene.work();
+          expect(scene.preferredLeaders('a')[3], `${count} with ${factor} replicas`).to.be.within(
+            Math.floor(count / 4),
+            Math.ceil(count / 4),
+          );
+        }
     });
 
     it('waits for the moves of an operator', () => {

@@ -4,16 +4,36 @@ import {
   balanceReplicaPlan,
   canMoveReplica,
   planWithQueuePairs,
+  preferredLeaderPlan,
   rankTargets,
   swapReplica,
   type BrokerLocation,
+  type LeaderRules,
   type WeightedPartition,
 } from '@tidemark/controller';
 import { hostLookup, type HostLookup } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
 export { balanceReplicaPlan, type BrokerLocation, type WeightedPartition };
+
+/**
+ * Chooses the preferred leaders of the partitions that `plan` moves, so that a broker that gains replicas
+ * also gets its share of the leaders. The other partitions do not change.
+ */
+export function withBalancedLeaders(
+  partitions: readonly PlannedPartition[],
+  plan: readonly PlannedPartition[],
+  rules: Pick<LeaderRules, 'isDrained' | 'mayLead'>,
+): readonly PlannedPartition[] {
+  const moves = new Map(plan.map((move) => [formatPartition(move), move]));
+  const after = partitions.map((each) => moves.get(formatPartition(each)) ?? each);
+  const mayReorder = (each: PlannedPartition): boolean => moves.has(formatPartition(each));
+  for (const move of preferredLeaderPlan(after, { ...rules, mayReorder }))
+    moves.set(formatPartition(move), move);
+  return [...moves.values()];
+}
 
 /**
  * Moves all replicas on broker `from` to the brokers in the list. For each one, chooses the broker with the

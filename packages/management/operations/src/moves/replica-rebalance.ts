@@ -17,6 +17,7 @@ import {
   evacuationPlan,
   replacementPlan,
   replicationFactorPlan,
+  withBalancedLeaders,
 } from './rebalance-plan.ts';
 
 /** Measurement period in ms, long enough to distinguish busy partitions from idle ones. */
@@ -66,13 +67,18 @@ export async function planRebalance(
   );
   const withRoom = receivers(cluster).map(({ id }) => id);
   const available = availableBrokers(cluster);
-  const plan = balanceReplicaPlan(
+  const moves = balanceReplicaPlan(
     weighed,
     available,
     options.maxMoves,
     hostLookup(cluster.nodes),
     withRoom.length < available.length ? { receivers: withRoom, mayMove: () => true } : undefined,
   );
+  const drained = new Set(cluster.nodes.filter((node) => node.drained).map(({ id }) => id));
+  const plan = withBalancedLeaders(placements, moves, {
+    isDrained: (id) => drained.has(id),
+    mayLead: (id) => withRoom.includes(id),
+  });
   return { places: placements, plan };
 }
 

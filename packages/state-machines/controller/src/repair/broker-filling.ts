@@ -1,8 +1,11 @@
 // Plans moves to the brokers that await replicas. Each move either adds a rack to its partition, or keeps the
 // racks and evens out the number of replicas. So no rule undoes the work of the other, and filling ends.
+// When no replica can move any more, the brokers get their share of the preferred leaders.
 
 import type { BrokerId } from '@tidemark/core';
 import { isReassigning } from '../image/replica-index.ts';
+import { MAX_RECONCILED_PARTITIONS } from '../partitions/partition-reconciliation.ts';
+import { preferredLeaderPlan } from '../placement/leader-planner.ts';
 import type { PlannedPartition } from '../placement/queue-pairs.ts';
 import {
   balanceReplicaPlan,
@@ -13,7 +16,7 @@ import {
 } from '../placement/replica-planner.ts';
 import type { RepairRound, TopicPartitionImage } from './repair-round.ts';
 
-/** Returns whether `receivers` have their share, or as much of it as they can take. */
+/** Returns whether `receivers` have their share of replicas and leaders, or as much as they can take. */
 export function fillBrokers(round: RepairRound, receivers: readonly BrokerId[]): boolean {
   if (round.freeSlots('new-broker') === 0) return false;
   const { image, active, hostOf } = round;
@@ -22,10 +25,6 @@ export function fillBrokers(round: RepairRound, receivers: readonly BrokerId[]):
   );
   spreadOverRacks(round, places, receivers);
 
-  const placeOf = (planned: PlannedPartition): TopicPartitionImage => {
-    const topic = image.topicByName(planned.topic)!;
-    return { topic, partition: topic.partitions[planned.partition]! };
-  };
   const partitions = weightByCount(
     places.map((place) => ({
       topic: place.topic.name,
@@ -38,18 +37,52 @@ export function fillBrokers(round: RepairRound, receivers: readonly BrokerId[]):
     balanceReplicaPlan(partitions, brokers, maxMoves, hostOf, {
       receivers,
       mayMove: (each, to) =>
-        withPartner(round, placeOf(each)).every(
+        withPartner(round, placeOf(round, each)).every(
           (place) => mayMove(place) && round.targetObstacle(place, to as BrokerId) === undefined,
         ),
     });
   for (const move of plan(round.freeSlots('new-broker'), (place) => isSettled(round, place))) {
-    const place = placeOf(move);
+    const place = placeOf(round, move);
     const to = receivers.find((id) => move.replicas.includes(id) && !place.partition.replicas.includes(id))!;
     // The earlier moves of this plan may have used up the memory of the broker.
     if (round.targetObstacle(place, to) === undefined)
       round.move(place, move.replicas, 'new-broker', `broker ${to} has less than its share of the replicas`);
   }
-  return round.moves.size + round.ongoing.length === 0 && plan(1, () => true).length === 0;
+  if (round.moves.size + round.ongoing.length > 0) return false;
+  return shareLeaders(round, partitions, receivers) && plan(1, () => true).length === 0;
+}
+
+/**
+ * A new replica takes the position of the one that it replaces, so it is the preferred leader only by chance.
+ * Evens out the leaders of the topics that `receivers` hold, and returns whether they were even already.
+ */
+function shareLeaders(
+  round: RepairRound,
+  partitions: readonly PlannedPartition[],
+  receivers: readonly BrokerId[],
+): boolean {
+  const candidates = new Set<number>(round.active.filter((id) => round.brokerObstacle(id) === undefined));
+  const isHeld = ({ topic }: TopicPartitionImage): boolean =>
+    receivers.some((id) => round.image.replicaCounts(id).topics.get(topic.id) !== undefined);
+  const plan = (maxChanges: number, mayChange: (place: TopicPartitionImage) => boolean) =>
+    preferredLeaderPlan(partitions, {
+      isDrained: (id) => round.image.isDrained(id as BrokerId),
+      mayLead: (id) => candidates.has(id),
+      mayReorder: (each) =>
+        withPartner(round, placeOf(round, each)).every((place) => isHeld(place) && mayChange(place)),
+      maxChanges,
+    });
+  if (plan(1, () => true).length === 0) return true;
+  for (const change of plan(MAX_RECONCILED_PARTITIONS, (place) => isSettled(round, place))) {
+    const reason = `broker ${change.replicas[0]} has less than its share of the preferred leaders`;
+    round.move(placeOf(round, change), change.replicas, 'new-broker', reason);
+  }
+  return false;
+}
+
+function placeOf({ image }: RepairRound, planned: PlannedPartition): TopicPartitionImage {
+  const topic = image.topicByName(planned.topic)!;
+  return { topic, partition: topic.partitions[planned.partition]! };
 }
 
 /** Moves replicas that share a rack, which they do after the loss of a whole rack. */
