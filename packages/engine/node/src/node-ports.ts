@@ -127,6 +127,11 @@ export interface NodeObserver {
 
 /** The part of a process that serves clients, as far as a shutdown needs it. */
 export interface ClientFacingServer {
+  /**
+   * Called when other brokers have taken over this one's partitions. Resolves when the clients have had time
+   * to follow them. The node serves requests meanwhile.
+   */
+  departed?(): Promise<void>;
   /** Ends open streams and rejects new requests. */
   stop(): void;
   /** Resolves when pending calls have ended, or after the grace period. */

@@ -220,6 +220,8 @@ async function shutDown(
   if (lifecycle !== undefined && controlledShutdownMs !== undefined && !failure.isRaised) {
     const isControlled = await lifecycle.shutDown(controlledShutdownMs);
     if (!isControlled) log.warn({}, 'leadership was not transferred within controlled.shutdown.timeout.ms');
+    else if (metadata!.image.brokers().some(({ id }) => metadata!.image.isActive(id)))
+      await clients.departed?.();
   }
   clients.stop();
   await parts.closeFeatures();

@@ -113,6 +113,26 @@ describe('a node', () => {
     await clock.settle(closed);
   });
 
+  it('lets its clients leave before it stops serving them, if another broker can take them', async () => {
+    for (const [count, expected] of [
+      [3, ['departed', 'stop']],
+      [1, ['stop']],
+    ] as const) {
+      const { clock, machines } = await startCluster(count);
+      const events: string[] = [];
+      const closed = machines[0]!.node.close({
+        ...noClients,
+        departed: () =>
+          new Promise<void>((resolve) => void clock.setTimer(500, resolve)).then(
+            () => void events.push('departed'),
+          ),
+        stop: () => void events.push('stop'),
+      });
+      await clock.settle(closed);
+      expect(events).to.deep.equal(expected);
+    }
+  });
+
   it('does not transfer its leaderships after a fatal failure', async () => {
     const machine = new Machine();
     const node = await machine.start();

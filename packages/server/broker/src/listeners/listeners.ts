@@ -280,6 +280,11 @@ export class Listeners {
     await Promise.all(this.#clients.map(async ({ grpc, kafka }) => (grpc ?? kafka)?.close(graceMs)));
   }
 
+  /** Gives Kafka clients up to `maxMs` to follow the partitions that this broker has handed over. */
+  async kafkaClientsDeparted(maxMs: number): Promise<void> {
+    await Promise.all(this.#bound.map(async ({ kafka }) => kafka?.departed(maxMs)));
+  }
+
   get #clients(): readonly Bound[] {
     return this.#bound.filter(({ listener }) => listener.kind === 'CLIENT' || listener.kind === 'KAFKA');
   }

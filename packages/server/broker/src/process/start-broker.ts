@@ -106,6 +106,8 @@ const DEFAULT_GRACE_MS = 5_000;
  * jobs. The wait must be short, because Docker kills a process after 10 s.
  */
 const JOB_GRACE_PART = 0.4;
+/** Fraction of the grace period for which Kafka clients may look for the new leaders. */
+const DEPARTURE_GRACE_PART = 0.6;
 
 /** Reports the stages of the start and the state of the disk. */
 function readinessObserver(
@@ -284,6 +286,7 @@ function clientServer(
   graceMs: number,
 ): ClientFacingServer {
   return {
+    departed: () => listeners.kafkaClientsDeparted(graceMs * DEPARTURE_GRACE_PART),
     stop: () => {
       health.close();
       server.close();

@@ -55,6 +55,13 @@ export interface KafkaService {
  */
 const IDLE_CHECKS = 4;
 const MAX_IDLE_CHECK_MS = 10_000;
+/**
+ * Clients count as gone after this time without a request. It is twice the time for which librdkafka 2.0
+ * keeps a leader that has refused its records (`topic.metadata.refresh.fast.interval.ms`).
+ */
+const QUIET_MS = 500;
+/** The part of a departure in which clients keep their connections, while they look for the new leaders. */
+const REDIRECT_PART = 2 / 3;
 
 export class KafkaServer {
   readonly #service: KafkaService;
@@ -118,6 +125,23 @@ export class KafkaServer {
     TlsMemory.charge(peer.socket, connection.memory)?.limitWrites(peer.socket!);
   }
 
+  /**
+   * Lets clients leave a broker that has handed over its partitions, for up to `maxMs`. A client that still
+   * wants something from the broker when it exits keeps reconnecting, and by then the address may drop
+   * packets, as that of a deleted pod does. librdkafka keeps such an attempt open for 30 s, even if the
+   * broker leads again meanwhile.
+   */
+  async departed(maxMs: number): Promise<void> {
+    const { clock } = this.#service.context;
+    const startMs = clock.monotonicMs();
+    await this.#quiet(-Infinity, startMs + maxMs * REDIRECT_PART);
+    if (this.#connections.size === 0) return;
+    // A client that loses a connection asks for metadata, possibly on its second connection to this broker,
+    // and reconnects for that request. So connections are first closed while new ones are still served.
+    this.drain();
+    await this.#quiet(clock.monotonicMs(), startMs + maxMs);
+  }
+
   /** Stops the server's timer. Connections stay open. */
   stop(): void {
     this.#idleTimer?.cancel();
@@ -126,6 +150,19 @@ export class KafkaServer {
   /** Closes each connection when its pending requests have their responses. */
   drain(): void {
     for (const connection of this.#connections) void connection.drain();
+  }
+
+  /** Resolves `QUIET_MS` after both `sinceMs` and the last use of any connection, or at `endMs`. */
+  async #quiet(sinceMs: number, endMs: number): Promise<void> {
+    const { clock } = this.#service.context;
+    for (;;) {
+      const nowMs = clock.monotonicMs();
+      let idleMs = nowMs - sinceMs;
+      for (const connection of this.#connections) idleMs = Math.min(idleMs, connection.idleMs(nowMs));
+      const waitMs = Math.min(QUIET_MS - idleMs, endMs - nowMs);
+      if (waitMs <= 0) return;
+      await new Promise<void>((resolve) => void clock.setTimer(Math.ceil(waitMs), resolve));
+    }
   }
 
   #watchIdle(): void {

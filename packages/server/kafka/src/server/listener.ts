@@ -74,6 +74,11 @@ export class KafkaListener {
     this.#acceptor.destroyConnections();
   }
 
+  /** See `KafkaServer.departed`. */
+  async departed(maxMs: number): Promise<void> {
+    await this.#server?.departed(maxMs);
+  }
+
   /**
    * Stops accepting connections, responds to pending requests for up to `graceMs`, and then closes the
    * remaining connections.
