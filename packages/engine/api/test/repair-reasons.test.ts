@@ -23,9 +23,18 @@ describe('the health of repairs', () => {
 
   it('names the broker for which the move of an operator waits', () => {
     const topics = { orders: [{ replicas: [3, 1], adding: [3], removing: [1], isr: [1], leader: 1 }] };
-    expect(reasons({ brokers, topics }).join()).to.match(/^stuck-moves: .*orders-0 waits for broker 3$/);
+    expect(reasons({ brokers, topics }).join()).to.match(
+      /^stuck-moves: .*orders-0 keeps its replica on broker 1 and waits for broker 3$/,
+    );
     const full = [{ id: 1 }, { id: 3, isFull: true }];
     expect(reasons({ brokers: full, topics }).join()).to.match(/waits for disk space on broker 3$/);
+  });
+
+  it('names the unchanged replica for which a move keeps its old copy', () => {
+    const topics = { orders: [{ replicas: [2, 3, 1], adding: [2], removing: [1], isr: [1, 2], leader: 1 }] };
+    expect(reasons({ brokers, topics })).to.deep.equal([
+      'stuck-moves: 1 move cannot finish: orders-0 keeps its replica on broker 1 and waits for broker 3',
+    ]);
   });
 
   it('groups stuck partitions by their obstacle', () => {

@@ -6,16 +6,28 @@ import { executeMoves } from '../src/moves/partition-moves.ts';
 describe('a command that moves partitions', () => {
   it('waits only for the moves that its plan depends on, and names a target broker that is away', async () => {
     const moves = [
-      { topic: 'own', partition: 0, addingReplicas: [2], repairCause: '' },
-      { topic: 'earlier', partition: 0, addingReplicas: [3], repairCause: 'absent-broker' },
-      { topic: 'later', partition: 0, addingReplicas: [4], repairCause: 'new-broker' },
-    ];
+      { topic: 'own', replicas: [2, 5, 1], addingReplicas: [2], removingReplicas: [1], repairCause: '' },
+      {
+        topic: 'earlier',
+        replicas: [3, 6, 7],
+        addingReplicas: [3],
+        removingReplicas: [7],
+        repairCause: 'absent-broker',
+      },
+      {
+        topic: 'later',
+        replicas: [4, 1],
+        addingReplicas: [4],
+        removingReplicas: [1],
+        repairCause: 'new-broker',
+      },
+    ].map((move) => ({ partition: 0, ...move }));
     const admin = {
       configs: { describeMany: () => Promise.resolve([]) },
       cluster: {
         reassignPartitions: (plan: readonly object[]) => Promise.resolve(plan),
         listPartitionReassignments: () => Promise.resolve(moves),
-        describe: () => Promise.resolve({ brokers: [2, 3, 4].map((id) => ({ id, fenced: true })) }),
+        describe: () => Promise.resolve({ brokers: [2, 3, 4, 5, 6, 7].map((id) => ({ id, fenced: true })) }),
       },
     } as unknown as Admin;
     const places = moves.map(({ topic }) => ({
@@ -36,7 +48,7 @@ describe('a command that moves partitions', () => {
         onBrokerAway: (id) => away.push(id),
       },
     );
-    expect(away).to.deep.equal([2, 3]);
+    expect(away).to.deep.equal([2, 3, 5]);
   });
 
   it('empties a broker while a move between others is stuck', async () => {

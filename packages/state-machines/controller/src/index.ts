@@ -43,7 +43,6 @@ export {
 export { NO_LEADER, type Endpoint, type LeaderId } from './field-codecs.ts';
 export type { DamagedReplica, DiskSpace, OfflineReplica } from './field-codecs.ts';
 export {
-  awaitedReplicas,
   establishedReplicaCount,
   hasLostLastCopy,
   lostCandidates,
@@ -52,6 +51,7 @@ export {
   type PartitionImage,
 } from './image/partition-image.ts';
 export type { ImpairmentKind } from './image/impairment.ts';
+export { awaitedReplicas, mayDropCopies } from './partitions/durable-copies.ts';
 export { recoveredImage } from './image/recovered-image.ts';
 export * from './image/image-builder.ts';
 export { applyPartitionChange } from './records/partition.ts';

@@ -35,6 +35,7 @@ function change(
   const record = changePartition(topicId, from, wanted, {
     isActive: (id) => active.includes(id),
     leaderRank: (id) => (drained.includes(id) ? 1 : 0),
+    hostOf: (id) => id,
     minInSync: (count) => Math.min(minInSync, count),
     mayElectUnclean: unclean,
   });
@@ -199,14 +200,29 @@ describe('completing a reassignment (rule 18, KIP-455)', () => {
     });
   });
 
-  it('does not wait for an unchanged replica that is out of sync if the replica count stays', () => {
-    const before = {
-      replicas: [1, 2, 4, 3],
-      isr: [1, 3],
-      addingReplicas: [4],
-      removingReplicas: [3],
-    };
-    const after = change({ isr: [1, 3, 4] }, { before, active: [1, 2, 3, 4] });
+  const swapping = { replicas: [1, 2, 4, 3], addingReplicas: [4], removingReplicas: [3] };
+
+  it('keeps an in-sync replica while an unchanged one is out of sync', () => {
+    const before = { ...swapping, isr: [1, 3] };
+    expect(change({ isr: [1, 3, 4] }, { before, active: [1, 3, 4] })).to.deep.equal({ isr: [1, 3, 4] });
+  });
+
+  it('keeps an eligible replica too, unless the repair has given it up', () => {
+    const before = { ...swapping, isr: [1], elr: [3] };
+    const setting = { active: [1, 4], minInSync: 3 };
+    expect(change({ isr: [1, 4] }, { ...setting, before })).to.deep.equal({ isr: [1, 4] });
+    const givenUp = { ...before, repairCause: 'absent-broker' };
+    expect(change({ isr: [1, 4] }, { ...setting, before: givenUp })).to.deep.include({ replicas: [1, 2, 4] });
+  });
+
+  it('ends with the election of the added replica, if no other has the records', () => {
+    const before = { ...swapping, leader: -1, isr: [], elr: [4], lastKnownElr: [3] };
+    expect(change({}, { before, active: [4] })).to.deep.include({ replicas: [1, 2, 4], leader: 4 });
+  });
+
+  it('does not wait for an unchanged replica if the removed one is out of sync, too', () => {
+    const before = { ...swapping, isr: [1] };
+    const after = change({ isr: [1, 4] }, { before, active: [1, 2, 3, 4] });
     expect(after).to.deep.equal({
       replicas: [1, 2, 4],
       isr: [1, 4],

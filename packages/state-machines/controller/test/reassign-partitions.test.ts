@@ -130,6 +130,17 @@ describe('reassigning a partition (rule 18, KIP-455)', () => {
     expect(cluster.partition('a')).to.deep.include({ leader: 3, replicas: [3, 4, 1, 2] });
   });
 
+  it('cannot be cancelled while writes need an added replica, but can get a target that keeps it', () => {
+    const cluster = withTopic(5, [1, 2, 3]);
+    reassign(cluster, [4, 2, 3]);
+    for (const id of [2, 3]) cluster.fence(id);
+    inSync(cluster, 1, 4);
+    expect(reassign(cluster, undefined)).to.equal('INVALID_REPLICA_ASSIGNMENT');
+    expect(reassign(cluster, [5, 2, 3])).to.equal('INVALID_REPLICA_ASSIGNMENT');
+    expect(reassign(cluster, [4, 1, 3])).to.equal('ok');
+    expect(cluster.partition('a')).to.deep.include({ ...idle, replicas: [4, 1, 3], isr: [1, 4] });
+  });
+
   it('cannot be cancelled while an added replica is the only eligible one', () => {
     const cluster = withTopic(4, [1, 2]);
     const resource = { type: 'topic', name: 'a' } as const;

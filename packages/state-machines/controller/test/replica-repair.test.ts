@@ -321,6 +321,84 @@ describe('the repair of replicas', () => {
     });
   });
 
+  describe('of a partition that is moving', () => {
+    /** A new broker is receiving a replica of `a`, and then the replica that was to stay dies. */
+    function whileFilling() {
+      const scene = new Scene(3);
+      scene.create('a', [1, 2, 3], 2);
+      scene.start(4);
+      scene.wait(40_000);
+      const { partition, replicas, removingReplicas } = listReassignments(scene.cluster.image)[0]!.partition;
+      const dead = replicas.filter((id) => id !== 4 && !removingReplicas.includes(id));
+      scene.kill(...dead);
+      scene.work(0.5 * DELAY_MS);
+      return { scene, dead, old: removingReplicas[0]!, state: () => scene.cluster.partition('a', partition) };
+    }
+
+    it('keeps the old copy while the target is away, and ends the move when it is back', () => {
+      const { scene, dead, old, state } = whileFilling();
+      expect(state().isr).to.have.members([old, 4]);
+      scene.start(...dead);
+      scene.work(2 * STEP_MS);
+      expect(state().replicas).to.have.members([...dead, 4]);
+    });
+
+    it('drops a dead replica instead of the old copy after the usual wait, and refills its broker', () => {
+      const { scene, dead, old, state } = whileFilling();
+      scene.work();
+      expect(scene.moving).to.deep.equal([]);
+      expect(state().replicas).to.have.length(3).and.include.members([old, 4]);
+      const dropped = dead.find((id) => !state().replicas.includes(id))!;
+      expect(scene.cluster.image.broker(dropped)).to.include({ awaitsReplicas: true });
+    });
+
+    it('does not cancel a finished copy, even if its broker is drained', () => {
+      const { scene, old, state } = whileFilling();
+      scene.configure(4, 'broker.drained', 'true');
+      scene.work(2 * STEP_MS);
+      expect(state().isr).to.have.members([old, 4]);
+    });
+
+    it('ends the move of an operator too, but not while the repair is turned off', () => {
+      const scene = afterOneDeath();
+      scene.configure('', 'auto.replica.repair.enable', 'false');
+      scene.moveByHand('a', [4, 2, 3]);
+      scene.work();
+      expect(scene.cluster.partition('a').isr).to.have.members([1, 2, 4]);
+      scene.configure('', 'auto.replica.repair.enable', 'true');
+      scene.work(2 * STEP_MS);
+      expect(scene.cluster.partition('a').replicas).to.deep.equal([4, 2, 1]);
+    });
+
+    it('ends a move that waits for a replica on a full disk', () => {
+      const scene = new Scene(4);
+      scene.create('a', [1, 2, 3]);
+      scene.moveByHand('a', [1, 2, 4]);
+      scene.setFreePercent(4, 0);
+      scene.wait(2 * DELAY_MS);
+      expect(scene.cluster.partition('a').replicas).to.deep.equal([1, 2, 3]);
+    });
+
+    it('lets a replica move within its host while another is away', () => {
+      const scene = new Scene(0);
+      for (const id of [1, 3]) scene.cluster.hostIds.set(id, 'shared');
+      scene.start(1, 2, 3);
+      scene.create('a', [1, 2]);
+      scene.kill(2);
+      scene.moveByHand('a', [3, 2]);
+      scene.work(2 * STEP_MS);
+      expect(scene.cluster.partition('a').replicas).to.deep.equal([3, 2]);
+    });
+
+    it('replaces two dead replicas one after the other, although both are eligible', () => {
+      const scene = new Scene(5);
+      scene.create('a', [1, 2, 3], 1, new Map([['min.insync.replicas', '3']]));
+      scene.kill(2, 3);
+      scene.work();
+      expect(scene.cluster.partition('a').replicas).to.have.members([1, 4, 5]);
+    });
+  });
+
   describe('of a running broker', () => {
     it('replaces the one that stays offline, but not one that only lags', () => {
       const scene = new Scene(4);

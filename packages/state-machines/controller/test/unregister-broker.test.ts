@@ -34,6 +34,18 @@ describe('unregistering a broker', () => {
     expect(unregister(cluster, 4)).to.include({ error: 'BROKER_ID_NOT_REGISTERED' });
   });
 
+  it('is rejected while a partition has lost its last copy, of which the broker may have an older one', () => {
+    const cluster = clusterOfFour();
+    cluster.create({ name: 'single', assignments: [{ partition: 0, replicas: [1] }] });
+    cluster.pass(SESSION_MS + 1, 2, 3);
+    cluster.disks.set(1, 99);
+    cluster.start(1);
+    const refused = unregister(cluster, 4);
+    expect(refused.ok ? '' : refused.message).to.contain('single-0 has lost its last complete copy');
+    cluster.must({ type: 'electLeaders', election: 'unclean' });
+    expect(unregister(cluster, 4).ok).to.equal(true);
+  });
+
   it('is rejected while the broker is unfenced or has a session', () => {
     const cluster = clusterOfFour();
     expect(unregister(cluster, 4)).to.include({ error: 'INVALID_REQUEST' });

@@ -92,7 +92,8 @@ async function unregisterBrokers({
       await admin.cluster.unregisterBroker(id);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      if (error.error === 'INVALID_REQUEST') return `broker ${id} has not stopped`;
+      if (error.error === 'INVALID_REQUEST')
+        return `broker ${id} cannot be unregistered yet: ${error.detail}`;
       if (error.error !== 'BROKER_ID_NOT_REGISTERED') throw error;
     }
     report(`unregistered broker ${id}`);

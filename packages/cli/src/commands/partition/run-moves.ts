@@ -133,7 +133,7 @@ const printBrokerAway =
   ({ io }: CommandContext) =>
   (id: number): void => {
     io.stderr.write(
-      `Moves are waiting for broker ${id}, which is away. Start it, or cancel them: tidemark reassign cancel --topic TOPIC\n`,
+      `Moves are waiting for broker ${id}, which is away, and keep their old replicas meanwhile. Start it, or cancel them: tidemark reassign cancel --topic TOPIC\n`,
     );
   };
 

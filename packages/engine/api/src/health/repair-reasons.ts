@@ -7,10 +7,11 @@ import {
   internalReplication,
   listReassignments,
   MIN_REDUNDANT_HOSTS,
+  unfinishedCopies,
   type OngoingReassignment,
   type RepairCause,
 } from '@tidemark/controller';
-import { groupBy, hostCount, partitionName } from '@tidemark/core';
+import { groupBy, hostCount, hostLookup, partitionName } from '@tidemark/core';
 import { counted, listed, MAX_NAMED, named, type HealthInputs, type HealthReason } from './health-reason.ts';
 
 const GUIDE = 'docs/operations/replica-repair.md';
@@ -53,7 +54,7 @@ function movingReasons({ repair }: HealthInputs, moves: readonly OngoingReassign
   ]);
   return [...causes].map((cause) => {
     const copies = moves
-      .filter(({ partition }) => partition.repairCause === cause)
+      .filter(({ partition }) => partition.repairCause === cause && unfinishedCopies(partition).length > 0)
       .map((move) => `${nameOf(move)} to ${listed('broker', move.partition.addingReplicas)}`);
     return {
       severity: 'warning',
@@ -77,22 +78,34 @@ function stuckRepairReasons({ repair }: HealthInputs): HealthReason[] {
     }));
 }
 
-function stuckMoveReasons({ image }: HealthInputs, moves: readonly OngoingReassignment[]): HealthReason[] {
+function stuckMoveReasons(
+  { image, config }: HealthInputs,
+  moves: readonly OngoingReassignment[],
+): HealthReason[] {
+  const hostOf = hostLookup(image.brokers());
   const stuck = moves.flatMap((move) => {
-    if (move.partition.repairCause !== undefined) return [];
-    const awaited = awaitedReplicas(move.partition);
+    const { partition } = move;
+    // The controller chooses another broker for a copy of its own that cannot finish.
+    if (partition.repairCause !== undefined && unfinishedCopies(partition).length > 0) return [];
+    const awaited = awaitedReplicas(partition, hostOf);
+    const kept = partition.removingReplicas.filter((id) => partition.isr.includes(id));
+    const waits = `${nameOf(move)} ${kept.length > 0 ? `keeps its replica on ${listed('broker', kept)} and ` : ''}waits for`;
     const away = awaited.filter((id) => !image.isActive(id));
-    if (away.length > 0) return `${nameOf(move)} waits for ${listed('broker', away)}`;
+    if (away.length > 0) return `${waits} ${listed('broker', away)}`;
     const full = awaited.filter((id) => image.hasImpairment(id, 'disk'));
-    return full.length === 0 ? [] : `${nameOf(move)} waits for disk space on ${listed('broker', full)}`;
+    return full.length === 0 ? [] : `${waits} disk space on ${listed('broker', full)}`;
   });
   if (stuck.length === 0) return [];
+  const settings = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+  const outlook = settings.get('auto.replica.repair.enable')
+    ? 'the repair ends such a move after auto.replica.repair.delay.ms, and drops that replica'
+    : 'nothing else ends such a move, because auto.replica.repair.enable is false';
   return [
     {
       severity: 'warning',
       what: 'stuck-moves',
-      detail: `${counted(stuck.length, 'move')} that an operator has started cannot finish: ${named(stuck)}`,
-      remedy: `start the broker, free its disk, or run tidemark reassign cancel; the repair ends a move whose broker is away for auto.replica.repair.delay.ms (${GUIDE})`,
+      detail: `${counted(stuck.length, 'move')} cannot finish: ${named(stuck)}`,
+      remedy: `start the broker or free its disk, cancel the move, or give it a target without that broker; ${outlook} (${GUIDE})`,
       command: 'tidemark reassign status',
     },
   ];

@@ -102,7 +102,7 @@ export interface FollowMovesOptions {
   readonly signal: AbortSignal;
   /** Called whenever the number of moved partitions changes. */
   readonly onProgress?: (moved: number, total: number) => void;
-  /** Called once for each fenced broker that is to get a replica. */
+  /** Called once for each fenced broker for which a move waits. */
   readonly onBrokerAway?: (brokerId: number) => void;
   /** Selects the moves to wait for. */
   readonly isAwaited?: (move: OngoingMove) => boolean;
@@ -300,9 +300,13 @@ export async function followMoves(
     if (done !== shown) onProgress?.(done, total);
     shown = done;
     if (left === 0) return true;
-    for (const { id, fenced } of (await undefinedOnError(admin.cluster.describe()))?.brokers ?? []) {
-      if (!fenced || reported.has(id) || !moves.some(({ addingReplicas }) => addingReplicas.includes(id)))
-        continue;
+    const brokers = (await undefinedOnError(admin.cluster.describe()))?.brokers ?? [];
+    const away = brokers.filter(({ fenced }) => fenced).map(({ id }) => id);
+    // A move that takes a replica from a running broker waits for its whole target.
+    const awaitedBy = (move: OngoingMove): readonly number[] =>
+      move.removingReplicas.every((id) => away.includes(id)) ? move.addingReplicas : targetReplicas(move);
+    for (const id of away) {
+      if (reported.has(id) || !moves.some((move) => awaitedBy(move).includes(id))) continue;
       reported.add(id);
       onBrokerAway?.(id);
     }

@@ -1,14 +1,20 @@
 // ReassignPartitions (KIP-455): changes the replicas of partitions, or cancels a reassignment. A new target
-// replaces the ongoing one, and replicas added only by the old one are removed at once.
+// replaces the ongoing one, and replicas added only by the old one are removed at once, unless the
+// partition needs them.
 
 import { flag, listOf, optional, struct, type CodecValue } from '@tidemark/codec';
 import { failure, type BrokerId, type Failure } from '@tidemark/core';
 import { signedVarint } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
-import { originalReplicas, lostCandidates, type PartitionImage } from '../image/partition-image.ts';
+import { originalReplicas, type PartitionImage } from '../image/partition-image.ts';
 import { isReassigning } from '../image/replica-index.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
-import { changePartition, type RequestedPartitionChange } from '../partitions/partition-change.ts';
+import { completeReplicas, mayDropCopies } from '../partitions/durable-copies.ts';
+import {
+  changePartition,
+  type PartitionRules,
+  type RequestedPartitionChange,
+} from '../partitions/partition-change.ts';
 import { checkDistinctHosts } from '../partitions/replica-assignment.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';
@@ -53,7 +59,13 @@ export const reassignPartitions = defineCommand({
       const before = topic?.partitions[partition];
       if (topic === undefined || before === undefined) return reject(failure('UNKNOWN_TOPIC_OR_PARTITION'));
       if (records.length >= MAX_CHANGED_PARTITIONS) return reject(failure('OPERATION_NOT_ATTEMPTED'));
-      const planned = planReassignment(wanted.replicas, before, allowReplicationFactorChange, image);
+      const planned = planReassignment(
+        wanted.replicas,
+        before,
+        allowReplicationFactorChange,
+        image,
+        rules.of(topic),
+      );
       if (!planned.ok) return reject(planned);
       const record = changePartition(topic.id, before, planned.wanted, rules.of(topic));
       if (record !== undefined) records.push(record);
@@ -69,18 +81,19 @@ export function planReassignment(
   before: PartitionImage,
   allowFactorChange: boolean,
   image: MetadataImage,
+  rules: PartitionRules,
 ): Planned {
   const original = originalReplicas(before);
   if (target === undefined) {
     if (!isReassigning(before)) return failure('NO_REASSIGNMENT_IN_PROGRESS');
-    return withReplicas(before, original, [], []);
+    return withReplicas(before, original, [], [], rules);
   }
   const error = rejectTarget(target, original, allowFactorChange, image);
   if (error !== undefined) return error;
   const wanted = target as readonly BrokerId[];
   const adding = wanted.filter((id) => !original.includes(id));
   const removing = original.filter((id) => !wanted.includes(id));
-  return withReplicas(before, [...wanted, ...removing], adding, removing);
+  return withReplicas(before, [...wanted, ...removing], adding, removing, rules);
 }
 
 function withReplicas(
@@ -88,22 +101,23 @@ function withReplicas(
   replicas: readonly BrokerId[],
   adding: readonly BrokerId[],
   removing: readonly BrokerId[],
+  rules: PartitionRules,
 ): Planned {
   const isr = before.isr.filter((id) => replicas.includes(id));
-  // The replicas from which a clean election would choose now. Any other replica may lack some of their
-  // records.
-  const holders =
-    [before.isr, before.elr, before.lastKnownElr].find((ids) => ids.length > 0) ??
-    lostCandidates(before).map(({ brokerId }) => brokerId);
-  // Kafka rejects this too, unless unclean elections are enabled. The operator can add one of these replicas
-  // to the target.
-  if (holders.length > 0 && !holders.some((id) => replicas.includes(id))) {
-    return failure(
-      'INVALID_REPLICA_ASSIGNMENT',
-      `Only replicas that the reassignment removes are certain to have all records (${holders.join()}), so records could be lost.`,
-    );
-  }
-  return { ok: true, wanted: { replicas, isr, adding, removing } };
+  const brokerIds = before.replicas.filter((id) => !replicas.includes(id));
+  const minInSync = rules.minInSync(replicas.length - adding.length);
+  if (mayDropCopies(before, { reason: 'cancelled', brokerIds, minInSync }))
+    return { ok: true, wanted: { replicas, isr, adding, removing } };
+  const needed = completeReplicas(before).filter((id) => brokerIds.includes(id));
+  // Kafka rejects the second case too, unless unclean elections are enabled.
+  const danger =
+    isr.length > 0
+      ? `Without the replicas that the reassignment removes (${needed.join()}), ${isr.length} would be in sync, but min.insync.replicas is ${minInSync}.`
+      : `Only replicas that the reassignment removes are certain to have all records (${needed.join()}), so records could be lost.`;
+  return failure(
+    'INVALID_REPLICA_ASSIGNMENT',
+    `${danger} Start the other brokers first, or choose a target that keeps these replicas.`,
+  );
 }
 
 function rejectTarget(

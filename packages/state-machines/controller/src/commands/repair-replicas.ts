@@ -42,7 +42,7 @@ export const repairReplicas = defineCommand({
           'INVALID_UPDATE_VERSION',
           `${partitionName(name, partition)} has changed since its move was planned.`,
         );
-      const planned = planReassignment(replicas, before, true, image);
+      const planned = planReassignment(replicas, before, true, image, rules.of(topic));
       if (!planned.ok) return planned;
       const record = changePartition(
         topic.id,

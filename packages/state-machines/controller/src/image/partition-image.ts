@@ -26,7 +26,7 @@ export interface PartitionImage {
   readonly addingReplicas: readonly BrokerId[];
   readonly removingReplicas: readonly BrokerId[];
   /** Present while the controller itself moves the partition. */
-  readonly repairCause?: RepairCause;
+  readonly repairCause?: RepairCause | undefined;
 }
 
 /**
@@ -51,7 +51,7 @@ export const establishedReplicaCount = ({
   addingReplicas,
 }: Pick<PartitionImage, 'replicas' | 'addingReplicas'>): number => replicas.length - addingReplicas.length;
 
-type ReplicaSets = Pick<PartitionImage, 'replicas' | 'isr' | 'addingReplicas' | 'removingReplicas'>;
+type ReplicaSets = Pick<PartitionImage, 'replicas' | 'addingReplicas' | 'removingReplicas'>;
 
 /** The replicas before the ongoing reassignment, which cancelling it restores. */
 export function originalReplicas({ replicas, addingReplicas }: ReplicaSets): readonly BrokerId[] {
@@ -61,15 +61,4 @@ export function originalReplicas({ replicas, addingReplicas }: ReplicaSets): rea
 /** The replicas after the ongoing reassignment. */
 export function targetReplicas({ replicas, removingReplicas }: ReplicaSets): readonly BrokerId[] {
   return removingReplicas.length === 0 ? replicas : replicas.filter((id) => !removingReplicas.includes(id));
-}
-
-/**
- * The replicas that must get in sync before the ongoing reassignment can complete. These are the added
- * replicas. If the number of replicas decreases, they are all remaining ones, since the partition could
- * otherwise be left with a single available replica.
- */
-export function awaitedReplicas(partition: ReplicaSets): readonly BrokerId[] {
-  const { addingReplicas, removingReplicas, isr } = partition;
-  const needed = removingReplicas.length > addingReplicas.length ? targetReplicas(partition) : addingReplicas;
-  return needed.filter((id) => !isr.includes(id));
 }

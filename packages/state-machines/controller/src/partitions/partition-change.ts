@@ -6,15 +6,11 @@
 // leader is remembered. If it has lost its disk, the partition stays offline, because any other leader would
 // lose acknowledged records although no operator has accepted that.
 
-import type { BrokerId, TopicId } from '@tidemark/core';
+import type { BrokerId, HostLookup, TopicId } from '@tidemark/core';
 import { NO_LEADER, type LeaderId, type RepairCause } from '../field-codecs.ts';
-import {
-  awaitedReplicas,
-  establishedReplicaCount,
-  targetReplicas,
-  type PartitionImage,
-} from '../image/partition-image.ts';
+import { establishedReplicaCount, targetReplicas, type PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
+import { mayDropCopies } from './durable-copies.ts';
 
 /** A broker that has registered with another log directory. `from` and `to` are directory IDs. */
 export interface DiskChange {
@@ -52,6 +48,7 @@ export interface PartitionRules {
   readonly isActive: (id: BrokerId) => boolean;
   /** See `MetadataImage.leaderRank`. */
   readonly leaderRank: (id: BrokerId) => number;
+  readonly hostOf: HostLookup;
   /** Effective `min.insync.replicas` for a partition with this number of replicas. */
   readonly minInSync: (replicaCount: number) => number;
   /** The topic's `flush.policy`. If undefined, each broker's own policy applies. */
@@ -85,10 +82,9 @@ export function changePartition(
   rules: PartitionRules,
 ): PartitionChangeRecord | undefined {
   const target = targetOf(before, wanted);
-  completeReassignment(target);
   target.elr = eligibleReplicas(before, target, wanted, rules);
+  completeReassignment(before, target, wanted, rules);
   const { leader, isUnclean } = electLeader(before, target, wanted, rules);
-  const isRemoving = before.replicas.some((id) => !target.replicas.includes(id));
   if (leader !== NO_LEADER && !target.isr.includes(leader)) {
     // The leader was an eligible replica or elected uncleanly. No other replica is certain to have all of its
     // records.
@@ -97,7 +93,10 @@ export function changePartition(
     // leader.
     const isEnough = requiredInSync(target, rules) <= 1;
     target.elr = isUnclean || isEnough ? [] : target.elr.filter((id) => id !== leader);
+    // No further change may follow that could end the move. After an unclean election, the leader makes one.
+    if (!isUnclean) completeReassignment(before, target, wanted, rules);
   }
+  const isRemoving = before.replicas.some((id) => !target.replicas.includes(id));
   // A leader that still applies the lower minimum must not shrink the ISR. It would commit records without
   // replicas that the controller regards as eligible.
   const isStricter = requiredInSync(target, rules) > rules.minInSync(establishedReplicaCount(before));
@@ -124,9 +123,11 @@ export function changePartition(
   });
 }
 
+const repairCauseOf = (before: PartitionImage, wanted: RequestedPartitionChange): RepairCause | undefined =>
+  (wanted.replicas === undefined ? before : wanted).repairCause;
+
 function changedRepairCause(before: PartitionImage, { adding }: Target, wanted: RequestedPartitionChange) {
-  const mover = wanted.replicas === undefined ? before : wanted;
-  const cause = adding.length === 0 ? undefined : mover.repairCause;
+  const cause = adding.length === 0 ? undefined : repairCauseOf(before, wanted);
   return cause === before.repairCause ? undefined : { repairCause: cause ?? null };
 }
 
@@ -147,16 +148,23 @@ function targetOf(
   };
 }
 
-function completeReassignment(target: Target): void {
-  const { replicas, isr, adding, removing } = target;
+function completeReassignment(
+  before: PartitionImage,
+  target: Target,
+  wanted: RequestedPartitionChange,
+  rules: PartitionRules,
+): void {
+  const { replicas, isr, elr, adding, removing } = target;
   if (adding.length === 0 && removing.length === 0) return;
-  const move = { replicas, isr, addingReplicas: adding, removingReplicas: removing };
-  if (awaitedReplicas(move).length > 0) return;
+  const repairCause = repairCauseOf(before, wanted);
+  const move = { replicas, isr, elr, addingReplicas: adding, removingReplicas: removing, repairCause };
+  if (!mayDropCopies({ ...before, ...move }, { reason: 'moved', hostOf: rules.hostOf })) return;
   const remaining = targetReplicas(move);
   target.replicas = remaining;
   target.isr = isr.filter((id) => remaining.includes(id));
   target.adding = [];
   target.removing = [];
+  target.elr = eligibleReplicas(before, target, wanted, rules);
 }
 
 /**

@@ -1,6 +1,6 @@
 // Reassignments (KIP-455). During a reassignment, `replicas` contains the target replicas, preferred leader
-// first, followed by those to remove. `addingReplicas` and `removingReplicas` distinguish them. The change
-// that brings all added replicas in sync also completes the reassignment; see `changePartition`.
+// first, followed by those to remove. `addingReplicas` and `removingReplicas` distinguish them. The first
+// change after which `mayDropCopies` lets the old replicas go also completes the reassignment.
 
 import type { BrokerId, TopicName } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
@@ -19,6 +19,10 @@ export function listReassignments(image: MetadataImage): readonly OngoingReassig
     partitions.filter(isReassigning).map((partition) => ({ topic: name, partition })),
   );
 }
+
+/** The added replicas that are not in sync. */
+export const unfinishedCopies = ({ addingReplicas, isr }: PartitionImage): readonly BrokerId[] =>
+  addingReplicas.filter((id) => !isr.includes(id));
 
 /** Whether the controller itself is moving a partition. */
 export const isRepairing = (image: MetadataImage): boolean =>

@@ -2,7 +2,7 @@
 // unclean.leader.election.enable. They come from the topic, or else from `effectiveConfig`.
 
 import { minInsyncReplicas, topicConfigOf, type BrokerConfig, type TopicConfig } from '@tidemark/config';
-import type { BrokerId } from '@tidemark/core';
+import { hostOf, type BrokerId, type HostLookup } from '@tidemark/core';
 import { effectiveConfig } from '../brokers/safest-defaults.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { PartitionRules } from './partition-change.ts';
@@ -13,6 +13,7 @@ export class TopicRules {
   readonly #cluster: BrokerConfig;
   readonly #isActive: (id: BrokerId) => boolean;
   readonly #leaderRank: (id: BrokerId) => number;
+  readonly #hostOf: HostLookup;
   /** Topics with the same overrides share their rules. */
   readonly #byOverrides = new Map<string, PartitionRules>();
   readonly #withoutOverrides: PartitionRules;
@@ -21,6 +22,7 @@ export class TopicRules {
     this.#cluster = effectiveConfig(image, config);
     this.#isActive = isActive;
     this.#leaderRank = (id) => image.leaderRank(id);
+    this.#hostOf = (id) => hostOf(image.broker(id) ?? { id });
     this.#withoutOverrides = this.#rules(topicConfigOf(this.#cluster, new Map()), undefined);
   }
 
@@ -44,6 +46,7 @@ export class TopicRules {
       flushPolicy: flushPolicyIn(flushPolicy),
       isActive: this.#isActive,
       leaderRank: this.#leaderRank,
+      hostOf: this.#hostOf,
       minInSync: (replicaCount) => minInsyncReplicas(config, replicaCount),
       mayElectUnclean: config.get('unclean.leader.election.enable'),
     };

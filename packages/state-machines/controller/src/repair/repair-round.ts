@@ -18,7 +18,7 @@ import { NO_LEADER, type RepairCause } from '../field-codecs.ts';
 import { REPLICA_BYTES, replicaBytes, type ImageSize } from '../image/image-size.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import { targetReplicas, type PartitionImage } from '../image/partition-image.ts';
-import { listReassignments } from '../partitions/reassignment.ts';
+import { listReassignments, unfinishedCopies } from '../partitions/reassignment.ts';
 import type { BrokerLayout } from '../placement/replica-planner.ts';
 import { internalReplication, type InternalReplication } from './internal-topics.ts';
 
@@ -68,7 +68,7 @@ export class RepairRound implements BrokerLayout {
   readonly loads: Map<number, number>;
   readonly active: readonly BrokerId[];
   /**
-   * The moves of earlier rounds that are still copying. One that has lost its source is left alone, because
+   * The moves of earlier rounds that have not ended. One that has lost its source is left alone, because
    * its unfinished copy may be the best that remains.
    */
   readonly ongoing: TopicPartitionImage[] = [];
@@ -104,7 +104,9 @@ export class RepairRound implements BrokerLayout {
   /** How many more moves may start. The replacement of lost replicas does not wait for other moves. */
   freeSlots(cause: RepairCause): number {
     const ahead = this.ongoing.filter(
-      ({ partition }) => cause !== 'absent-broker' || partition.repairCause === cause,
+      ({ partition }) =>
+        cause !== 'absent-broker' ||
+        (partition.repairCause === cause && unfinishedCopies(partition).length > 0),
     );
     return Math.max(0, MAX_REPAIR_MOVES - ahead.length - this.moves.size);
   }

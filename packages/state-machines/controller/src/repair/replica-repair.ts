@@ -1,9 +1,9 @@
 // Decides when the active controller moves replicas by itself: it replaces unusable replicas, raises
 // the internal topics, and fills new brokers, in this order. It changes the move of an operator only if that
-// waits for an absent broker.
+// waits for an unusable replica.
 //
-// Each move adds exactly one replica, and completes in the change that brings this replica in sync. So a
-// replica is removed only after its successor has all records, and cancelling removes no in-sync replica.
+// Each move adds one replica, and ends when `mayDropCopies` allows it. So a replica is removed only after its
+// successor has all records. A move whose copy is in sync is never cancelled.
 
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
@@ -12,6 +12,7 @@ import type { ControllerCommand } from '../controller-command.ts';
 import type { RepairCause } from '../field-codecs.ts';
 import { ImageSize } from '../image/image-size.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
+import { originalReplicas } from '../image/partition-image.ts';
 import { listReassignments } from '../partitions/reassignment.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { endAbandonedMoves } from './abandoned-moves.ts';
@@ -149,11 +150,13 @@ function planRound(inputs: RepairInputs, settings: BrokerConfig, state: RepairSt
   const unusable = unusableReplicas(absent, looping, storageFaults, hasLasted);
   if (unusable.brokers.size > 0)
     replaceReplicas(round, unusable, new TopicRules(config, image, (id) => image.isActive(id)));
+  endAbandonedMoves(round, unusable);
   // A broker that was full is not filled again, because its replicas would move back and forth.
-  const replaced = [...round.moves].flatMap(([{ replicas }, move]) =>
-    replicas.filter((id) => [...absent, ...looping].includes(id) && move.replicas?.includes(id) === false),
+  const replaced = [...round.moves].flatMap(([partition, move]) =>
+    originalReplicas(partition).filter(
+      (id) => [...absent, ...looping].includes(id) && move.replicas?.includes(id) === false,
+    ),
   );
-  endAbandonedMoves(round, absent);
 
   const receivers = round.active.filter(
     (id) => image.broker(id)!.awaitsReplicas === true && round.brokerObstacle(id) === undefined,
@@ -210,7 +213,8 @@ function cancelHopelessMoves(
 ): readonly FailedCopy[] {
   const failed: FailedCopy[] = [];
   for (const place of round.ongoing) {
-    const { addingReplicas, repairCause } = place.partition;
+    const { addingReplicas, isr, repairCause } = place.partition;
+    if (addingReplicas.some((id) => isr.includes(id))) continue;
     const brokerId = addingReplicas[0]!;
     const obstacle = round.storageObstacle(place, brokerId);
     if (obstacle !== undefined)
