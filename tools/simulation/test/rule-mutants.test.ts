@@ -79,11 +79,25 @@ const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
   ],
   'tools/simulation/test/whole-cluster/replica-repair.test.ts': [
     {
-      name: 'a returning broker trusts a dead leader',
-      file: 'packages/engine/replica/src/hosted-partitions.ts',
-      find: '+ LEADER_DOUBT_MS',
+      name: 'a returning broker trusts a dead replica',
+      file: 'packages/engine/replica/src/retired-logs.ts',
+      find: '+ IN_SYNC_DOUBT_MS',
       replace: '',
-      title: 'not fenced yet',
+      title: 'even before that is fenced',
+    },
+    {
+      name: 'a retired log is deleted as soon as there is a leader',
+      file: `${CONTROLLER}/src/partitions/durable-copies.ts`,
+      find: 'drop.isDiskFull ? 1 : establishedReplicaCount(partition)',
+      replace: '1',
+      title: 'even before that is fenced',
+    },
+    {
+      name: 'a leader takes new records for those that it has lost',
+      file: 'packages/engine/replica/src/replication/record-checks.ts',
+      find: 'found.log.endOffsetForEpoch(epoch)?.endOffset ?? 0',
+      replace: 'found.log.logEndOffset',
+      title: 'sets its copy aside',
     },
   ],
   [`${CONTROLLER}/test/cut-links.test.ts`]: [

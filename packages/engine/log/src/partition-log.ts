@@ -341,6 +341,12 @@ export class PartitionLog {
     return this.#writer.sync.through(this.#state.nextOffset);
   }
 
+  /** Starts to sync what is written, unless it is on the disk already. */
+  requestSync(): void {
+    if (this.flushedOffset < this.logEndOffset && !this.#writer.admission.isClosed)
+      this.#writer.sync.request();
+  }
+
   /**
    * Removes everything at and above `offset`, including the whole batch that contains it. An offset below the
    * log start resets the log to start at `offset`. Also removes the epochs that begin at or above `offset`.

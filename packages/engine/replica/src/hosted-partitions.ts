@@ -6,6 +6,7 @@
 import {
   changedRemoteLogs,
   hasEffectiveConfigChanged,
+  mayDropCopies,
   type MetadataImage,
   type PartitionImage,
   type TopicImage,
@@ -36,8 +37,10 @@ import type { Codecs } from '@tidemark/record';
 import { DirectoryTasks } from './directory-tasks.ts';
 import { type LeadershipListener, type LogRestorer, Partition } from './partition.ts';
 import type { LeadingReplica } from './replication/leading-replica.ts';
+import type { CheckRecords } from './replication/record-checks.ts';
 import type { ReplicaContext } from './replication/replica-context.ts';
 import type { PartitionAddress } from './requests.ts';
+import { RetiredLogs } from './retired-logs.ts';
 import type { TopicSettings } from './topic-settings.ts';
 
 /** A log that failed to open. */
@@ -68,22 +71,13 @@ interface HostedTopic {
   readonly partitions: Map<number, Partition | Failure | Opening>;
 }
 
-interface RetiredLog {
-  readonly topicId: TopicId;
-  readonly index: number;
-  /** Since when the metadata has allowed its deletion, in monotonic time. */
-  deletableSinceMs?: number | undefined;
-}
-
-/** The leader that a returning broker finds may be dead. The controller fences it within this time. */
-const LEADER_DOUBT_MS = 10_000;
-
 export interface HostedPartitionsOptions {
   readonly context: ReplicaContext;
   readonly leaderships: LeadershipListener;
   readonly codecs: Codecs;
   readonly restorer: () => LogRestorer;
   readonly logManager: LogManager;
+  readonly checkRecords: CheckRecords;
   readonly image: MetadataImage;
   /** The settings of a topic. They may depend only on its configs and those of this broker. */
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
@@ -102,6 +96,7 @@ export const NO_MEMORY = failure(
 );
 
 export class HostedPartitions {
+  readonly retired: RetiredLogs;
   readonly #options: HostedPartitionsOptions;
   readonly #topics = new Map<TopicId, HostedTopic>();
   readonly #tasks: DirectoryTasks;
@@ -114,8 +109,6 @@ export class HostedPartitions {
   readonly #damaged = new WeakSet<Failure>();
   /** The replicas that count against `maxReplicas`, by topic ID and partition. */
   readonly #admitted = new Set<string>();
-  /** The closed logs of partitions that have moved away, by directory. */
-  readonly #retired = new Map<string, RetiredLog>();
   #image: MetadataImage;
   /** Whether `#topics` reflects `#image`. */
   #isApplied = false;
@@ -126,6 +119,8 @@ export class HostedPartitions {
     this.#options = options;
     this.#image = options.image;
     this.#tasks = new DirectoryTasks(options.onError);
+    const logConfig = (image: MetadataImage, topic: TopicName) => options.settings(image, topic).log;
+    this.retired = new RetiredLogs({ ...options, tasks: this.#tasks, logConfig });
   }
 
   get image(): MetadataImage {
@@ -182,7 +177,7 @@ export class HostedPartitions {
     const previous = this.#image;
     this.#image = image;
     // This comes first, because a new topic may need the name of a retired directory.
-    this.releaseRetired();
+    this.retired.release();
     // Apply the remote log states before any role changes, so that a new leader knows what its predecessors
     // have uploaded.
     for (const { topicId, partition } of changedRemoteLogs(image, previous)) {
@@ -340,8 +335,6 @@ export class HostedPartitions {
     );
     if (!isWanted()) return;
     const { settings } = topic;
-    // The settings may have changed while the log was being opened.
-    if (log.config !== settings.log) log.updateConfig(settings.log);
     const savedHighWatermark = logManager.savedHighWatermark(name);
     const current = this.#partitionImage(topic.id, image.partition) ?? image;
     const partition = new Partition({
@@ -394,13 +387,8 @@ export class HostedPartitions {
     return true;
   }
 
-  /**
-   * Returns whether this replica's log may be discarded: another broker leads, and this broker is neither in
-   * sync nor eligible as leader. The replica cannot become either while its log is closed, because that
-   * requires fetching.
-   */
-  #isReplaceable({ leader, isr, elr }: PartitionImage): boolean {
-    return leader >= 0 && ![leader, ...isr, ...elr].includes(this.#self);
+  #isReplaceable(image: PartitionImage): boolean {
+    return mayDropCopies(image, { reason: 'incomplete', brokerId: this.#self });
   }
 
   #partitionImage(topicId: TopicId, index: number): PartitionImage | undefined {
@@ -408,7 +396,8 @@ export class HostedPartitions {
   }
 
   /** The partition is now assigned to other brokers: a reassignment has completed (KIP-455). */
-  #removeReplica(topic: HostedTopic, { partition: index, leader }: PartitionImage): void {
+  #removeReplica(topic: HostedTopic, image: PartitionImage): void {
+    const { partition: index, leader } = image;
     const name = partitionName(topic.name, index);
     const open = topic.partitions.get(index);
     topic.partitions.delete(index);
@@ -418,39 +407,11 @@ export class HostedPartitions {
       `${name} was moved to other brokers; its leader is broker ${leader}`,
     );
     if (open instanceof Partition) open.close(why);
-    if (this.#mayDelete(this.#partitionImage(topic.id, index))) this.#deleteFolder(name);
-    else this.retire(name, topic.id, index);
-  }
-
-  /** Keeps the log of a partition that has moved away for as long as it may be the last copy. */
-  retire(name: string, topicId: TopicId, index: number): void {
-    this.#retired.set(name, { topicId, index });
-    void this.#tasks.run(name, async () => {
-      await this.#options.logManager.partition(name)?.close();
-    });
-  }
-
-  /**
-   * The successors of a replica can be lost before its broker returns. A fenced broker may be replaying old
-   * metadata, in which they still lead. It waits too, unless it needs the space to be unfenced.
-   */
-  #mayDelete(partition: PartitionImage | undefined): boolean {
-    if (partition === undefined) return true;
-    const isFenced = this.#image.broker(this.#self)?.fenced === true;
-    return partition.leader >= 0 && (!isFenced || this.#options.context.space.level !== 'free');
-  }
-
-  /** Deletes the retired logs that are no longer needed. Call this periodically. */
-  releaseRetired(): void {
-    const nowMs = this.#options.context.clock.monotonicMs();
-    for (const [name, log] of this.#retired) {
-      const partition = this.#partitionImage(log.topicId, log.index);
-      const hasReturned = partition?.replicas.includes(this.#self) === true;
-      log.deletableSinceMs = this.#mayDelete(partition) ? (log.deletableSinceMs ?? nowMs) : undefined;
-      const isInDoubt = nowMs < (log.deletableSinceMs ?? Infinity) + LEADER_DOUBT_MS;
-      if (partition !== undefined && !hasReturned && isInDoubt) continue;
-      this.#retired.delete(name);
-      if (!hasReturned) this.#deleteFolder(name);
+    const isOpen = open instanceof Partition;
+    if (isOpen && this.retired.mayDelete(image, open.isUnfinishedCopy)) this.#deleteFolder(name);
+    else {
+      const retired = { topic: topic.name, topicId: topic.id, partition: index };
+      this.retired.add(retired, isOpen ? open.highWatermark : undefined);
     }
   }
 
@@ -543,6 +504,7 @@ export class HostedPartitions {
   /** Fails all waiting requests with `why`. The log folder closes the logs. */
   close(why: Failure): void {
     this.#closed = true;
+    this.retired.close();
     for (const partition of this.all()) partition.close(why);
   }
 }

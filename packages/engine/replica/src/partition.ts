@@ -143,6 +143,7 @@ export class Partition implements WatchablePartition {
       isLeader: () => this.isToLead,
     });
     this.#settings = settings;
+    this.#configureLog();
     this.#readRemoteLog();
     this.#keptHighWatermark = savedHighWatermark ?? log.logStartOffset;
     this.repair = new ReplicaRepair({
@@ -198,6 +199,11 @@ export class Partition implements WatchablePartition {
 
   get isInSync(): boolean {
     return this.inSyncReplicas.includes(this.#context.self);
+  }
+
+  /** Whether a move is adding this replica, and it is neither in sync nor eligible as the leader. */
+  get isUnfinishedCopy(): boolean {
+    return this.#isBeingAdded && !this.isInSync && !this.#image.elr.includes(this.#context.self);
   }
 
   /** Whether the metadata names this broker as the leader. Its role may not have begun yet. */
@@ -356,12 +362,12 @@ export class Partition implements WatchablePartition {
     if (settings !== this.#settings) {
       const hasNewAccessMode = settings.accessMode !== this.#settings.accessMode;
       this.#settings = settings;
-      this.localLog.updateConfig(settings.log);
       this.log.mayLackUploads &&= isUploading(settings);
       if (hasNewAccessMode) this.#watchers.invalidate();
     }
     this.#image = image;
     if (before.leader === image.leader && before.leaderEpoch === image.leaderEpoch) {
+      this.#configureLog();
       if (image.leader === this.#context.self) this.#observeIsr(before.isr, image.isr);
       else if (before.isr !== image.isr && !this.isInSync) this.#watchers.invalidate();
       this.leading?.metadataChanged(image, this.#leaderSettings);
@@ -373,8 +379,27 @@ export class Partition implements WatchablePartition {
     );
     this.#leaveRole(failure('FENCED_LEADER_EPOCH', `leader epoch ${before.leaderEpoch} has ended`));
     this.#waiters.fail(gone);
+    // This follows the end of the role, so that the leader of a finished move hears of no unsynced records.
+    this.#configureLog();
+    // The replicas that have left may have been the only ones that had synced.
+    if (before.replicas.some((id) => !image.replicas.includes(id))) this.localLog.requestSync();
     this.#change();
     this.#watchers.invalidate();
+  }
+
+  /**
+   * A replica that a move adds acknowledges only synced records, with any `flush.policy`. The old copy may be
+   * the only one on a disk, and goes as soon as the new one is in sync.
+   */
+  #configureLog(): void {
+    const { log: config } = this.#settings;
+    const mustSync = this.#isBeingAdded && config.flushPolicy !== 'ack';
+    if (mustSync) this.localLog.updateConfig({ ...config, flushPolicy: 'ack' });
+    else if (this.localLog.config !== config) this.localLog.updateConfig(config);
+  }
+
+  get #isBeingAdded(): boolean {
+    return this.#image.addingReplicas.includes(this.#context.self);
   }
 
   #observeIsr(before: readonly BrokerId[], now: readonly BrokerId[]): void {
@@ -461,12 +486,16 @@ export class Partition implements WatchablePartition {
    * leader epoch.
    */
   #change(): void {
-    if (this.localLog.isQuiet) {
+    const log = this.localLog;
+    // A broker that skips metadata can find a replica being added that has already acknowledged without a
+    // sync.
+    const mustSync = this.#isBeingAdded && log.flushedOffset < log.acknowledgeableEndOffset;
+    if (log.isQuiet && !mustSync) {
       this.#takeRole();
       return;
     }
     const { leaderEpoch } = this.#image;
-    this.localLog.quiet().then(
+    (mustSync ? log.quiet().then(() => log.flush()) : log.quiet()).then(
       () => {
         if (this.#image.leaderEpoch === leaderEpoch && this.#role === undefined) this.#takeRole();
       },

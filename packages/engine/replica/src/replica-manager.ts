@@ -51,6 +51,7 @@ import { describeReplica } from './replica-description.ts';
 import type { ReplicaManagerOptions } from './replica-manager-options.ts';
 import { IsrProposals } from './replication/isr-proposals.ts';
 import { LeadershipNotifier } from './replication/leadership-notifier.ts';
+import { recordChecks } from './replication/record-checks.ts';
 import type { ReplicaContext } from './replication/replica-context.ts';
 import { ReplicaFetchSessions } from './replication/replica-fetch-sessions.ts';
 import { ReplicaTicker } from './replication/replica-ticker.ts';
@@ -69,6 +70,7 @@ import type {
 } from './requests.ts';
 import { ReplicaThinning } from './replica-thinning.ts';
 import { RetentionFloors } from './retention-floors.ts';
+import type { RetiredLogDescription } from './retired-logs.ts';
 import { GroupRoutes } from './routing/group-routes.ts';
 import { GroupSelectors } from './routing/group-selectors.ts';
 import { removeStrayPartitions } from './stray-partitions.ts';
@@ -176,7 +178,9 @@ export class ReplicaManager implements TransactionPartitions {
       observer: options.observer,
       onError,
     };
+    const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
     this.#hosted = new HostedPartitions({
+      checkRecords: recordChecks({ ...context, requests: options.requests }, requestTimeoutMs, find),
       context,
       leaderships: this.#leaderships,
       restorer: () => this.#restorer!,
@@ -201,7 +205,6 @@ export class ReplicaManager implements TransactionPartitions {
       offline: () => this.#hosted.unopened(),
       open: () => this.#hosted.all(),
     });
-    const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
     this.floors = new RetentionFloors({ clock, find, image: () => this.image });
     this.thinning = new ReplicaThinning({ clock, find, floors: this.floors, onError: options.onError });
     this.buffers = options.logManager.buffers;
@@ -242,6 +245,8 @@ export class ReplicaManager implements TransactionPartitions {
     this.#hosted.apply(metadata.image);
     await this.#hosted.settled();
     if (this.#isEnded()) return;
+    // Ask at once, because a retired log is truncated if this broker gets the replica back.
+    this.#hosted.retired.askLeaders();
     const every = (intervalMs: number | (() => number), doing: string, run: () => Promise<void>): void => {
       this.#tasks.push(new PeriodicTask(clock, intervalMs, run, (cause) => onError(cause, doing)));
     };
@@ -262,7 +267,8 @@ export class ReplicaManager implements TransactionPartitions {
     every(REPORT_OFFLINE_MS, 'checking for replicas that are damaged or not open', () => {
       for (const { repair } of this.#hosted.all()) repair.check();
       this.#offline.report();
-      this.#hosted.releaseRetired();
+      this.#hosted.retired.release();
+      this.#hosted.retired.askLeaders();
       return Promise.resolve();
     });
     every(OPEN_AGAIN_MS, 'opening replicas again', () => {
@@ -483,6 +489,11 @@ export class ReplicaManager implements TransactionPartitions {
   /** Local replicas that failed to open, with the reason. */
   unopenedReplicas(topics?: ReadonlySet<string>): readonly LogOpenFailure[] {
     return [...this.#hosted.unopened()].filter(({ topic }) => topics === undefined || topics.has(topic));
+  }
+
+  /** The logs with records that this broker keeps although their replicas have moved away. */
+  get retiredLogs(): readonly RetiredLogDescription[] {
+    return this.#hosted.retired.describe();
   }
 
   /** Called when the disk may have space again. Retries logs that could not be opened for lack of it. */

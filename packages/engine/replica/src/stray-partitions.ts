@@ -1,5 +1,5 @@
-// Removes the directories of partitions that were deleted or moved while this broker was down. Other
-// directories are reported and kept.
+// Removes the directories of partitions that were deleted while this broker was down, and retires those that
+// were moved. Other directories are reported and kept.
 
 import { TidemarkError } from '@tidemark/core';
 import { isCausedByFullDisk } from '@tidemark/log';
@@ -21,7 +21,7 @@ export async function removeStrayPartitions(
     const topicId = hosted.image.topicByName(topic)?.id;
     const hasMoved = topicId !== undefined && topicId === logManager.topicIdOf(stray);
     if (hasMoved) {
-      hosted.retire(stray, topicId, partition);
+      hosted.retired.add({ topic, topicId, partition });
       continue;
     }
     try {

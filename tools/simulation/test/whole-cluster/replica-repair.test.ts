@@ -90,6 +90,8 @@ describe('a broker that returns after its replica was replaced @extended', () =>
     await fixture.pause(15_000);
   }
   const hasCopy = ({ hosts }: ClientFixture) => hosts[4]!.fileSizes('orders-0', '.log').writtenBytes > 0;
+  const hasSetAside = ({ hosts }: ClientFixture) =>
+    hosts[4]!.filePaths().some((path) => /orders-0\..*-stray\/.*\.log$/.test(path));
 
   for (const absence of ['killed', 'cut off'] as const) {
     it(`can provide the last copy after it was ${absence}`, () =>
@@ -116,6 +118,43 @@ describe('a broker that returns after its replica was replaced @extended', () =>
       expect(hasCopy(fixture)).to.equal(true);
       fixture.hosts[3]!.start();
       await fixture.until(() => !hasCopy(fixture));
+      expect(hasSetAside(fixture)).to.equal(false);
+    }, withSettings()));
+
+  it('keeps its copy while another replica is dead, even before that is fenced', () =>
+    ClientFixture.run(async (fixture) => {
+      const { configs, cluster } = fixture.admin;
+      await createOrders(fixture, [1, 5], 2, 'kept');
+      fixture.hosts[4]!.end('kill');
+      await configs.alter({
+        resource: { type: 'broker', name: '' },
+        changes: { 'auto.replica.repair.enable': 'false' },
+      });
+      await cluster.reassignPartitions([{ topic: 'orders', partition: 0, brokerIds: [1, 4] }]);
+      await fixture.until(async () => (await stateOf(fixture)).replicas.join() === '1,4');
+      fixture.hosts[3]!.end('kill');
+      fixture.hosts[4]!.start();
+      await fixture.pause(25_000);
+      expect(hasCopy(fixture)).to.equal(true);
+      fixture.hosts[3]!.start();
+      await fixture.until(() => !hasCopy(fixture));
+    }, withSettings('broker.unreachable.timeout.ms=0')));
+
+  it('sets its copy aside if an empty replica was elected while it was away', () =>
+    ClientFixture.run(async (fixture) => {
+      const [last, old] = [fixture.hosts[3]!, fixture.hosts[4]!];
+      await loseSuccessors(fixture, 'killed');
+      old.end('kill');
+      last.wipe();
+      last.start();
+      await fixture.until(async () => (await stateOf(fixture)).offlineReplicas.length === 0);
+      await fixture.admin.cluster.electLeaders('unclean', [{ topic: 'orders', partition: 0 }]);
+      const producer = new Producer(fixture.main.options);
+      for (let sent = 0; sent < 3; sent++) await producer.send({ topic: 'orders', value: 'same offsets' });
+      await producer.close();
+      old.start();
+      await fixture.until(() => !hasCopy(fixture));
+      expect(hasSetAside(fixture)).to.equal(true);
     }, withSettings()));
 });
 

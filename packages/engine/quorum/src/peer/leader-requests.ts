@@ -74,6 +74,8 @@ export const requestKinds = {
   restoredLogs: 87,
   healthReport: 88,
   healthPing: 89,
+  retiredLogs: 150,
+  recordChecks: 151,
   jobEvents: 95,
   jobEventCheckpoints: 96,
   flowChildren: 97,

@@ -107,6 +107,10 @@ export class SimHost {
     return this.#disk.fileSizes(path, suffix);
   }
 
+  filePaths(): readonly string[] {
+    return [...this.#disk.contents().keys()];
+  }
+
   /** See `SimDisk.observe`. Ends with the next power failure. */
   observeDisk(observer: Parameters<SimDisk['observe']>[0]): void {
     this.#disk.observe(observer);
