@@ -1,4 +1,5 @@
-// Mistakes in the moves that the controller starts by itself. `find` refers to the compiled files.
+// Mistakes in the moves that the controller starts by itself, and at the end of all moves. `find` refers to
+// the compiled files.
 
 import type { Mutant } from './mutant.ts';
 
@@ -56,6 +57,31 @@ export const repairMutants: readonly Mutant[] = [
     file: 'controller/dist/placement/replica-planner.js',
     find: 'each.weight < difference',
     replace: 'each.weight <= difference',
+    expected: ['repair-incomplete'],
+    profile: 'repair',
+  },
+  {
+    name: 'a move drops a running copy while a replica of its target is away',
+    file: 'controller/dist/partitions/durable-copies.js',
+    find: 'isComplete(id) && leavesHost(id)',
+    replace: 'false',
+    expected: ['running-copy-dropped'],
+    profile: 'repair',
+  },
+  {
+    name: 'a move ends before its new copy is synced',
+    file: 'replica/dist/partition.js',
+    find: 'this.#image.addingReplicas.includes(this.#context.self)',
+    replace: 'false',
+    also: [{ find: 'this.localLog.requestSync()', replace: '' }],
+    expected: ['synced-record-lost'],
+    profile: 'repair',
+  },
+  {
+    name: 'a move waits for a dead replica for ever',
+    file: 'controller/dist/repair/abandoned-moves.js',
+    find: 'awaitedReplicas(partition, round.hostOf)',
+    replace: '[]',
     expected: ['repair-incomplete'],
     profile: 'repair',
   },

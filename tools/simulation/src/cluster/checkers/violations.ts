@@ -221,6 +221,10 @@ const checkerNames = [
   'repair-incomplete',
   /** The controller has moved a replica during a rolling restart, or after its repairs had ended. */
   'needless-move',
+  /** A committed record that a leader had synced is gone after a move and a power failure. */
+  'synced-record-lost',
+  /** A move has removed an in-sync replica, although one of the remaining replicas was out of sync. */
+  'running-copy-dropped',
   /** The cluster has accepted more stored state than a broker can load. */
   'state-unbounded',
   'liveness',

@@ -1,6 +1,6 @@
 // Ends a run, after everything has healed. A rolling restart must move nothing. Then up to two brokers are
 // lost, and the controller must replace their replicas and come to rest. Finally they return and are filled,
-// and an internal partition that was reduced to one replica is raised again.
+// and an internal partition that was reduced to one replica is raised again. `move-trial.ts` follows.
 
 import {
   hasLostLastCopy,
@@ -18,6 +18,7 @@ import type { SimHost } from '../nodes/sim-host.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
 import type { ImageView } from '../nodes/simulated-node.ts';
 import { shuffle } from '../shuffle.ts';
+import { runMoveTrial } from './move-trial.ts';
 
 /** `auto.replica.repair.delay.ms` before the trial. Many faults last longer, so they meet repairs. */
 export const FAULTY_REPAIR_DELAY_MS = 200;
@@ -55,6 +56,7 @@ export class RepairTrial {
     await this.#returnBrokers();
     await this.#reduceInternalPartition();
     await this.#rest();
+    await this.#moveUnderFaults();
     if (this.#world.violations.first === undefined) await this.#world.clock.settle(this.#records.check());
   }
 
@@ -135,6 +137,30 @@ export class RepairTrial {
       allowReplicationFactorChange: true,
     });
     await this.#until(() => (state()!.isr.length === 3 ? undefined : `three replicas of ${OFFSETS_TOPIC}`));
+  }
+
+  #moveUnderFaults(): Promise<void> {
+    const world = this.#world;
+    const heal = async (): Promise<void> => {
+      this.#lost.length = 0;
+      for (const host of world.hosts) host.start();
+      await this.#until(() =>
+        world.hosts.every(({ node }) => node?.serving) ? undefined : 'all nodes to start',
+      );
+      await this.#converge();
+    };
+    return runMoveTrial(
+      world,
+      {
+        image: () => this.#image,
+        onImage: (listener) => world.onImage((view) => listener(metadataOf(view))),
+        submit: (command) => this.#submit(command),
+        until: (missing) => this.#until(missing),
+        loseOneOf: (hosts) => this.#loseOneOf(hosts),
+        heal,
+      },
+      this.#prng.fork('moves'),
+    );
   }
 
   /** What the cluster still has to do. A partition whose replicas are all lost must stay as it is. */
