@@ -17,6 +17,7 @@ export type {
   ReplicaRoleState,
   ReplicaTiers,
   RetentionGroupInfo,
+  RetiredLogInfo,
   TopicDescription,
   UnreachableBroker,
 } from './admin/admin-types.ts';

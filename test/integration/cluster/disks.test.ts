@@ -84,6 +84,47 @@ describe('a controller that lost its disk @extended', () => {
   });
 });
 
+describe('a partition that has lost its last copy @extended', () => {
+  let cluster: Cluster;
+
+  before(async () => {
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2, roles: 'broker' }, { id: 3, roles: 'broker' }],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
+  });
+
+  after(() => cluster.dispose());
+
+  it('continues with the older copy of a broker that has returned, which the commands name', async () => {
+    const admin = cluster.admin();
+    const [old, last] = [cluster.nodes[1]!, cluster.nodes[2]!];
+    const cli = (...args: string[]) => cluster.cli(args);
+    const state = async () => (await admin.topics.describe('moved')).partitions[0]!;
+    await admin.topics.create({ name: 'moved', assignments: [[last.id, old.id]] });
+    expect(await cluster.cli(['produce', 'moved'], 'kept\n')).to.include({ code: 0 });
+    await old.server.kill();
+    await eventually('a fencing', async () => (await state()).inSyncReplicas.length === 1 || undefined);
+    await admin.cluster.reassignPartitions([{ topic: 'moved', partition: 0, brokerIds: [last.id] }]);
+    await last.server.kill();
+    await old.start();
+    await last.wipe();
+    await last.start();
+    await eventually(
+      'health to name the copy',
+      async () =>
+        (await cli('cluster', 'health', '-o', 'json')).stdout.includes(
+          'moved-0 on broker 2 (up to offset 0)',
+        ) || undefined,
+    );
+    const offer = 'has an older copy with offsets 0 to 0';
+    expect((await cli('partition', 'explain', 'moved:0', '-o', 'json')).stdout).to.contain(offer);
+    expect((await cli('partition', 'accept-loss', '--yes')).stdout).to.contain(`broker 2 ${offer}`);
+    await eventually('the end of the move', async () => (await state()).replicas.join() === '2' || undefined);
+    expect((await cli('consume', 'moved', '-e', '-f', '%v')).stdout).to.equal('kept');
+  });
+});
+
 describe('a node that missed many metadata changes @extended', () => {
   const TOPICS = 100;
   const RECORDS = 100_000;

@@ -214,6 +214,19 @@ export interface ReplicaInfo extends TopicPartition {
   readonly error?: TidemarkError | undefined;
 }
 
+/** The log that a broker still has of a partition, although its replica has moved away. */
+export type RetiredLogInfo = Pick<
+  ReplicaInfo,
+  | 'topic'
+  | 'topicId'
+  | 'partition'
+  | 'brokerId'
+  | 'logStartOffset'
+  | 'logEndOffset'
+  | 'leaderEpochs'
+  | 'sizeBytes'
+>;
+
 /** Where the records of a tiered partition are. Only the leader reports the state of uploads. */
 export interface ReplicaTiers {
   /** Records below this offset are only in the object store. */

@@ -223,7 +223,8 @@ export class ClusterCalls {
 
   /**
    * Removes a decommissioned broker from the metadata. Rejects with INVALID_REQUEST if it is alive or has
-   * replicas, and with BROKER_ID_NOT_REGISTERED if it is unknown.
+   * replicas, or while a partition has lost its last complete copy, and with BROKER_ID_NOT_REGISTERED if it
+   * is unknown.
    */
   async unregisterBroker(brokerId: number): Promise<void> {
     const request = { brokerId, timeoutMs: quorumWaitMs(this.#context.settings) };

@@ -1,11 +1,12 @@
 // A snapshot of a partition: its metadata and the response, or error, of each broker that should have a
 // replica. Pure.
-import { partitionName } from '@tidemark/core';
+import { groupBy, partitionName } from '@tidemark/core';
 import type {
   ConfigDescription,
   PartitionDescription,
   ReplicaInfo,
   ReplicasDescription,
+  RetiredLogInfo,
   TopicDescription,
 } from './admin-types.ts';
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
@@ -27,6 +28,8 @@ export interface PartitionStatus extends PartitionDescription {
   readonly uncleanElection: boolean;
   /** One entry per replica, in assignment order. */
   readonly responses: readonly ReplicaResponse[];
+  /** The older copies on running brokers. They are only looked for if the partition has no leader. */
+  readonly retiredLogs: readonly RetiredLogInfo[];
 }
 
 /**
@@ -38,7 +41,9 @@ export function partitionStatuses(
   brokers: readonly BrokerInfo[],
   { replicas, unreachable }: ReplicasDescription,
   configs: readonly ConfigDescription[],
+  retiredLogs: readonly RetiredLogInfo[],
 ): readonly PartitionStatus[] {
+  const retired = groupBy(retiredLogs, ({ topicId, partition }) => partitionName(topicId, partition));
   const described = new Map(
     replicas.map((replica) => [
       `${partitionName(replica.topic, replica.partition)}@${replica.brokerId}`,
@@ -74,6 +79,9 @@ export function partitionStatuses(
         (entry) => entry.name === 'unclean.leader.election.enable' && entry.value === 'true',
       ),
       responses: partition.replicas.map((brokerId) => responseOf(name, partition.partition, brokerId)),
+      retiredLogs: (retired.get(partitionName(topicId, partition.partition)) ?? []).filter(
+        ({ brokerId }) => partition.leaderId < 0 && !partition.replicas.includes(brokerId),
+      ),
     }));
   });
 }

@@ -4,7 +4,7 @@ import { adminService, errorFromDetail } from '@tidemark/grpc';
 import type { FollowingStateOutput, ReplicaDescriptionOutput } from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
-import type { ReplicaInfo, ReplicasDescription, ReplicaRoleState } from './admin-types.ts';
+import type { ReplicaInfo, ReplicasDescription, ReplicaRoleState, RetiredLogInfo } from './admin-types.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 
 const STATES: Readonly<
@@ -40,7 +40,31 @@ export async function describeReplicasOf(
   return { replicas: [...replicas.values()], unreachable };
 }
 
-function replicaInfo({ error, leader, follower, tiers, ...rest }: ReplicaDescriptionOutput): ReplicaInfo {
+/** Brokers that do not respond are left out. */
+export async function describeRetiredLogsOf(
+  connections: Connections,
+  brokers: readonly BrokerInfo[],
+  topics: readonly string[],
+  timeoutMs: number,
+): Promise<readonly RetiredLogInfo[]> {
+  const logs: RetiredLogInfo[] = [];
+  await callAllBrokers(connections, brokers, async (channel) => {
+    const request = { topics: [...topics], retired: true };
+    const { replicas } = await channel.unary(adminService.DescribeReplicas, request, { timeoutMs });
+    // A broker of 0.1.0 responds with its replicas.
+    for (const log of replicas) if (log.retired) logs.push(replicaInfo(log));
+  });
+  return logs.sort((a, b) => a.brokerId - b.brokerId);
+}
+
+function replicaInfo({
+  error,
+  leader,
+  follower,
+  tiers,
+  retired: _,
+  ...rest
+}: ReplicaDescriptionOutput): ReplicaInfo {
   return {
     ...rest,
     ...(tiers && { tiers }),

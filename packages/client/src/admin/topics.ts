@@ -31,7 +31,7 @@ import { onlyResult, throwFirstError } from './item-results.ts';
 import { partitionStatuses, type PartitionStatus } from './partition-status.ts';
 import { countRecordsOf, type RecordCount, type RecordsToCount } from './record-counts.ts';
 import { searchRecordsOf, type FoundRecords, type RecordSearchOptions } from './record-search.ts';
-import { describeReplicasOf } from './replica-descriptions.ts';
+import { describeReplicasOf, describeRetiredLogsOf } from './replica-descriptions.ts';
 import type { DoubtfulObjects, RestoredTopic, RestoreOptions, StoredTopics } from './restore-types.ts';
 import { Restores } from './restores.ts';
 
@@ -199,8 +199,12 @@ export class TopicCalls {
     const names = found.map(({ name }) => name);
     const holders = new Set(found.flatMap((topic) => topic.partitions.flatMap(({ replicas }) => replicas)));
     const requested = brokers.filter(({ id }) => holders.has(id));
-    const [described, configs] = await Promise.all([
-      describeReplicasOf(this.#context.wiring.connections, requested, topics, timeoutMs),
+    const isOffline = found.some(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0));
+    const running = brokers.filter(({ fenced }) => !fenced);
+    const { connections } = this.#context.wiring;
+    const [described, retired, configs] = await Promise.all([
+      describeReplicasOf(connections, requested, topics, timeoutMs),
+      isOffline ? describeRetiredLogsOf(connections, running, topics, timeoutMs) : [],
       names.length === 0
         ? []
         : this.#configs.describeMany(
@@ -208,7 +212,7 @@ export class TopicCalls {
             ['min.insync.replicas', 'unclean.leader.election.enable'],
           ),
     ]);
-    return partitionStatuses(found, requested, described, configs);
+    return partitionStatuses(found, requested, described, configs, retired);
   }
 
   /**

@@ -108,6 +108,7 @@ export type {
   PartitionExplanation,
   Writability,
 } from './partition-explanation/partition-explanation.ts';
+export { electUncleanly } from './partitions/unclean-election.ts';
 export { diagnosePartition, electPartitionLeader } from './partitions/partition-leader.ts';
 export {
   formatPartitions,

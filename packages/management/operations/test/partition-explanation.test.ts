@@ -82,6 +82,7 @@ const status = (parts: Partial<PartitionStatus>): PartitionStatus => ({
   eligibleLeaderReplicas: [],
   lastKnownLeaderReplicas: [],
   lostReplicas: [],
+  retiredLogs: [],
   addingReplicas: [],
   removingReplicas: [],
   recovering: false,
@@ -287,6 +288,29 @@ describe('partition explanation', () => {
     expect(reported.candidates[0]).to.include({ brokerId: 2, by: 'last-known-leader', automatic: true });
     for (const { loss } of reported.candidates) expect(loss.text).to.contain('UNKNOWN');
     expect(textOf(reported.next)).to.contain('Start broker 2. It was the last leader');
+  });
+
+  it('retired logs: the newest is offered first, unless a running replica is newer', () => {
+    const retired = (brokerId: number, leaderEpoch: number, logEndOffset: number) => ({
+      topic: 'orders',
+      topicId: 'id',
+      partition: 0,
+      brokerId,
+      logStartOffset: 0,
+      logEndOffset,
+      sizeBytes: 1,
+      leaderEpochs: [{ leaderEpoch, startOffset: 0 }],
+    });
+    const reported = explain({
+      leaderId: -1,
+      inSyncReplicas: [],
+      eligibleLeaderReplicas: [1],
+      offlineReplicas: [1, 2],
+      responses: [dead(1), dead(2), follows(3, 50)],
+      retiredLogs: [retired(4, 4, 90), retired(5, 5, 60), retired(6, 5, 70)],
+    });
+    expect(reported.candidates.map(({ brokerId }) => brokerId)).to.deep.equal([1, 6, 5, 2, 3, 4]);
+    expect(reported.next.at(-1)!.text).to.contain('broker 6, which has an older copy with offsets 0 to 69');
   });
 
   it('isolated leader: not writable, with the reason and the next step', () => {

@@ -1,5 +1,6 @@
 // Implements `tidemark partition accept-loss`. Partitions that only wait for a stopped broker are left alone.
-import { explainPartition, formatPartition } from '@tidemark/operations';
+// A partition continues with a retired log if that is its best copy.
+import { electUncleanly, explainPartition, formatPartition } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { renderList } from '../../output/report.ts';
@@ -18,14 +19,16 @@ export async function acceptLoss(
 ): Promise<undefined> {
   const timeoutMs = statusTimeoutMs(context.cluster);
   await withAdmin(context.cluster, async (admin) => {
-    const rows = (await admin.topics.describePartitions(topics, { timeoutMs }))
+    const lost = (await admin.topics.describePartitions(topics, { timeoutMs }))
       .map(explainPartition)
-      .filter(({ candidates }) => candidates.every(({ by }) => by === 'unclean'))
-      .map(({ topic, partition, candidates }) => {
-        const chosen = candidates.find(({ available }) => available);
-        const stopped = candidates.filter(({ available }) => !available).map(({ brokerId }) => brokerId);
-        return { topic, partition, leaderId: chosen?.brokerId ?? -1, loss: chosen?.loss.text ?? '', stopped };
-      });
+      .filter(({ candidates }) => candidates.every(({ by }) => by === 'unclean' || by === 'retired'));
+    // Any stopped broker may have a retired log.
+    const { brokers } = await admin.cluster.describe();
+    const stopped = brokers.filter(({ fenced }) => fenced).map(({ id }) => id);
+    const rows = lost.map(({ topic, partition, candidates }) => {
+      const chosen = candidates.find(({ available }) => available);
+      return { topic, partition, leaderId: chosen?.brokerId ?? -1, loss: chosen?.loss.text ?? '', stopped };
+    });
     await writeWithBackpressure(
       context.io.stdout,
       renderList(context.output ?? 'table', rows, [
@@ -37,16 +40,14 @@ export async function acceptLoss(
       ]),
     );
     if (rows.length === 0) context.io.stderr.write('No partition has lost its last copy.\n');
-    for (const id of new Set(rows.flatMap(({ stopped }) => stopped)))
+    for (const id of rows.length > 0 ? stopped : [])
       context.io.stderr.write(
         `Broker ${id} is stopped and may have more records. Start it first if you can.\n`,
       );
     if (rows.length > 0) context.io.stderr.write(RESTORE_FIRST);
     if (dryRun || rows.length === 0) return;
     await confirm(context, 'Give up these records for good?');
-    const partitions = rows.map(({ topic, partition }) => ({ topic, partition }));
-    for (const { error } of await admin.cluster.electLeaders('unclean', partitions))
-      if (error !== undefined && error.error !== 'ELECTION_NOT_NEEDED') throw error;
+    await electUncleanly(admin, lost);
     context.io.stderr.write('The partitions have leaders again.\n');
   });
   return undefined;

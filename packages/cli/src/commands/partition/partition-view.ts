@@ -115,6 +115,7 @@ const BY = {
   'in-sync': 'in sync',
   eligible: 'eligible',
   'last-known-leader': 'last leader',
+  retired: 'former replica',
   unclean: 'unclean',
 } as const satisfies Record<LeaderCandidate['by'], string>;
 

@@ -157,13 +157,12 @@ export async function electLeader(
   const { topic, partition } = parsePartitionName(name);
   const timeoutMs = statusTimeoutMs(context.cluster);
   const leaderId = await withAdmin(context.cluster, async (admin) => {
-    if (isUnclean && context.yes !== true) {
-      const { candidates } = await diagnosePartition(admin, { topic, partition }, timeoutMs);
-      const chosen = candidates.find(({ available }) => available);
-      const loss = chosen === undefined ? '' : `Broker ${chosen.brokerId} ${chosen.loss.text}. `;
-      await confirm(context, `${loss}Run an unclean election for ${name}?`);
-    }
-    return electPartitionLeader(admin, { topic, partition }, isUnclean ? 'unclean' : 'preferred');
+    if (!isUnclean) return electPartitionLeader(admin, { topic, partition });
+    const explanation = await diagnosePartition(admin, { topic, partition }, timeoutMs);
+    const chosen = explanation.candidates.find(({ available }) => available);
+    if (chosen !== undefined) context.io.stderr.write(`Broker ${chosen.brokerId} ${chosen.loss.text}.\n`);
+    await confirm(context, `Run an unclean election for ${name}?`);
+    return electPartitionLeader(admin, { topic, partition }, explanation);
   });
   const document = { topic, partition, leaderId };
   await writeWithBackpressure(

@@ -1,12 +1,13 @@
 // Collects the reports of all nodes. A survey ends within the timeout of its request, and does not wait for
 // a node that is known to be dead.
 
+import { NO_LEADER } from '@tidemark/controller';
 import { isFailure, type BrokerId, type NodeId } from '@tidemark/core';
 import { brokerCalls, callPeer } from '@tidemark/replica';
 import type { NodeContext } from '../node-context.ts';
-import { PING, REPORT, type ReportRequest } from './health-calls.ts';
+import { PING, REPORT, RETIRED_LOGS, type ReportRequest } from './health-calls.ts';
 import { inspectNode } from './inspect-node.ts';
-import type { ClusterSurvey } from './node-report.ts';
+import type { ClusterSurvey, RetiredLogReport } from './node-report.ts';
 import { settingsOfFirstRelease } from './shared-settings.ts';
 
 /**
@@ -19,6 +20,8 @@ const MAX_WAIT_MS = 2_000;
  */
 const REPORT_WAITS = 1.5;
 export const MAX_SURVEY_MS = MAX_WAIT_MS * REPORT_WAITS;
+/** The most retired logs that a broker reports. */
+const MAX_RETIRED_LOGS = 10_000;
 
 /** Responds to the surveys of other nodes, and lets the controller use the reports of brokers of 0.1.0. */
 export function serveSurveys(context: NodeContext): void {
@@ -44,6 +47,36 @@ export function serveSurveys(context: NodeContext): void {
     );
     return isFailure(report) ? undefined : settingsOfFirstRelease(report);
   });
+  brokerCalls(calls, {
+    ...RETIRED_LOGS,
+    timeoutMs: MAX_WAIT_MS,
+    handle: () => Promise.resolve(ownRetiredLogs(context)),
+  });
+}
+
+function ownRetiredLogs({ self, metadata: { image }, replicas }: NodeContext): readonly RetiredLogReport[] {
+  return (replicas?.retiredLogs ?? [])
+    .filter(
+      ({ topicId, partition }) => image.topicById(topicId)?.partitions.at(partition)?.leader === NO_LEADER,
+    )
+    .slice(0, MAX_RETIRED_LOGS)
+    .map(({ topicId, partition, logEndOffset }) => ({ brokerId: self, topicId, partition, logEndOffset }));
+}
+
+/** This is a call of its own, because the format of a node's report is fixed. */
+async function collectRetiredLogs(
+  context: NodeContext,
+  { running, waitMs }: ReportRequest,
+): Promise<readonly RetiredLogReport[]> {
+  const { self, metadata } = context;
+  if (metadata.image.index.leaderless.size === 0) return [];
+  const call = { ...RETIRED_LOGS, timeoutMs: waitMs };
+  const responses = await Promise.all(
+    running.map(async (id) =>
+      id === self ? ownRetiredLogs(context) : callPeer(metadata.peerRequests, call, id as BrokerId, {}),
+    ),
+  );
+  return responses.flatMap((logs) => (isFailure(logs) ? [] : logs));
 }
 
 function reportRequest({ self, metadata }: NodeContext, timeoutMs: number): ReportRequest {
@@ -66,12 +99,13 @@ export async function surveyCluster(context: NodeContext, timeoutMs: number): Pr
   const request = reportRequest(context, timeoutMs);
   const { self, metadata } = context;
   const call = { ...REPORT, timeoutMs: request.waitMs * REPORT_WAITS };
-  const reports = await Promise.all(
+  const reporting = Promise.all(
     request.running.map(async (id) => {
       if (id === self) return [await inspectNode(context, request)];
       const report = await callPeer(metadata.peerRequests, call, id as BrokerId, request);
       return isFailure(report) ? [] : [report];
     }),
   );
-  return { reports: reports.flat() };
+  const [reports, retiredLogs] = await Promise.all([reporting, collectRetiredLogs(context, request)]);
+  return { reports: reports.flat(), retiredLogs };
 }

@@ -5,7 +5,7 @@ import { isFailure, type BrokerId } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { callPeer } from '@tidemark/replica';
 import type { NodeContext } from '../node-context.ts';
-import { nodeReportCodec, wholeNumber } from './node-report.ts';
+import { nodeReportCodec, retiredLogCodec, wholeNumber } from './node-report.ts';
 
 const reportRequestCodec = struct({
   running: listOf(wholeNumber),
@@ -22,6 +22,11 @@ export const REPORT = {
   kind: requestKinds.healthReport,
   request: reportRequestCodec,
   response: () => nodeReportCodec,
+};
+export const RETIRED_LOGS = {
+  kind: requestKinds.retiredLogs,
+  request: emptyCodec,
+  response: () => listOf(retiredLogCodec),
 };
 export const PING = { kind: requestKinds.healthPing, request: emptyCodec, response: () => emptyCodec };
 

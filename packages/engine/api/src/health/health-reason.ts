@@ -15,6 +15,7 @@ export type HealthProblem =
   | 'stored-state'
   | 'unloaded-partitions'
   | 'no-controller'
+  | 'retired-copies'
   | 'lost-partitions'
   | 'offline-partitions'
   | 'unopened-replicas'

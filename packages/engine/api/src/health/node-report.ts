@@ -8,10 +8,12 @@ import {
   optional,
   struct,
   text,
+  uuid,
   type CodecValue,
   type FieldCodec,
 } from '@tidemark/codec';
 import type { Endpoint } from '@tidemark/controller';
+import type { TopicId } from '@tidemark/core';
 
 export const wholeNumber = integer<number>(Number.MAX_SAFE_INTEGER);
 
@@ -88,9 +90,19 @@ export const nodeReportCodec = struct({
 });
 export type NodeReport = CodecValue<typeof nodeReportCodec>;
 
+/** The log that a broker still has of an offline partition, although its replica has moved away. */
+export const retiredLogCodec = struct({
+  brokerId: wholeNumber,
+  topicId: uuid<TopicId>(),
+  partition: wholeNumber,
+  logEndOffset: wholeNumber,
+});
+export type RetiredLogReport = CodecValue<typeof retiredLogCodec>;
+
 export interface ClusterSurvey {
   /** The nodes' reports, sorted by node ID. A node that is still starting sends no report. */
   readonly reports: readonly NodeReport[];
+  readonly retiredLogs: readonly RetiredLogReport[];
 }
 
 /**

@@ -1,8 +1,9 @@
 // Reports partitions that are unavailable or lack replicas, and replicas that are faulty.
 
-import type { MetadataImage, ReportedReplica } from '@tidemark/controller';
+import { hasLostLastCopy, NO_LEADER, type MetadataImage, type ReportedReplica } from '@tidemark/controller';
 import { partitionName } from '@tidemark/core';
 import { counted, listed, MAX_NAMED, named, type HealthInputs, type HealthReason } from './health-reason.ts';
+import type { RetiredLogReport } from './node-report.ts';
 import type { PartitionHealth, UnhealthyPartitionCount } from './partition-health.ts';
 
 /**
@@ -10,7 +11,7 @@ import type { PartitionHealth, UnhealthyPartitionCount } from './partition-healt
  * unavailable nodes is left out, because `unavailableNodeReasons` already reports it.
  */
 export function partitionReasons(
-  { image, unopened = [], damaged = [] }: HealthInputs,
+  { image, unopened = [], damaged = [], retiredLogs = [] }: HealthInputs,
   { offline, lost, lostBrokerIds, underMinIsr, lagging, laggingBrokerIds }: PartitionHealth,
 ): HealthReason[] {
   const reasons = [
@@ -34,13 +35,16 @@ export function partitionReasons(
     const detail = `${counted(found.count, 'partition')} ${verb}: ${named(found.first, found.count)}`;
     reasons.push({ ...reason, detail, command });
   };
+  reasons.push(...retiredLogReasons(image, retiredLogs));
   if (lost.count > 0) {
+    const stopped = image.brokers().flatMap(({ id, fenced }) => (fenced ? id : []));
+    const startFirst =
+      stopped.length > 0 ? `start ${listed('broker', stopped)}, which may have older copies, ` : '';
     reasons.push({
       severity: 'critical',
       what: 'lost-partitions',
       detail: `${counted(lost.count, 'partition')} offline, because the last complete copy was on a former disk of ${listed('broker', lostBrokerIds)}: ${named(lost.first, lost.count)}`,
-      remedy:
-        'if that disk still exists, stop the broker and start it with that disk; otherwise, restore what a backup has, and then accept the loss (docs/operations/disk-failures.md)',
+      remedy: `if that disk still exists, stop the broker and start it with that disk; otherwise, ${startFirst}restore what a backup has, and then accept the loss (docs/operations/disk-failures.md)`,
       command: 'tidemark partition accept-loss --dry-run',
     });
   }
@@ -73,6 +77,34 @@ export function partitionReasons(
     `with a replica that is out of sync on ${listed('broker', laggingBrokerIds)}`,
   );
   return reasons;
+}
+
+/** Comes before the reasons that suggest giving records up. */
+function retiredLogReasons(image: MetadataImage, logs: readonly RetiredLogReport[]): HealthReason[] {
+  const copies = logs.flatMap((log) => {
+    const topic = image.topicById(log.topicId);
+    const state = topic?.partitions[log.partition];
+    if (topic === undefined || state?.leader !== NO_LEADER) return [];
+    return { ...log, topic: topic.name, isLost: hasLostLastCopy(state) };
+  });
+  const [first] = copies;
+  if (first === undefined) return [];
+  const names = copies.map(
+    ({ topic, partition, brokerId, logEndOffset }) =>
+      `${partitionName(topic, partition)} on broker ${brokerId} (up to offset ${logEndOffset - 1})`,
+  );
+  return [
+    {
+      severity: 'critical',
+      what: 'retired-copies',
+      detail: `offline partitions still have older copies on brokers from which their replicas were moved away: ${named(names)}`,
+      remedy:
+        'keep the disks of these brokers; if no newer copy can be brought back, continue with these copies, as the next command shows (docs/operations/disk-failures.md)',
+      command: copies.some(({ isLost }) => isLost)
+        ? 'tidemark partition accept-loss --dry-run'
+        : `tidemark partition explain ${first.topic}:${first.partition}`,
+    },
+  ];
 }
 
 /**

@@ -1865,10 +1865,12 @@ export interface DescribeReadersResultOutput {
 
 export interface DescribeReplicasRequest {
   'topics'?: (string)[];
+  'retired'?: (boolean);
 }
 
 export interface DescribeReplicasRequestOutput {
   'topics': (string)[];
+  'retired': (boolean);
 }
 
 export interface DescribeReplicasResponse {
@@ -4864,6 +4866,7 @@ export interface ReplicaDescription {
   'damage'?: (string);
   'retentionGroups'?: (RetentionGroup)[];
   'tiers'?: (ReplicaTiers | null);
+  'retired'?: (boolean);
 }
 
 export interface ReplicaDescriptionOutput {
@@ -4887,6 +4890,7 @@ export interface ReplicaDescriptionOutput {
   'damage': (string);
   'retentionGroups': (RetentionGroupOutput)[];
   'tiers': (ReplicaTiersOutput | null);
+  'retired': (boolean);
 }
 
 export interface ReplicaTiers {

@@ -1,8 +1,9 @@
 // Replicas that can become leader, in the controller's order of preference, and the offsets that their
 // election would lose. In-sync and eligible replicas have all committed records, so records acknowledged with
 // acks=all are safe. Any other replica loses the records between its end and the high watermark. Records
-// above the high watermark may have been acknowledged with acks=1. Pure.
-import type { PartitionStatus } from '@tidemark/client/admin';
+// above the high watermark may have been acknowledged with acks=1. A retired log is a candidate too, because
+// `electUncleanly` can make it a replica again. Pure.
+import type { PartitionStatus, RetiredLogInfo } from '@tidemark/client/admin';
 import type { ExplainedReplica, KnownHighWatermark } from './explained-replica.ts';
 
 /** Offsets `from` (inclusive) to `to` (exclusive). */
@@ -26,7 +27,7 @@ interface CandidateLoss {
 
 export interface LeaderCandidate {
   readonly brokerId: number;
-  readonly by: 'in-sync' | 'eligible' | 'last-known-leader' | 'unclean';
+  readonly by: 'in-sync' | 'eligible' | 'last-known-leader' | 'retired' | 'unclean';
   /** The broker is registered and not fenced, so the replica can be elected now. */
   readonly available: boolean;
   /** Whether the controller elects it automatically, or only in a requested unclean election. */
@@ -37,9 +38,46 @@ export interface LeaderCandidate {
 /**
  * Returns the current leader first if it may lead, followed by the other replicas in assignment order. An
  * unclean election chooses the first available replica that has kept its disk, not the one with the most
- * records.
+ * records. Retired logs come before that replica if they are newer.
  */
 export function leaderCandidatesOf(
+  status: PartitionStatus,
+  replicas: readonly ExplainedReplica[],
+  highWatermark: KnownHighWatermark | undefined,
+): readonly LeaderCandidate[] {
+  const candidates = replicaCandidates(status, replicas, highWatermark);
+  const unclean = candidates.filter(({ by }) => by === 'unclean');
+  const chosen = replicas.find(
+    ({ brokerId }) => brokerId === unclean.find((each) => each.available)?.brokerId,
+  );
+  const retired = status.retiredLogs.toSorted((a, b) => compareLogs(b, a));
+  // A replica that does not respond may be newer, and would lose its records as a follower.
+  const isNewer = (log: RetiredLogInfo): boolean =>
+    chosen === undefined || (chosen.role !== 'unknown' && compareLogs(log, chosen) > 0);
+  return [
+    ...candidates.filter(({ by }) => by !== 'unclean'),
+    ...retired.filter(isNewer).map(retiredCandidate),
+    ...unclean,
+    ...retired.filter((log) => !isNewer(log)).map(retiredCandidate),
+  ];
+}
+
+type LogEnd = Pick<RetiredLogInfo, 'leaderEpochs' | 'logEndOffset'>;
+
+/** Positive if `a` is newer. As in Raft, the epoch of the last record counts before the end offset. */
+function compareLogs(a: LogEnd, b: LogEnd): number {
+  const lastEpoch = ({ leaderEpochs, logEndOffset }: LogEnd): number =>
+    leaderEpochs.findLast(({ startOffset }) => startOffset < logEndOffset)?.leaderEpoch ?? -1;
+  return lastEpoch(a) - lastEpoch(b) || a.logEndOffset - b.logEndOffset;
+}
+
+function retiredCandidate({ brokerId, logStartOffset, logEndOffset }: RetiredLogInfo): LeaderCandidate {
+  const text = `has an older copy with offsets ${logStartOffset} to ${logEndOffset - 1} and would lose ALL later records`;
+  const loss = { committed: null, uncommitted: null, mayBeMore: true, text };
+  return { brokerId, by: 'retired', available: true, automatic: false, loss };
+}
+
+function replicaCandidates(
   status: PartitionStatus,
   replicas: readonly ExplainedReplica[],
   highWatermark: KnownHighWatermark | undefined,

@@ -127,8 +127,8 @@ function offlineSteps(
   }
   const awaited = ids.length > 0 ? ids : lastKnownLeaderReplicas;
   const lost = ['that disk is', 'that broker is'][awaited.length] ?? 'those brokers are';
-  // The replica that the controller would elect, regardless of how many records the others have.
-  const chosen = candidates.find(({ by, available }) => by === 'unclean' && available);
+  // The copy that the election would choose, regardless of how many records the other replicas have.
+  const chosen = candidates.find(({ by, available }) => (by === 'unclean' || by === 'retired') && available);
   if (chosen === undefined) {
     addStep('All replicas are on unavailable brokers. Start one of them first.');
     return;

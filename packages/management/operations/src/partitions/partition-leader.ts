@@ -7,6 +7,7 @@ import {
 } from '../partition-explanation/partition-explanation.ts';
 import { TidemarkError } from '@tidemark/core';
 import { noSuchPartition } from './partition-selection.ts';
+import { electUncleanly } from './unclean-election.ts';
 
 export async function diagnosePartition(
   admin: Admin,
@@ -20,16 +21,19 @@ export async function diagnosePartition(
 }
 
 /**
- * Returns the leader after the election, or -1 if there is none yet. An unclean election can lose records.
+ * Elects the preferred leader. With the explanation of the partition as `unclean`, elects its best candidate
+ * instead, which can lose records. Returns the leader after the election, or -1 if there is none yet.
  */
 export async function electPartitionLeader(
   admin: Admin,
   { topic, partition }: TopicPartition,
-  type: 'preferred' | 'unclean',
+  unclean?: PartitionExplanation,
 ): Promise<number> {
-  const [outcome] = await admin.cluster.electLeaders(type, [{ topic, partition }]);
-  if (outcome === undefined) throw new TidemarkError('UNKNOWN_SERVER_ERROR', 'the answer is empty');
-  if (outcome.error !== undefined && outcome.error.error !== 'ELECTION_NOT_NEEDED') throw outcome.error;
+  if (unclean === undefined) {
+    const [outcome] = await admin.cluster.electLeaders('preferred', [{ topic, partition }]);
+    if (outcome === undefined) throw new TidemarkError('UNKNOWN_SERVER_ERROR', 'the answer is empty');
+    if (outcome.error !== undefined && outcome.error.error !== 'ELECTION_NOT_NEEDED') throw outcome.error;
+  } else await electUncleanly(admin, [unclean]);
   const found = await admin.topics.describe(topic);
   return found.partitions.find((each) => each.partition === partition)?.leaderId ?? -1;
 }

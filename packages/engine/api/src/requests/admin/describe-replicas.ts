@@ -1,5 +1,5 @@
 // AdminService.DescribeReplicas: returns this broker's replicas with their offsets, sizes and leader or
-// follower state.
+// follower state, or its retired logs.
 
 import {
   errorDetail,
@@ -29,6 +29,7 @@ export const describeReplicas = defineRequest({
   allow: { kind: 'filter', response: 'replicas', type: 'topic', name: 'topic' },
   handle(context: NodeContext, request: DescribeReplicasRequestOutput): DescribeReplicasResponse {
     const wanted = request.topics.length === 0 ? undefined : new Set(request.topics);
+    if (request.retired) return { replicas: retiredLogsOf(context, wanted) };
     const replicas = (context.replicas?.describeReplicas(wanted) ?? []).map((each): ReplicaDescription => ({
       topic: each.topic,
       topicId: each.topicId,
@@ -43,7 +44,7 @@ export const describeReplicas = defineRequest({
       segmentCount: each.segmentCount,
       flushedOffset: each.flushedOffset,
       leaderEpoch: each.leaderEpoch,
-      leaderEpochs: each.leaderEpochs.map(({ epoch, startOffset }) => ({ leaderEpoch: epoch, startOffset })),
+      leaderEpochs: epochStartsOf(each),
       damage: each.damage ?? '',
       retentionGroups: retentionOf(context, each),
       tiers: tiersOf(context, each),
@@ -62,6 +63,15 @@ export const describeReplicas = defineRequest({
     return { replicas };
   },
 });
+
+const epochStartsOf = ({ leaderEpochs }: Pick<HostedReplica, 'leaderEpochs'>) =>
+  leaderEpochs.map(({ epoch, startOffset }) => ({ leaderEpoch: epoch, startOffset }));
+
+function retiredLogsOf({ self, replicas }: NodeContext, topics?: ReadonlySet<string>): ReplicaDescription[] {
+  return (replicas?.retiredLogs ?? [])
+    .filter(({ topic }) => topics?.has(topic) !== false)
+    .map((log) => ({ brokerId: self, retired: true, ...log, leaderEpochs: epochStartsOf(log) }));
+}
 
 function retentionOf(context: NodeContext, { topic, partition: index }: HostedReplica): RetentionGroup[] {
   const partition = context.replicas?.partition(topic, index);

@@ -43,7 +43,9 @@ export const describeLogDirsHandler = defineHandler(describeLogDirs, {
     const { logDirs = [] } = await run(requests.describeLogDirs, {});
     const names = [...new Set(topics?.map(({ topic }) => topic))];
     const { replicas = [] } =
-      topics !== null && names.length === 0 ? {} : await run(requests.describeReplicas, { topics: names });
+      topics !== null && names.length === 0
+        ? {}
+        : await run(requests.describeReplicas, { topics: names, retired: false });
     const requested = new Set(
       topics?.flatMap(({ topic, partitions }) => partitions.map((each) => `${each} ${topic}`)),
     );
