@@ -89,7 +89,12 @@ describe('a partition that has lost its last copy @extended', () => {
 
   before(async () => {
     cluster = await Cluster.start({
-      nodes: [{ id: 1 }, { id: 2, roles: 'broker' }, { id: 3, roles: 'broker' }],
+      // Broker 2 is unfit once it has no replicas, which must not keep its copy from being used.
+      nodes: [
+        { id: 1 },
+        { id: 2, roles: 'broker', settings: { 'log.retention.hours': '8760' } },
+        { id: 3, roles: 'broker' },
+      ],
       settings: ONLY_KILLS_FAIL_OVER,
     });
   });

@@ -41,7 +41,9 @@ async function addRetiredCopies(admin: Admin, revived: readonly RevivedCopy[]): 
     const { topic, partition } = each.explanation;
     return { topic, partition, brokerIds: replicasWith(each, hostOf) };
   });
-  for (const { error } of await admin.cluster.reassignPartitions(moves)) if (error !== undefined) throw error;
+  // The broker may have lost the replica because it is unfit, but its records are still the best that is left.
+  const outcomes = await admin.cluster.reassignPartitions(moves, { allowUnfit: true });
+  for (const { error } of outcomes) if (error !== undefined) throw error;
 }
 
 /**
