@@ -1,8 +1,8 @@
 // A broker's entry point for backups and restores of the whole cluster. Every broker contributes the
-// partitions that it leads, and the active broker with the lowest ID coordinates the backups.
+// partitions that it leads, and the `bucketKeeper` coordinates the backups.
 
 import { Semaphore, Sleeper } from '@tidemark/async';
-import { clusterFolderOf } from '@tidemark/controller';
+import { bucketKeeper, clusterFolderOf } from '@tidemark/controller';
 import { failure, type BrokerId, type Failure, type Timer, type TopicId } from '@tidemark/core';
 import {
   isClusterFolder,
@@ -30,7 +30,7 @@ import { listCopiedTopics, restoreSingleTopic } from './restore/single-topic.ts'
 import { StateWriter } from './restore/state-writer.ts';
 import { backupId } from './restore/stored-backups.ts';
 import { BackupRetention } from './take/backup-retention.ts';
-import { backupBroker, BackupSchedule } from './take/backup-schedule.ts';
+import { BackupSchedule } from './take/backup-schedule.ts';
 import { ClusterCuts } from './take/cluster-cut.ts';
 import { CutUploads } from './take/cut-uploads.ts';
 import { FailingCopies } from './take/failing-copies.ts';
@@ -170,7 +170,7 @@ export class BackupManager {
   findBroker(): { readonly brokerId: BrokerId; readonly isSelf: boolean } | Failure {
     if (this.#timer === undefined) return NO_STORE;
     const { calls, metadata } = this.#context;
-    const brokerId = backupBroker(metadata.image);
+    const brokerId = bucketKeeper(metadata.image);
     if (brokerId === undefined) return failure('BROKER_NOT_AVAILABLE', 'the cluster has no active broker');
     return { brokerId, isSelf: brokerId === calls.self };
   }

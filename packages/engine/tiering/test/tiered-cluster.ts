@@ -108,7 +108,8 @@ export class TieredCluster {
     return cluster;
   }
 
-  async startNode(id: number): Promise<void> {
+  /** `differing` replaces settings of the cluster for this start. */
+  async startNode(id: number, differing: Settings = {}): Promise<void> {
     const { clock } = this;
     const own = {
       'node.id': id,
@@ -116,7 +117,7 @@ export class TieredCluster {
       'controller.quorum.voters': '1@node-1:9291',
       'process.roles': id === 1 ? 'broker,controller' : 'broker',
     };
-    const file = entries({ ...BROKER, ...own, ...this.#settings })
+    const file = entries({ ...BROKER, ...own, ...this.#settings, ...differing })
       .map((entry) => entry.join('='))
       .join('\n');
     const resolved = resolveConfig(brokerConfigs, { file });

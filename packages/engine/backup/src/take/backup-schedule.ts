@@ -5,8 +5,8 @@
 // is about to be restored writes nothing to the bucket.
 
 import { Semaphore } from '@tidemark/async';
-import type { MetadataImage } from '@tidemark/controller';
-import { failure, isInternalTopic, TidemarkError, type BrokerId, type Failure } from '@tidemark/core';
+import { bucketKeeper, type MetadataImage } from '@tidemark/controller';
+import { failure, isInternalTopic, TidemarkError, type Failure } from '@tidemark/core';
 import { RetriedTask } from '@tidemark/tiering';
 import type { BackupContext } from '../backup-context.ts';
 import { summarizeBackup, type BackupSummary } from '../check/backup-summary.ts';
@@ -35,10 +35,6 @@ interface Request {
   readonly resolve: (outcome: Failure | undefined) => void;
   failedAttempts: number;
 }
-
-/** The active broker with the lowest ID takes the backups. */
-export const backupBroker = (image: MetadataImage): BrokerId | undefined =>
-  image.brokers().find(({ id }) => image.isActive(id))?.id;
 
 export class BackupSchedule {
   readonly #context: BackupContext;
@@ -150,7 +146,7 @@ export class BackupSchedule {
       sleeper,
     } = this.#context;
     this.#contentsSinceMs = hasContents(image) ? (this.#contentsSinceMs ?? clock.monotonicMs()) : undefined;
-    if (sleeper.isClosed || backupBroker(image) !== calls.self || this.#contentsSinceMs === undefined) {
+    if (sleeper.isClosed || bucketKeeper(image) !== calls.self || this.#contentsSinceMs === undefined) {
       this.stop();
       return;
     }

@@ -3,7 +3,13 @@
 // the same topic can object. Contract: it deletes all objects of a topic or none. The controller keeps the
 // topic's prefixes until then, also through a restart.
 
-import { checkNotOwned, ownedPrefixesOf, type RemoteCommit, type RetiredTopic } from '@tidemark/controller';
+import {
+  bucketKeeper,
+  checkNotOwned,
+  ownedPrefixesOf,
+  type RemoteCommit,
+  type RetiredTopic,
+} from '@tidemark/controller';
 import { invariant, isFailure, TidemarkError, type BrokerId } from '@tidemark/core';
 import { findRival, listMarkers, markerKey, putMarker, takeOverCommits } from '../commit-markers.ts';
 import { folderOf, OBJECT_KINDS, parseObjectKey } from '../format/object-keys.ts';
@@ -43,11 +49,9 @@ export class PrefixRemover {
     this.kept = new Incident(context, 'deleting the objects of a topic');
   }
 
-  /** The active broker with the lowest ID does the work. It does no harm if two brokers do. */
+  /** The `bucketKeeper` does the work. It does no harm if two brokers do. */
   isDue(nowMs: number): boolean {
-    const image = this.#context.image();
-    if (image.brokers().find(({ id }) => image.isActive(id))?.id === this.#self)
-      return this.#dueTopics(nowMs).length > 0;
+    if (bucketKeeper(this.#context.image()) === this.#self) return this.#dueTopics(nowMs).length > 0;
     this.#deletableMs.clear();
     this.#attemptedMs.clear();
     return false;

@@ -75,3 +75,12 @@ export const isAdmitted = (image: MetadataImage, { id, awaitsReplicas }: BrokerI
 
 export const admittedBrokers = (image: MetadataImage): readonly BrokerImage[] =>
   image.brokers().filter((broker) => isAdmitted(image, broker));
+
+/**
+ * The broker that takes the backups and deletes unused objects: the active one with the lowest ID, if
+ * possible a fit one. An unfit one may have no bucket or a wrong one, or crash before it has finished.
+ */
+export function bucketKeeper(image: MetadataImage): BrokerId | undefined {
+  const active = admittedBrokers(image).filter(({ id }) => image.isActive(id));
+  return (active.find(({ id }) => obstacleOf(image, id, 'unfit') === undefined) ?? active[0])?.id;
+}
