@@ -5,6 +5,7 @@
 // instead of returning an error, because clients differ in how they handle errors of followers: some keep the
 // follower, and some reset their position.
 
+import { obstacleOf } from '@tidemark/controller';
 import { isFailure, type BrokerId, type Failure, type Offset } from '@tidemark/core';
 import { findTopicIn } from '../hosted-partitions.ts';
 import type { Partition } from '../partition.ts';
@@ -78,8 +79,8 @@ export class RackAwareReader {
   }
 
   /**
-   * Returns the follower in the consumer's rack to which this leader should redirect the consumer. Undefined
-   * if this broker responds itself, with records or an error.
+   * Returns the fit follower in the consumer's rack to which this leader should redirect the consumer.
+   * Undefined if this broker responds itself, with records or an error.
    */
   #selectFollower(partition: Partition, range: ReadRange, location: ReaderLocation): BrokerId | undefined {
     const { leading, log, settings } = partition;
@@ -92,7 +93,9 @@ export class RackAwareReader {
     const localOffset = Math.max(range.offset, log.remoteEndOffset) as Offset;
     const near = leading
       .readableFollowers(localOffset)
-      .filter((id) => image.broker(id)?.rack === location.rack);
+      .filter(
+        (id) => image.broker(id)?.rack === location.rack && obstacleOf(image, id, 'unfit') === undefined,
+      );
     if (near.length === 0 || !this.#redirects.tryAdd(partition, location, range.offset)) return undefined;
     return near[partition.index % near.length];
   }
