@@ -155,6 +155,19 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       });
     }
 
+    it('comes last in an unclean election', () => {
+      const scene = withData(3, YEAR);
+      scene.configure('', 'min.insync.replicas', '1');
+      for (const id of [1, 2, 3]) scene.stop(id);
+      scene.start(1, '');
+      scene.start(2);
+      const elected: unknown[] = [];
+      scene.cluster.onRecords = (records) =>
+        elected.push(...records.flatMap((each) => ('leader' in each ? (each.leader ?? []) : [])));
+      scene.configure('', 'unclean.leader.election.enable', 'true');
+      expect(new Set(elected)).to.deep.equal(new Set([2]));
+    });
+
     const changes = [
       [YEAR, HOUR],
       [HOUR, YEAR],

@@ -221,8 +221,8 @@ function electLeader(
     const withDisk = replicas.filter(
       (id) => before.lostReplicas?.some(({ brokerId }) => brokerId === id) !== true,
     );
-    const any = withDisk.find(isActive) ?? replicas.find(isActive);
-    if (any !== undefined) return unclean(any);
+    const running = (withDisk.some(isActive) ? withDisk : replicas).filter(isActive);
+    if (running.length > 0) return unclean(preferredLeader(running, leaderRank));
   }
   return { leader: NO_LEADER, isUnclean: false };
 }
