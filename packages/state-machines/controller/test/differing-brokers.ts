@@ -2,6 +2,7 @@
 
 import { expect } from 'chai';
 import {
+  brokerAdvertisedListeners,
   brokerConfigs,
   brokerListeners,
   describeProblems,
@@ -72,7 +73,11 @@ export class DifferingBrokers {
       clusterId: CLUSTER_ID,
       brokerId: id as BrokerId,
       incarnationId: uuid(++this.#incarnation),
-      endpoints: brokerListeners(config).map(({ name, port }) => ({ name, host: `broker-${id}`, port })),
+      endpoints: brokerListeners(config).map((listener) => {
+        const advertised = brokerAdvertisedListeners(config).find(({ name }) => name === listener.name);
+        const { name, host, port } = advertised ?? { ...listener, host: `broker-${id}` };
+        return { name, host, port };
+      }),
       rack: '',
       directoryId: uuid(id),
       previousBrokerEpoch: this.#crashed.delete(id) ? -1 : (image.broker(id)?.epoch ?? -1),

@@ -7,6 +7,7 @@ const YEAR = 'log.retention.hours=8760';
 const HOUR = 'log.retention.hours=1';
 const ACLS = 'authorizer.class.name=StandardAuthorizer';
 const WITH_KAFKA = 'listeners=CLIENT://:9290,KAFKA://:9092,PEER://:9291';
+const advertising = (host: string): string => `advertised.listeners=CLIENT://${host}:9290`;
 
 for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
   /** `count` brokers with the same file, and twelve partitions with up to three replicas. */
@@ -29,6 +30,8 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       [ACLS, `${ACLS}\nallow.everyone.if.no.acl.found=true`, 'allow.everyone.if.no.acl.found'],
       ['remote.log.storage.url=s3://records', '', 'remote.log.storage.url'],
       [WITH_KAFKA, '', 'listeners (it lacks KAFKA)'],
+      ['', advertising('localhost'), 'advertised.listeners (CLIENT has a loopback address)'],
+      ['', advertising('broker-3'), 'advertised.listeners (CLIENT has the address of broker 3)'],
       ['listener.security.protocol.map=CLIENT:SASL_PLAINTEXT', '', 'the security protocol of CLIENT'],
     ];
     for (const [file, wrong, name] of mistakes) {
@@ -59,6 +62,15 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       scene.restart(1);
       expect(scene.unfit).to.deep.equal({});
       expect(scene.replicaCounts).to.deep.equal([9, 9, 9, 9]);
+    });
+
+    it('is fit with an address that all brokers advertise, or that of a stopped one', () => {
+      const shared = withData(3, advertising('localhost'));
+      shared.start(4, advertising('localhost'));
+      const replaced = withData(3, '');
+      replaced.stop(3);
+      replaced.start(4, advertising('broker-3'));
+      expect([shared.unfit, replaced.unfit]).to.deep.equal([{}, {}]);
     });
 
     it('is fit while a dynamic setting of all brokers covers its difference', () => {
@@ -155,6 +167,13 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       });
     }
 
+    it('is unfit after a restart with the address of another broker, which is not blamed for that', () => {
+      const scene = withData(3, '');
+      scene.restart(1, advertising('broker-2'));
+      scene.restart(2);
+      expect(scene.unfitIds).to.deep.equal([1]);
+    });
+
     it('comes last in an unclean election', () => {
       const scene = withData(3, YEAR);
       scene.configure('', 'min.insync.replicas', '1');
@@ -174,6 +193,7 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       ['', ACLS],
       ['', WITH_KAFKA],
       [WITH_KAFKA, ''],
+      ['', advertising('load-balancer')],
     ] as const;
     for (const [before, after] of changes) {
       it(`moves nothing and blocks nothing in a rolling change from "${before}" to "${after}"`, () => {

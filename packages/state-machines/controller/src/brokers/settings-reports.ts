@@ -9,7 +9,7 @@ import type { BrokerSettings } from './broker-settings.ts';
 /** How a broker ran before its latest start. Undefined parts are not known. */
 export interface FormerBroker {
   readonly settings: BrokerSettings | undefined;
-  readonly listeners: readonly string[] | undefined;
+  readonly endpoints: BrokerImage['endpoints'] | undefined;
 }
 
 interface Report {
@@ -39,8 +39,7 @@ export class SettingsReports {
       this.#former.delete(id);
     }
     if (this.#former.has(id)) return;
-    const listeners = before?.endpoints.map(({ name }) => name);
-    this.#former.set(id, { settings: before && this.of(before), listeners });
+    this.#former.set(id, { settings: before && this.of(before), endpoints: before?.endpoints });
   }
 
   /** Records that the broker is being asked. It stays fenced until it has responded. */
@@ -48,7 +47,7 @@ export class SettingsReports {
     this.#reports.set(broker.id, { epoch: broker.epoch, response: 'awaited' });
     // The broker may have registered with the previous controller.
     if (broker.fenced && !this.#former.has(broker.id))
-      this.#former.set(broker.id, { settings: broker.settings, listeners: undefined });
+      this.#former.set(broker.id, { settings: broker.settings, endpoints: undefined });
   }
 
   responded({ id, epoch }: BrokerImage, response: BrokerSettings | 'unsupported'): void {

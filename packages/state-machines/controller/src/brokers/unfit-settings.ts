@@ -8,14 +8,14 @@
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
 import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
-import {
-  COMPARED_SETTINGS,
-  isClientListener,
-  isCompatible,
-  settingOf,
-  type BrokerSettings,
-} from './broker-settings.ts';
+import { COMPARED_SETTINGS, isCompatible, settingOf, type BrokerSettings } from './broker-settings.ts';
 import type { FormerBroker, SettingsView } from './settings-reports.ts';
+import {
+  endpointNamed,
+  isSameAddress,
+  unusableListeners,
+  type UnusableListener,
+} from './unusable-listeners.ts';
 
 const MAX_NAMED_BROKERS = 3;
 
@@ -26,21 +26,18 @@ interface SettingsEvidence {
   readonly config: BrokerConfig;
 }
 
-interface Judged {
-  readonly id: BrokerId;
-  readonly epoch: number;
+interface Judged extends Pick<BrokerImage, 'endpoints' | 'epoch' | 'fenced' | 'id'> {
   readonly hasReplicas: boolean;
   /** The broker has been away for so long that the controller replaces its replicas. */
   readonly isAbsent: boolean;
   readonly settings: BrokerSettings | undefined;
-  readonly listeners: readonly string[];
   /** Defined if the broker has just started, and has reported its settings. */
   readonly former: FormerBroker | undefined;
 }
 
 interface Differences {
   readonly settings: readonly string[];
-  readonly missingListeners: readonly string[];
+  readonly listeners: readonly UnusableListener[];
 }
 
 export function brokersWithUnfitSettings(
@@ -94,12 +91,13 @@ function judgedBrokers({ image, sessions, nowMs, config }: SettingsEvidence): re
     hasReplicas: image.hasReplicas(broker.id),
     isAbsent: broker.fenced && sessions.silentMs(broker.id, nowMs) >= delayMs,
     settings: sessions.settings.of(broker),
-    listeners: broker.endpoints.map(({ name }) => name).filter(isClientListener),
+    fenced: broker.fenced,
+    endpoints: broker.endpoints,
     former: sessions.settings.current(broker) && sessions.settings.former(broker.id),
   }));
 }
 
-/** A value is wrong if it suits none of the references. A listener is missing if all of them have it. */
+/** A value is wrong if it suits none of the references. */
 function differences(image: MetadataImage, broker: Judged, references: readonly Judged[]): Differences {
   const isWrong = (name: string): boolean => {
     const value = settingOf(image, broker.id, broker.settings, name);
@@ -113,26 +111,28 @@ function differences(image: MetadataImage, broker: Judged, references: readonly 
     }
     return isCompared;
   };
-  const isMissing = (name: string): boolean =>
-    !broker.listeners.includes(name) && references.every(({ listeners }) => listeners.includes(name));
   return {
     settings: [...new Set([...COMPARED_SETTINGS, ...(broker.settings?.keys() ?? [])])].filter(isWrong),
-    missingListeners: references[0]?.listeners.filter(isMissing) ?? [],
+    listeners: unusableListeners(
+      broker,
+      references,
+      image.impairments(broker.id).find(({ kind }) => kind === 'settings')?.cause ?? '',
+    ),
   };
 }
 
 /** Leaves out the differences that the broker already had before its start. */
 function changesAmong(
   image: MetadataImage,
-  { id, settings, former }: Judged,
+  { id, settings, endpoints, former }: Judged,
   found: Differences,
 ): Differences {
   const hasChanged = (name: string): boolean =>
     settingOf(image, id, former!.settings, name) !== settingOf(image, id, settings, name);
-  return {
-    settings: found.settings.filter(hasChanged),
-    missingListeners: found.missingListeners.filter((name) => former!.listeners?.includes(name) !== false),
-  };
+  const hasMoved = ({ name }: UnusableListener): boolean =>
+    former!.endpoints === undefined ||
+    !isSameAddress(endpointNamed(former!.endpoints, name), endpointNamed(endpoints, name));
+  return { settings: found.settings.filter(hasChanged), listeners: found.listeners.filter(hasMoved) };
 }
 
 /** If no fit broker has replicas, the reference is the oldest of the brokers that most others agree with. */
@@ -148,14 +148,13 @@ function mostUsual(image: MetadataImage, brokers: readonly Judged[]): readonly J
 }
 
 /** The values are left out, because reading settings needs another permission than reading the health. */
-function describe({ settings, missingListeners }: Differences, references: readonly Judged[]): string {
+function describe({ settings, listeners }: Differences, references: readonly Judged[]): string {
   const ids = references.slice(0, MAX_NAMED_BROKERS).map(({ id }) => id);
-  const parts = [...settings, ...missingListeners.map((name) => `listeners (it lacks ${name})`)];
+  const parts = [...settings, ...listeners.map(({ text }) => text)];
   return `it differs from ${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')} in ${parts.join(', ')}`;
 }
 
-const isEmpty = ({ settings, missingListeners }: Differences): boolean =>
-  settings.length + missingListeners.length === 0;
+const isEmpty = ({ settings, listeners }: Differences): boolean => settings.length + listeners.length === 0;
 const isUnknown = ({ settings }: Judged): boolean => settings === undefined;
 const newestFirst = (one: Judged, other: Judged): number => other.epoch - one.epoch;
 const firstNonEmpty = <T>(first: readonly T[], second: readonly T[]): readonly T[] =>
