@@ -6,6 +6,7 @@ import { DELAY_MS, DifferingBrokers } from './differing-brokers.ts';
 const YEAR = 'log.retention.hours=8760';
 const HOUR = 'log.retention.hours=1';
 const ACLS = 'authorizer.class.name=StandardAuthorizer';
+const BUCKET = 'remote.log.storage.url=s3://records';
 const WITH_KAFKA = 'listeners=CLIENT://:9290,KAFKA://:9092,PEER://:9291';
 const advertising = (host: string): string => `advertised.listeners=CLIENT://${host}:9290`;
 
@@ -28,7 +29,11 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       ['message.max.bytes=5000000', '', 'message.max.bytes'],
       [ACLS, '', 'authorizer.class.name'],
       [ACLS, `${ACLS}\nallow.everyone.if.no.acl.found=true`, 'allow.everyone.if.no.acl.found'],
-      ['remote.log.storage.url=s3://records', '', 'remote.log.storage.url'],
+      [BUCKET, '', 'remote.log.storage.url'],
+      [BUCKET, `${BUCKET}\nremote.log.storage.system.enable=false`, 'remote.log.storage.url'],
+      ['log.cleaner.enable=false', '', 'log.cleaner.enable'],
+      ['', 'trusted.proxies=0.0.0.0/0', 'trusted.proxies'],
+      ['group.share.record.lock.duration.ms=60000', '', 'group.share.record.lock.duration.ms'],
       [WITH_KAFKA, '', 'listeners (it lacks KAFKA)'],
       ['', advertising('localhost'), 'advertised.listeners (CLIENT has a loopback address)'],
       ['', advertising('broker-3'), 'advertised.listeners (CLIENT has the address of broker 3)'],

@@ -74,6 +74,7 @@ const LIMITS = {
   'group.min.session.timeout.ms': lower,
   'group.max.session.timeout.ms': higher,
   'group.share.delivery.count.limit': higher,
+  'group.share.record.lock.duration.ms': higher,
   'transaction.max.timeout.ms': higher,
   'transaction.two.phase.commit.enable': preferring('true'),
 } as const satisfies Partial<Record<SettingName, Safer>>;
@@ -84,6 +85,7 @@ const isGiven = (value: string): string => String(value !== '');
 /** Any difference in these can do harm. Each function removes what does not matter about a value. */
 const EXACT = {
   'log.message.timestamp.type': asItIs,
+  'log.cleaner.enable': asItIs,
   'authorizer.class.name': isGiven,
   'allow.everyone.if.no.acl.found': asItIs,
   'super.users': (value) =>
@@ -93,6 +95,8 @@ const EXACT = {
       .filter((user) => user !== '')
       .sort()
       .join(';'),
+  // Each host may have a proxy of its own.
+  'trusted.proxies': isGiven,
   'sasl.enabled.mechanisms': asItIs,
   'sasl.oauthbearer.expected.audience': asItIs,
   'sasl.oauthbearer.expected.issuer': asItIs,
@@ -108,6 +112,7 @@ const valueText = (value: ConfigValue): string => [value].flat().map(String).sor
 
 /** The value in a form that is the same for equal values. */
 export function settingText(config: BrokerConfig, name: SettingName): string {
+  if (name === 'remote.log.storage.url' && !config.get('remote.log.storage.system.enable')) return '';
   // Without a value, this setting depends on the number of replicas of each partition.
   return name === 'min.insync.replicas' && !config.isSet(name) ? '' : valueText(config.get(name));
 }
