@@ -278,6 +278,15 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       expect(scene.unfit).to.deep.equal({});
     });
 
+    it('is unfit although it becomes the active controller after each start', () => {
+      const scene = withData(3, '');
+      for (let round = 0; round < 3; round++) {
+        scene.failOver();
+        loop(scene, [3], 1);
+      }
+      expect(scene.unfit).to.deep.equal({ 3: 'it keeps crashing' });
+    });
+
     it('is fit again after a clean restart', () => {
       const scene = withData(3, '');
       loop(scene, [3], 3);

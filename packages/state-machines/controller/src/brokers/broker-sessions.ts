@@ -95,6 +95,11 @@ export class BrokerSessions implements SessionsView {
   readonly links = new CutLinks();
   readonly settings = new SettingsReports();
   readonly #crashes = new Map<BrokerId, CrashSeries>();
+  /**
+   * The series from earlier terms of this controller, which a further crash continues. Otherwise, a broker
+   * that leads the quorum after each start would never reach its third crash.
+   */
+  readonly #earlierCrashes = new Map<BrokerId, CrashSeries>();
   readonly #sessionTimeoutMs: number;
   readonly #refusedTimeoutMs: number;
   readonly #isReachable: SessionsView['isReachable'];
@@ -155,7 +160,8 @@ export class BrokerSessions implements SessionsView {
     this.settings.registered(id, epoch, before);
     const isCrash = before !== undefined && previousBrokerEpoch !== before.epoch;
     const start = { isCrash, endedMs: nowMs - this.silentMs(id, nowMs), nowMs };
-    this.#crashes.set(id, afterStart(this.#crashes.get(id), start, stableMs(image, config)));
+    const series = this.#crashes.get(id) ?? this.#earlierCrashes.get(id);
+    this.#crashes.set(id, afterStart(series, start, stableMs(image, config)));
   }
 
   /** Records that a heartbeat has left the broker unfenced, and so has been judged by its settings. */
@@ -314,6 +320,7 @@ export class BrokerSessions implements SessionsView {
     this.#activeSinceMs = nowMs;
     this.#clocks = undefined;
     this.settings.clear();
+    for (const [id, series] of this.#crashes) this.#earlierCrashes.set(id, series);
     this.#crashes.clear();
     this.#sessions.clear();
     this.#diskSpaces.clear();
