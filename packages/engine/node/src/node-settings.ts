@@ -2,17 +2,18 @@
 // the simulator replace some of them, so that a few seconds include segment rolls, snapshots and elections.
 
 import {
+  brokerConfigWith,
   producerStateBytes,
   replicationThrottleRates,
   topicConfigOf,
   type BrokerConfig,
 } from '@tidemark/config';
-import { effectiveConfig, isRepairing } from '@tidemark/controller';
-import type { NodeId } from '@tidemark/core';
+import { effectiveConfig, isRepairing, type MetadataImage } from '@tidemark/controller';
+import type { BrokerId, NodeId } from '@tidemark/core';
 import type { LogDirSettings, LogConfig } from '@tidemark/log';
 import { type BrokerLifecycleOptions, metadataLogConfig, type MetadataNodeOptions } from '@tidemark/quorum';
 import { defaultRaftLimits } from '@tidemark/raft';
-import { type ReplicaManagerOptions, topicSettings } from '@tidemark/replica';
+import { type ReplicaManagerOptions, topicSettings, type TopicSettings } from '@tidemark/replica';
 import { bufferSizes } from './buffer-sizes.ts';
 import { featureSettings, type FeatureSettings } from './features/broker-features.ts';
 
@@ -138,11 +139,7 @@ export function nodeSettings(config: BrokerConfig, heapBytes = Infinity): NodeSe
         checkpointMs: config.get('log.flush.offset.checkpoint.interval.ms'),
         highWatermarkMs: config.get('replica.high.watermark.checkpoint.interval.ms'),
       },
-      settings: (image, topic) => {
-        const broker = effectiveConfig(image, config);
-        const topicConfig = topicConfigOf(broker, image.topicConfigs(topic));
-        return topicSettings(topicConfig, broker.get('producer.id.expiration.ms'));
-      },
+      settings: (image, topic) => topicSettingsIn(image, config, topic),
       throttle: (image) => replicationThrottleRates(effectiveConfig(image, config), isRepairing(image)),
     },
     ...featureSettings(config),
@@ -164,4 +161,17 @@ export function withConstants(settings: NodeSettings, constants: NodeConstants =
     ...settings,
     ...Object.fromEntries(parts.map((part) => [part, { ...settings[part], ...constants[part] }])),
   };
+}
+
+function topicSettingsIn(image: MetadataImage, config: BrokerConfig, topic: string): TopicSettings {
+  const broker = effectiveConfig(image, config);
+  const overrides = image.topicConfigs(topic);
+  const settings = topicSettings(topicConfigOf(broker, overrides), broker.get('producer.id.expiration.ms'));
+  if (settings.requiresKeys || settings.tiering !== undefined || overrides.has('cleanup.policy'))
+    return settings;
+  // Compaction may only be paused because another broker lacks it. It removes records without a key when it
+  // resumes, so they are still rejected.
+  const self = config.get('node.id') as BrokerId;
+  const own = brokerConfigWith(config, image.brokerConfigs(''), image.brokerConfigs(self));
+  return { ...settings, requiresKeys: own.get('log.cleanup.policy').includes('compact') };
 }

@@ -44,4 +44,12 @@ describe('an unfit broker @extended', () => {
     await restart(cluster, 2, OTHER_BUCKET);
     expect(await redirect('second')).to.equal(undefined);
   });
+
+  it('does not make the leader accept records without a key, which compaction would remove later', async () => {
+    const cluster = await TieredCluster.start(2, { 'log.cleanup.policy': 'compact' });
+    await cluster.create({}, { replicas: [1, 2] });
+    await restart(cluster, 2, { 'log.cleanup.policy': 'delete' });
+    const { log, requiresKeys } = cluster.partition.settings;
+    expect([log.cleanupPolicy, requiresKeys]).to.deep.equal(['delete', true]);
+  });
 });
