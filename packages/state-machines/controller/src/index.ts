@@ -29,7 +29,12 @@ export {
 export * from './brokers/clock-comparison.ts';
 export { stableMs } from './brokers/crash-loops.ts';
 export { admittedBrokers, bucketKeeper, obstacleOf, replicaObstacles } from './brokers/fitness.ts';
-export { effectiveConfig, hasEffectiveConfigChanged, safestDefaults } from './brokers/safest-defaults.ts';
+export {
+  effectiveConfig,
+  hasEffectiveConfigChanged,
+  isDisputedDefault,
+  safestDefaults,
+} from './brokers/safest-defaults.ts';
 export { isWitness, MAX_WITNESSES } from './brokers/broker-witnesses.ts';
 export { hasCutLink, type LinkSurvey } from './brokers/cut-links.ts';
 export * from './brokers/unreachable-brokers.ts';

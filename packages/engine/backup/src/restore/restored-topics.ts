@@ -16,6 +16,7 @@ import {
   admittedBrokers,
   borrowedPrefixesOf,
   EMPTY_REMOTE_LOG,
+  isDisputedDefault,
   originalReplicas,
   ownedPrefixesOf,
   restoredEndOffset,
@@ -304,7 +305,8 @@ export class TopicPlanner {
 
   /**
    * Returns the settings of a restored topic. Where this cluster's defaults would delete records that the
-   * source cluster kept, the source's retention settings become overrides of the topic.
+   * source cluster kept, the source's retention settings become overrides of the topic. So they do where the
+   * brokers disagree, because the default of this broker may not be the one that stays.
    */
   #settings(
     topic: TopicImage,
@@ -315,12 +317,18 @@ export class TopicPlanner {
     const defaults = brokerConfigWith(config, clusterWide, new Map());
     const configs = lastingConfigs(topic);
     const inherited = topicConfigOf(defaults, configs);
+    const isInDoubt = (name: 'cleanup.policy' | 'retention.bytes' | 'retention.ms'): boolean =>
+      !configs.has(name) && isDisputedDefault(metadata.image, `log.${name}`);
     const policy = retention?.get('cleanup.policy') ?? 'delete';
-    if (inherited.get('cleanup.policy').some((each) => !policy.split(',').includes(each)))
+    if (
+      isInDoubt('cleanup.policy') ||
+      inherited.get('cleanup.policy').some((each) => !policy.split(',').includes(each))
+    )
       configs.set('cleanup.policy', policy);
     for (const name of ['retention.ms', 'retention.bytes'] as const) {
       const former = retention?.get(name);
-      if (former !== undefined && inherited.get(name) < (former === '-1' ? NO_LIMIT : Number(former)))
+      if (former === undefined) continue;
+      if (isInDoubt(name) || inherited.get(name) < (former === '-1' ? NO_LIMIT : Number(former)))
         configs.set(name, former);
     }
     // The settings in the request do not apply to the topics of a queue, because the queue determines the

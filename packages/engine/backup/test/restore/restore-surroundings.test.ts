@@ -114,6 +114,30 @@ describe('a restored cluster @extended', () => {
     );
   });
 
+  it('keeps the retention of the lost cluster although one of its own brokers has a shorter one', async () => {
+    const year = `log.retention.ms=${365 * DAY_MS}`;
+    const lost = await BackedUpCluster.run(
+      async (cluster) => {
+        await withOrder(cluster);
+        await cluster.upload();
+        await cluster.backUp();
+      },
+      { brokerSettings: [year] },
+    );
+    await lost.successor(
+      async (cluster) => {
+        const { admin, fixture } = cluster;
+        const resource = { type: 'broker', name: '3' } as const;
+        await admin.configs.alter({ resource, changes: { 'log.retention.ms': `${DAY_MS}` } });
+        await fixture.pause(2_000);
+        await cluster.restore();
+        const { image } = fixture.hosts[0]!.node!.serving!.node.metadata;
+        expect(image.topicConfigs('orders').get('retention.ms')).to.equal(`${365 * DAY_MS}`);
+      },
+      { brokerSettings: [year] },
+    );
+  });
+
   it('has no offsets of a topic whose name was used again before the backup', async () => {
     const lost = await BackedUpCluster.run(async (cluster) => {
       await withOrder(cluster);

@@ -49,6 +49,14 @@ export function safestDefaults(image: MetadataImage): readonly SafestDefault[] {
   });
 }
 
+/**
+ * Whether brokers differ in this default. Unlike `safestDefaults`, this includes brokers without replicas,
+ * and works below `metadata.version` 5.
+ */
+export const isDisputedDefault = (image: MetadataImage, name: DataDefault): boolean =>
+  safestDefaults(image).some((each) => each.name === name && each.overruled.length > 0) ||
+  image.brokers().some(({ id }) => image.impairments(id).some(({ cause }) => cause.includes(name)));
+
 /** Whether `effectiveConfig` can differ between two images for the node `self`. */
 export function hasEffectiveConfigChanged(
   image: MetadataImage,
