@@ -1,6 +1,17 @@
 import { expect } from 'chai';
-import { minInsyncReplicas, topicConfigOf } from '@tidemark/config';
-import { hasEffectiveConfigChanged, settingText, type DataDefault } from '@tidemark/controller';
+import {
+  brokerConfigs,
+  describeProblems,
+  minInsyncReplicas,
+  resolveConfig,
+  topicConfigOf,
+} from '@tidemark/config';
+import {
+  effectiveConfig,
+  hasEffectiveConfigChanged,
+  settingText,
+  type DataDefault,
+} from '@tidemark/controller';
 import type { BrokerId } from '@tidemark/core';
 import { DELAY_MS, DifferingBrokers } from './differing-brokers.ts';
 
@@ -104,6 +115,15 @@ describe('the defaults for data, while the brokers with replicas disagree', () =
     expect(valuesOf(scene, RETENTION)).to.deep.equal(['9000']);
     scene.configure('', RETENTION, '2000');
     expect(valuesOf(scene, RETENTION)).to.deep.equal(['2000']);
+  });
+
+  it('apply on a node without the broker role, so that it trusts no replica that lacks records', () => {
+    const { image } = withData(3, 'min.insync.replicas=1');
+    const file =
+      'node.id=9\nprocess.roles=controller\ncluster.id=test\ncontroller.quorum.voters=9@localhost:9291';
+    const resolved = resolveConfig(brokerConfigs, { file });
+    if (!resolved.ok) expect.fail(describeProblems(resolved.problems));
+    expect(settingText(effectiveConfig(image, resolved.config), 'min.insync.replicas')).to.equal('1');
   });
 
   it('allow no unclean election', () => {

@@ -89,8 +89,10 @@ export function effectiveConfig(image: MetadataImage, config: BrokerConfig): Bro
   for (const { name, value: safest, overruled } of safestDefaults(image)) {
     const own = settingText(effective, name);
     if (own === safest) continue;
-    // As in Kafka, a node without the broker role may have its own rules for elections.
-    if (overruled.length === 0 && !nodeRole(config).isBroker) continue;
+    // As in Kafka, a node without the broker role may allow unclean elections by itself. It must use the
+    // brokers' `min.insync.replicas`, which decides whether a replica outside the ISR has all records.
+    if (name === 'unclean.leader.election.enable' && overruled.length === 0 && !nodeRole(config).isBroker)
+      continue;
     // A broker that has just started knows its new value before the metadata does.
     const value = image.hasReplicas(self) ? DATA_DEFAULTS[name](own, safest) : safest;
     if (value === own) continue;
