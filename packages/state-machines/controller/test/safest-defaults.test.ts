@@ -9,6 +9,7 @@ import {
 import {
   effectiveConfig,
   hasEffectiveConfigChanged,
+  safestDefaults,
   settingText,
   type DataDefault,
 } from '@tidemark/controller';
@@ -82,6 +83,11 @@ describe('the defaults for data, while the brokers with replicas disagree', () =
     expect(valuesOf(scene, RETENTION)).to.deep.equal(['9000']);
     scene.register(1, `${RETENTION}=20000`);
     expect(valuesOf(scene, RETENTION, [1])).to.deep.equal(['20000']);
+  });
+
+  it('are computed once for each image, because brokers need them for each topic', () => {
+    const { image } = withData(3, '');
+    expect(safestDefaults(image)).to.equal(safestDefaults(image));
   });
 
   it('ignore a broker without replicas', () => {

@@ -31,11 +31,20 @@ export interface SafestDefault {
   readonly overruled: readonly BrokerId[];
 }
 
+/** A broker asks once for each topic, and the answer depends on all brokers. */
+const knownDefaults = new WeakMap<MetadataImage, readonly SafestDefault[]>();
+
 /**
  * Returns the value that applies for each default. The result is empty while no broker has replicas, and
  * below `metadata.version` 5, where the metadata lacks the settings of brokers.
  */
 export function safestDefaults(image: MetadataImage): readonly SafestDefault[] {
+  const defaults = knownDefaults.get(image) ?? findSafestDefaults(image);
+  knownDefaults.set(image, defaults);
+  return defaults;
+}
+
+function findSafestDefaults(image: MetadataImage): readonly SafestDefault[] {
   const brokers = image
     .brokers()
     .filter(({ id, settings }) => settings !== undefined && image.hasReplicas(id));
