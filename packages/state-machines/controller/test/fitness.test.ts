@@ -192,6 +192,23 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       expect(new Set(elected)).to.deep.equal(new Set([2]));
     });
 
+    it('is elected if an operator asks for an unclean election, and it is the first replica', () => {
+      const scene = withData(3, YEAR);
+      scene.configure('', 'min.insync.replicas', '1');
+      for (const id of [1, 2, 3]) scene.stop(id);
+      scene.start(1, '');
+      scene.start(2);
+      const { partition } = scene.image
+        .topicByName('orders')!
+        .partitions.find(({ replicas }) => replicas[0] === 1)!;
+      scene.cluster.must({
+        type: 'electLeaders',
+        election: 'unclean',
+        partitions: [{ topic: 'orders', partition }],
+      });
+      expect(scene.cluster.partition('orders', partition).leader).to.equal(1);
+    });
+
     const changes = [
       [YEAR, HOUR],
       [HOUR, YEAR],

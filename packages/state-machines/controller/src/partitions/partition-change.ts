@@ -222,7 +222,9 @@ function electLeader(
       (id) => before.lostReplicas?.some(({ brokerId }) => brokerId === id) !== true,
     );
     const running = (withDisk.some(isActive) ? withDisk : replicas).filter(isActive);
-    if (running.length > 0) return unclean(preferredLeader(running, leaderRank));
+    // An operator has been shown what the first one loses, which may be the only one with records.
+    if (running.length > 0)
+      return unclean(election === 'unclean' ? running[0]! : preferredLeader(running, leaderRank));
   }
   return { leader: NO_LEADER, isUnclean: false };
 }
