@@ -68,6 +68,23 @@ describe('the owner of a dead-letter topic', () => {
     return found;
   }
 
+  it('cannot choose a topic that a dynamic default makes compacted', async () => {
+    const alter = async (
+      type: 'BROKER' | 'GROUP',
+      name: string,
+      change: { name: string; value?: string },
+    ) => {
+      const resources = [
+        { resource: { type: `CONFIG_RESOURCE_TYPE_${type}` as const, name }, changes: [change] },
+      ];
+      return (await secured.admin.call(adminService.AlterConfigs, { resources })).results[0]!.error;
+    };
+    await alter('BROKER', '', { name: 'log.cleanup.policy', value: 'compact' });
+    const error = await alter('GROUP', 'other', { name: 'errors.deadletterqueue.topic.name', value: 'dead' });
+    await alter('BROKER', '', { name: 'log.cleanup.policy', value: 'delete' });
+    expect(error?.message).to.include('loses dead letters');
+  });
+
   it('must be allowed to read the source, and shares one quota between resends and dead letters', async () => {
     const ann = await secured.as('ann');
     await secured.allow(acl('all', 'group', groupId), acl('write', 'topic', 'dead'));

@@ -41,7 +41,8 @@ async function addRetiredCopies(admin: Admin, revived: readonly RevivedCopy[]): 
     const { topic, partition } = each.explanation;
     return { topic, partition, brokerIds: replicasWith(each, hostOf) };
   });
-  // The broker may have lost the replica because it is unfit, but its records are still the best that is left.
+  // The broker may have lost the replica because it is unfit, but its records are still the best that is
+  // left.
   const outcomes = await admin.cluster.reassignPartitions(moves, { allowUnfit: true });
   for (const { error } of outcomes) if (error !== undefined) throw error;
 }

@@ -2,6 +2,7 @@
 // therefore be allowed to write to it, and to read the topics that the group is known to consume.
 
 import { DEAD_LETTER_TOPIC_CONFIG as SETTING, topicConfigOf } from '@tidemark/config';
+import { effectiveConfig } from '@tidemark/controller';
 import { failure, isInternalTopic, type Failure } from '@tidemark/core';
 import type { Caller } from '../../access/caller.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
@@ -39,7 +40,9 @@ export function checkDeadLetterTopic(
     const why = `the client that sets ${SETTING} must be allowed to read the records of the group`;
     return failure(unreadable.error, `${unreadable.message}: ${why}`);
   }
-  const policy = topicConfigOf(context.config, image.topicConfigs(topic)).get('cleanup.policy');
+  const policy = topicConfigOf(effectiveConfig(image, context.config), image.topicConfigs(topic)).get(
+    'cleanup.policy',
+  );
   if (!policy.includes('compact')) return undefined;
   // Compaction removes all but the last dead letter of a key, and records without a key are rejected.
   const message = `${SETTING}: topic ${topic} has cleanup.policy=${policy.join()}, which loses dead letters. Use a topic with cleanup.policy=delete.`;
