@@ -8,7 +8,7 @@ import {
   type LogManagerOptions,
   type PartitionLog,
 } from '@tidemark/log';
-import { BatchBuilder, RecordCursor } from '@tidemark/record';
+import { BatchBuilder, RecordCursor, type RecordHeader } from '@tidemark/record';
 import type { SimDisk } from '@tidemark/simulation';
 import {
   append,
@@ -37,13 +37,14 @@ export interface KeyedOptions {
   readonly producerId?: number;
   readonly baseSequence?: number;
   readonly leaderEpoch?: number;
+  readonly headers?: readonly RecordHeader[];
 }
 
 export function keyedBatch(records: readonly Keyed[], options: KeyedOptions = {}): Uint8Array {
   const builder = new BatchBuilder({ capacityBytes: 256 });
   const bytesOf = (text: string | null): Uint8Array | null => (text === null ? null : Buffer.from(text));
   for (const [key, value] of records)
-    builder.append(options.timestampMs ?? 1_000, bytesOf(key), bytesOf(value));
+    builder.append(options.timestampMs ?? 1_000, bytesOf(key), bytesOf(value), options.headers);
   const { producerId, baseSequence } = options;
   const producerEpoch = producerId === undefined ? undefined : 0;
   return builder.build({ producerId, producerEpoch, baseSequence }).slice();

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { NO_LIMIT } from '@tidemark/config';
-import { batchHasDeleteHorizon } from '@tidemark/record';
+import { batchHasDeleteHorizon, STORED_RECORD_ID_HEADER } from '@tidemark/record';
 import { SimPrng, type SimDisk } from '@tidemark/simulation';
 import {
   cleanAll,
@@ -86,6 +86,23 @@ describe('compaction', () => {
       expect((await readAll(log)).some(batchHasDeleteHorizon)).to.equal(false);
       await put(log, [['b', 'x']], { timestampMs });
       await rollOver(log);
+    }
+    await world.logManager.close();
+  });
+
+  it('does not count skipped time towards the window of record IDs', async () => {
+    const world = await openCompacted(undefined, { recordIdWindowMs: 60_000 });
+    const { log, clock } = world;
+    await put(log, [['a', '1']], { headers: [{ key: STORED_RECORD_ID_HEADER, value: Buffer.from('id') }] });
+    await put(log, [['a', '2']]);
+    await rollOver(log);
+    for (const [skippedMs, value] of [
+      [86_400_000, '1'],
+      [0, '2'],
+    ] as const) {
+      Object.assign(clock, { skippedSince: () => skippedMs });
+      await cleanAll(world, clock.wallMs() + 86_400_000);
+      expect((await recordsOf(log))[0]).to.include({ key: 'a', value });
     }
     await world.logManager.close();
   });

@@ -69,7 +69,7 @@ export async function findCleanableRange(
     if (end > limit) break;
     const isDirty = end > firstDirtyOffset;
     if (isDirty && lagMs > 0 && (await times.newestTime(segment)) > confirmedMs - lagMs) break;
-    if (isDirty && segment.hasRecordIds && isInRecordIdWindow(segment, config, nowMs)) break;
+    if (isDirty && segment.hasRecordIds && isInRecordIdWindow(segment, config, context.clock, nowMs)) break;
     if (isDirty && end > visitedEnd) {
       dirtyBytes += segment.sizeBytes;
       const firstMs = await times.firstTimestamp(segment);

@@ -76,7 +76,7 @@ export async function cleanRange(
     memoryBytes,
     windowRecords,
     dirtyRecords: share * windowRecords,
-    holdsRecordIds: (segment) => isInRecordIdWindow(segment, host.state.config, nowMs),
+    holdsRecordIds: (segment) => isInRecordIdWindow(segment, host.state.config, host.context.clock, nowMs),
   });
   return new CleaningPass(host, rewriter, part, plan, nowMs).run();
 }

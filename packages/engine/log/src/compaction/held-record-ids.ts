@@ -5,11 +5,13 @@
 // 3. The producer retries value 1. The new leader does not know the ID, so it appends the record, which
 //    overwrites value 2.
 
+import { skippedSince, type Clock } from '@tidemark/core';
 import type { LogConfig } from '../log-config.ts';
 import type { Segment } from '../segment/segment.ts';
 
 export const isInRecordIdWindow = (
   segment: Segment,
   { recordIdWindowMs = 0 }: LogConfig,
+  clock: Clock,
   nowMs: number,
-): boolean => nowMs < segment.writtenMs + recordIdWindowMs;
+): boolean => nowMs < segment.writtenMs + recordIdWindowMs + skippedSince(clock, segment.writtenMs);
