@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { connect } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
-import { runCommand, startCommand, startServer } from '../start-server.ts';
+import { CLI, runCommand, startCommand, startServer } from '../start-server.ts';
 
 describe('tidemark server', () => {
   it('keeps every acknowledged record in order across kill -9 and a clean restart', async () => {
@@ -35,6 +35,24 @@ describe('tidemark server', () => {
         const sent = Array.from({ length: 4_000 }, (_, at) => at).filter((at) => at % 7 === key);
         expect(values, `key ${key}`).to.deep.equal(sent);
       }
+    } finally {
+      await server.dispose();
+    }
+  });
+
+  it('reports a clock that has jumped while it was stopped, until the time is accepted @extended', async () => {
+    const server = await startServer({ environment: { CLOCK_OFFSET_MS: `${30 * 86_400_000}` } });
+    try {
+      await server.stop();
+      await server.start([
+        '--import',
+        new URL('../../compatibility/shift-clock.js', import.meta.url).href,
+        CLI,
+      ]);
+      const health = await server.cli(['cluster', 'health']);
+      expect(health.stdout).to.match(/has jumped 259\d{4} s ahead[^]*tidemark cluster accept-time/);
+      expect((await server.cli(['cluster', 'accept-time'])).stdout).to.match(/ACCEPTED JUMP +259\d{4} s/);
+      expect((await server.cli(['cluster', 'health'])).code).to.equal(0);
     } finally {
       await server.dispose();
     }

@@ -17,7 +17,7 @@ const names = (text: string): readonly string[] => text.trim().split(/\s+/);
 
 export const grpcCoverage: Coverage = {
   denied: names(`
-    AddVoter AlterBindings AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
+    AcceptClusterTime AddVoter AlterBindings AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
     AlterShareGroupOffsets CancelJobs CancelRecurringRecords CancelScheduledRecords CloseConnection CloseDeadLetters CommitOffsets ConsumeRecords
     ReadRecords
     ConsumerGroupHeartbeat CountJobs CountRecords CreateAcls CreatePartitions CreateTopics DeleteAcls DeleteGroups DeleteNamespace

@@ -131,9 +131,27 @@ const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
     {
       name: 'a single node deletes after a jump of its clock',
       file: 'packages/engine/node/src/clock/cluster-clock.ts',
-      find: '&& this.jump === undefined',
-      replace: '',
+      find: 'originMs: hostMs - nowMs });',
+      replace: 'originMs: hostMs - nowMs }, []);',
       title: 'on a single node',
+    },
+  ],
+  'packages/engine/node/test/clock-jump.test.ts': [
+    {
+      name: 'a jump of the clocks ends the sessions of transactional IDs',
+      file: 'packages/engine/coordinators/src/state/state-limiter.ts',
+      find: 'confirmedTime(clock, clock.wallMs(), updateTimestampMs)',
+      replace: 'clock.wallMs()',
+      title: 'in a full namespace',
+    },
+  ],
+  'packages/engine/log/test/compaction.test.ts': [
+    {
+      name: 'a jump of the clocks lets compaction remove record IDs',
+      file: 'packages/engine/log/src/compaction/held-record-ids.ts',
+      find: 'skippedSince(clock, segment.writtenMs)',
+      replace: '0',
+      title: 'skipped time',
     },
   ],
   'packages/engine/log/test/disk-space.test.ts': [

@@ -87,6 +87,7 @@ Features and safeguards that need a new format start to work afterwards. All nod
     async () => (await import('../commands/cluster/upgrade.ts')).upgradeCluster,
   );
 
+  declareAcceptTime(host, cluster);
   declareSetupCommands(host, cluster);
 
   const debug = program.command('debug').description('Collect diagnostics for a bug report');
@@ -140,5 +141,20 @@ Example, for each node in turn:
   tidemark cluster can-restart 2 --wait && systemctl restart tidemark`,
       ),
     async () => (await import('../commands/cluster/restart-check.ts')).canRestart,
+  );
+}
+
+function declareAcceptTime(host: ProgramHost, cluster: Command): void {
+  setLazyAction(
+    host,
+    withClusterOptions(cluster.command('accept-time'))
+      .description('Confirm that the time is right after the clocks have jumped ahead')
+      .addHelpText(
+        'after',
+        `
+Time that a jump has skipped counts towards no deletion for an hour. This command ends that hour on all nodes.
+Check the clocks first: records, offsets and jobs that are too old by the new time are then deleted.`,
+      ),
+    async () => (await import('../commands/cluster/cluster.ts')).acceptTime,
   );
 }

@@ -167,6 +167,19 @@ export class ClusterCalls {
   }
 
   /**
+   * Confirms that the cluster time is right after it has jumped ahead. The skipped time then counts for
+   * retention and all other deletions by age at once, instead of after an hour. Returns that time in ms, or 0
+   * if there was none, and the cluster time in ms since the Unix epoch. Rejects with INVALID_REQUEST if no
+   * majority of the nodes agrees on the time.
+   */
+  async acceptTime(): Promise<{ readonly skippedMs: number; readonly clusterTimeMs: number }> {
+    const request = { timeoutMs: quorumWaitMs(this.#context.settings) };
+    const response = await this.#context.any.change(clusterService.AcceptClusterTime, request);
+    throwFromDetail(response.error);
+    return { skippedMs: response.skippedMs, clusterTimeMs: response.clusterTimeMs };
+  }
+
+  /**
    * Lists problems of the cluster and suggested fixes, including brokers that this client cannot reach.
    * Throws only if no node responds.
    */

@@ -4,7 +4,7 @@
 import type { NodeMemory, WorkScheduler } from '@tidemark/async';
 import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { BrokerId, Clock } from '@tidemark/core';
-import type { BrokerServices, DiskStatus } from '@tidemark/node';
+import type { BrokerServices, DiskStatus, OpenNode } from '@tidemark/node';
 import type { MetadataNode } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
 import type { ReplicaManager } from '@tidemark/replica';
@@ -35,6 +35,8 @@ export interface NodeContext {
   /** The node's static configuration: file, environment, flags. Dynamic overrides are in the metadata. */
   readonly config: BrokerConfig;
   readonly clock: Clock;
+  /** Compares the clocks of the nodes. */
+  readonly clocks: OpenNode['clocks'];
   /** Starts the work of clients. Handlers use it to spread long work over turns of the event loop. */
   readonly scheduler: WorkScheduler;
   readonly metadata: MetadataNode;

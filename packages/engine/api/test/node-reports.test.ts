@@ -143,6 +143,9 @@ describe('the health that nodes report', () => {
     expect(check('earlier', [0, 60_000])).to.match(/nothing is deleted by age.*node 2 is 60 s ahead/);
     expect(check('guess', [0])).to.contain('only node 1 responded');
     expect(check('alone', [0], { byMs: 9_000, leftMs: 90_000 })).to.match(/jumped 9 s ahead.*2 more minutes/);
+    expect(check('majority', [-9_000, 0, 0], { byMs: 9_000, leftMs: 1 })).to.match(
+      /jumped[^]*node 1 is 9 s behind/,
+    );
   });
 
   it('names settings that differ, but not their values', () => {

@@ -1,5 +1,6 @@
 export { bufferSizes } from './buffer-sizes.ts';
 export { CatchUpTracker, type CatchUpStep } from './catch-up-tracker.ts';
+export { MAX_CLOCK_WAIT_MS } from './clock/clock-exchange.ts';
 export { ClusterClock } from './clock/cluster-clock.ts';
 export * from './node-ports.ts';
 export { nodeSettings, withConstants, type NodeConstants, type NodeSettings } from './node-settings.ts';

@@ -31,6 +31,7 @@ import {
 import { CatchUpTracker } from './catch-up-tracker.ts';
 import { ClockExchange } from './clock/clock-exchange.ts';
 import { ClusterClock } from './clock/cluster-clock.ts';
+import { JumpStore } from './clock/jump-store.ts';
 import { DiskHealth } from './disk-health.ts';
 import { SpaceMonitor } from './disk/space-monitor.ts';
 import { openFeatures, type FeatureServices } from './features/broker-features.ts';
@@ -61,6 +62,7 @@ export interface OpenNode {
   readonly clusterId: string;
   /** The clock for everything that serves the node's clients. */
   readonly clock: ClusterClock;
+  readonly clocks: Pick<ClockExchange, 'acceptTime'>;
   readonly codecs: Codecs;
   readonly metadata: MetadataNode;
   /** Tracks whether the node has caught up with the cluster. The node already serves clients before that. */
@@ -125,6 +127,9 @@ async function start(
   const self = identity.nodeId as BrokerId;
   observer.onStage?.('joining the quorum: the first start needs all voters, later starts need a leader');
   parts.store = await logManager.withReserve(() => ports.openStore());
+  const jumpStore = await JumpStore.open(parts.store, clock, (cause) =>
+    ports.failure.raise(cause, 'the log directory has failed and cannot be written; the process exits'),
+  );
   const { metadata, passedMs } = await openMetadata(ports, settings, {
     identity,
     logManager,
@@ -133,12 +138,13 @@ async function start(
     openNetwork: (peers) => (parts.network = ports.openNetwork(peers)),
   });
   parts.metadata = metadata;
-  parts.clocks = new ClockExchange({ clock, metadata, log, passedMs });
+  const clocks = new ClockExchange({ clock, metadata, log, jumpStore, passedMs });
+  parts.clocks = clocks;
   parts.directoryLevel = new MetadataVersionRecorder(ports, identity, metadata);
   diskHealth.start(metadata, logManager.space, () => parts.lifecycle?.onDiskChanged());
   observer.onMetadata?.(metadata);
   parts.catchUp = catchUpOf(ports, settings, metadata, parts);
-  const node = { self, clusterId, clock, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
+  const node = { self, clusterId, clock, clocks, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
   if (!nodeRole(config).isBroker) {
     return { ...node, broker: undefined, close: (clients) => shutDown(ports, settings, parts, clients) };
   }
@@ -153,7 +159,7 @@ async function start(
   parts.lifecycle = lifecycle;
   observer.onStage?.('waiting to be registered with the controller');
   const epoch = await waitForRegistration(lifecycle);
-  await parts.clocks.synchronize();
+  await clocks.synchronize();
   const replicas = createReplicaManager(ports, settings, { self, metadata, logManager, lifecycle, epoch });
   parts.replicas = replicas;
   const context = createFeatureContext(ports, settings, { self, metadata, replicas, epoch });

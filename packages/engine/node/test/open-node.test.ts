@@ -33,6 +33,8 @@ class Machine {
   start(file = ''): Promise<OpenNode> {
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new RangeError('not a configuration');
+    // The previous process has closed the store, also if its start was rejected.
+    this.#store = this.#store.fork('all', new SimPrng(3), { clock: this.clock });
     const log = (_fields: object, message: string): void => void this.events.push(message);
     const ports = {
       clock: this.clock,
@@ -66,7 +68,6 @@ class Machine {
       },
     });
     await this.clock.settle(closing);
-    this.#store = this.#store.fork('all', new SimPrng(3), { clock: this.clock });
   }
 
   get disk(): SimDisk {

@@ -1,9 +1,11 @@
 // What whole nodes delete and deliver when the clocks of their hosts are wrong.
 
 import { expect } from 'chai';
+import { JUMP_DOUBT_MS } from '@tidemark/controller';
 import {
   encodeUtf8,
   isFailure,
+  wallTimeAgo,
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
@@ -13,7 +15,8 @@ import { NO_GENERATION, NO_MEMBER_ID, type GroupId } from '@tidemark/group';
 import { BatchBuilder, type RecordHeader } from '@tidemark/record';
 import { SimClock } from '@tidemark/simulation';
 import type { TransactionalId } from '@tidemark/transaction';
-import { ClusterClock, JUMP_DOUBT_MS } from '../src/clock/cluster-clock.ts';
+import { decodeClockMessage, encodeClockMessage } from '../src/clock/clock-codec.ts';
+import { ClusterClock } from '../src/clock/cluster-clock.ts';
 import { noClients, startCluster } from './node-cluster.ts';
 
 const DAY_MS = 86_400_000;
@@ -162,17 +165,81 @@ for (const [direction, errorMs] of [
   });
 }
 
-describe('hosts that wake up after a month', () => {
-  it('deliver and delete if they agree @extended', async () => {
-    const cluster = await filledCluster(3);
-    await cluster.clock.advance(OFFSETS_GRACE_MS);
-    cluster.clock.jumpWall(MONTH_MS);
-    expect(await cluster.settled()).to.deep.equal({
-      hasRecord: false,
-      hasOffset: false,
-      hasProducer: false,
-      isDelivered: true,
+describe('clocks that jump ahead by a month', () => {
+  const KEPT = { ...UNTOUCHED, isDelivered: true };
+  const DELETED = { hasRecord: false, hasOffset: false, hasProducer: false, isDelivered: true };
+  type Cluster = Awaited<ReturnType<typeof filledCluster>>;
+  const controllerOf = (cluster: Cluster) => cluster.nodes().find(({ metadata }) => metadata.isActive)!;
+  const accept = (cluster: Cluster) => cluster.clock.settle(controllerOf(cluster).clocks.acceptTime());
+  const skippedOn = (cluster: Cluster): number[] =>
+    cluster.nodes().map(({ clock }) => Math.round((clock.wallMs() - clock.confirmedWallMs()) / DAY_MS));
+
+  for (const [where, count, jumping] of [
+    ['on a single node', 1, [1]],
+    ['on all hosts @extended', 3, [1, 2, 3]],
+    ['on most hosts @extended', 3, [2, 3]],
+  ] as const) {
+    it(`deliver, but delete nothing until the time is accepted, ${where}`, async () => {
+      const cluster = await filledCluster(count);
+      await cluster.clock.advance(OFFSETS_GRACE_MS);
+      for (const id of jumping) cluster.aheadMs.set(id, MONTH_MS);
+      expect(await cluster.settled()).to.deep.equal(KEPT);
+      expect(controllerOf(cluster).metadata.sessions.clocks?.jump?.byMs).to.be.closeTo(MONTH_MS, 100);
+      expect(await accept(cluster)).to.be.closeTo(MONTH_MS, 100);
+      expect(skippedOn(cluster)).to.have.members(Array(count).fill(0));
+      expect(controllerOf(cluster).metadata.sessions.clocks?.jump).to.equal(undefined);
+      await cluster.clock.advance(OFFSETS_GRACE_MS);
+      expect(await cluster.settled()).to.deep.equal(DELETED);
     });
+  }
+
+  for (const ids of [[1], [1, 2, 3]]) {
+    for (const when of ['after', 'during']) {
+      it(`delete nothing if ${ids.length} of ${ids.length} nodes restart ${when} the jump @extended`, async () => {
+        const cluster = await filledCluster(ids.length);
+        if (when === 'during') await cluster.stop(...ids);
+        cluster.clock.jumpWall(MONTH_MS);
+        await cluster.clock.advance(SETTLE_MS);
+        if (when === 'after') await cluster.stop(...ids);
+        await cluster.start(...ids);
+        await cluster.clock.advance(OFFSETS_GRACE_MS);
+        expect(await cluster.settled()).to.deep.equal(KEPT);
+      });
+    }
+  }
+
+  it('are known to a node that was stopped, and so is their acceptance @extended', async () => {
+    const cluster = await filledCluster(3);
+    await cluster.stop(3);
+    cluster.clock.jumpWall(MONTH_MS);
+    await cluster.clock.advance(SETTLE_MS);
+    await cluster.start(3);
+    expect(skippedOn(cluster)).to.deep.equal([30, 30, 30]);
+    await cluster.stop(3);
+    await cluster.clock.advance(SETTLE_MS);
+    await accept(cluster);
+    await cluster.stop(1, 2);
+    await cluster.start(1, 2, 3);
+    expect(skippedOn(cluster)).to.deep.equal([0, 0, 0]);
+  });
+
+  it('count after an hour, which a restart does not prolong @extended', async () => {
+    const cluster = await filledCluster(3);
+    cluster.clock.jumpWall(MONTH_MS);
+    await cluster.clock.advance(SETTLE_MS);
+    await cluster.stop(1, 2, 3);
+    await cluster.clock.advance(JUMP_DOUBT_MS - 60_000);
+    await cluster.start(1, 2, 3);
+    expect(await cluster.settled()).to.deep.equal(KEPT);
+    await cluster.clock.advance(60_000);
+    expect(await cluster.settled()).to.deep.equal(DELETED);
+  });
+
+  it('cannot be accepted while no majority agrees @extended', async () => {
+    const cluster = await filledCluster(2);
+    cluster.aheadMs.set(1, MONTH_MS);
+    await cluster.clock.advance(SETTLE_MS);
+    expect(await accept(cluster)).to.include({ error: 'INVALID_REQUEST' });
   });
 
   it('accept records with the new time at once', async () => {
@@ -181,47 +248,67 @@ describe('hosts that wake up after a month', () => {
     await cluster.write(cluster.clock.wallMs());
   });
 
-  it('deliver, but delete nothing, on a single node', async () => {
-    const cluster = await filledCluster(1);
-    await cluster.clock.advance(OFFSETS_GRACE_MS);
-    cluster.clock.jumpWall(MONTH_MS);
-    expect(await cluster.settled()).to.deep.equal({ ...UNTOUCHED, isDelivered: true });
-    expect(cluster.nodes()[0]!.metadata.sessions.clocks?.jump?.byMs).to.be.closeTo(MONTH_MS, 100);
+  it('are not confirmed by other nodes on the same host', async () => {
+    const { clock, machines } = await startCluster(3, 'host.id=only');
+    for (const [jumpMs, skippedMs] of [
+      [MONTH_MS, MONTH_MS],
+      [-MONTH_MS, 0],
+    ] as const) {
+      clock.jumpWall(jumpMs);
+      for (const waitMs of [0, SETTLE_MS]) {
+        await clock.advance(waitMs);
+        for (const { node } of machines)
+          expect(node.clock.confirmedWallMs()).to.be.closeTo(clock.wallMs() - skippedMs, 100);
+      }
+    }
   });
 });
 
-describe('the clock of a single node', () => {
-  it('is in doubt for an hour after a jump, unless a jump ahead is undone', async () => {
+describe('the clock of a node', () => {
+  function aloneClock() {
     const host = new SimClock();
     const clock = new ClusterClock(host);
-    const isConfirmedAfter = (jumpMs: number): boolean => {
-      host.jumpWall(jumpMs);
-      return clock.confirmedWallMs() > 0;
-    };
-    expect(isConfirmedAfter(0)).to.equal(false);
+    expect(clock.confirmedWallMs()).to.equal(0);
     clock.set({ basis: 'alone', originMs: host.wallMs() - host.monotonicMs() });
-    expect([1_000, DAY_MS, -DAY_MS, -DAY_MS, DAY_MS].map(isConfirmedAfter)).to.deep.equal([
-      true,
-      false,
-      true,
-      false,
-      false,
-    ]);
+    const skippedAfter = (jumpMs: number): number => {
+      host.jumpWall(jumpMs);
+      return host.wallMs() - clock.confirmedWallMs();
+    };
+    return { host, clock, skippedAfter };
+  }
+
+  it('leaves out a jump ahead for an hour, unless it is undone', async () => {
+    const { host, skippedAfter } = aloneClock();
+    // A return from the past is a jump too, because the data that was written meanwhile now looks old.
+    expect([DAY_MS, -DAY_MS, -DAY_MS, DAY_MS].map(skippedAfter)).to.deep.equal([DAY_MS, 0, 0, DAY_MS]);
     await host.advance(JUMP_DOUBT_MS - 1);
-    expect(isConfirmedAfter(0)).to.equal(false);
+    expect(skippedAfter(0)).to.equal(DAY_MS);
     await host.advance(1);
-    expect(isConfirmedAfter(0)).to.equal(true);
+    expect(skippedAfter(0)).to.equal(0);
   });
 
-  it('is not confirmed by other nodes on the same host', async () => {
-    const { clock, machines } = await startCluster(3, 'host.id=only');
-    for (const [jumpMs, isConfirmed] of [
-      [MONTH_MS, false],
-      [-MONTH_MS, true],
-    ] as const) {
-      clock.jumpWall(jumpMs);
-      await clock.advance(SETTLE_MS);
-      for (const { node } of machines) expect(node.clock.confirmedWallMs() > 0).to.equal(isConfirmed);
+  it('counts only the jumps since the start of a lifetime', async () => {
+    const { host, clock, skippedAfter } = aloneClock();
+    const times: number[] = [];
+    for (const jumpMs of [DAY_MS, MONTH_MS, 0]) {
+      await host.advance(1_000);
+      times.push(host.wallMs());
+      await host.advance(1_000);
+      skippedAfter(jumpMs);
     }
+    expect(times.map((sinceMs) => clock.confirmedWallMs(sinceMs) - sinceMs)).to.deep.equal([
+      5_000, 3_000, 1_000,
+    ]);
+    expect([5_000, 3_000, 1_000].map((ageMs) => wallTimeAgo(clock, ageMs))).to.deep.equal(times);
+  });
+
+  it('sends its jumps in bytes that 0.1.0 does not read', () => {
+    const { clock, skippedAfter } = aloneClock();
+    skippedAfter(DAY_MS);
+    const old = { sentMs: 1, response: { hostMs: 2, clusterMs: 3, basis: 'majority' } } as const;
+    const message = { ...old, history: clock.witness.history };
+    const released = Uint8Array.of(1, 1, 1, 2, 3, 1, 0);
+    expect(encodeClockMessage(message).subarray(0, released.length)).to.deep.equal(released);
+    expect([released, encodeClockMessage(message)].map(decodeClockMessage)).to.deep.equal([old, message]);
   });
 });

@@ -52,8 +52,8 @@ export class ListeningClock implements Clock {
     return this.#clock.wallMs();
   }
 
-  confirmedWallMs(): number {
-    return confirmedTime(this.#clock);
+  confirmedWallMs(sinceMs?: number): number {
+    return confirmedTime(this.#clock, this.wallMs(), sinceMs);
   }
 
   skippedSince(wallMs: number): number {

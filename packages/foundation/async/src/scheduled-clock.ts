@@ -24,8 +24,8 @@ export class ScheduledClock implements Clock {
     return this.#clock.wallMs();
   }
 
-  confirmedWallMs(): number {
-    return confirmedTime(this.#clock);
+  confirmedWallMs(sinceMs?: number): number {
+    return confirmedTime(this.#clock, this.wallMs(), sinceMs);
   }
 
   skippedSince(wallMs: number): number {

@@ -51,7 +51,10 @@ import { authorizerOf, NodeSecurity, type ServiceListeners } from './security/no
 import type { TokenVerifier } from './security/token-verifier.ts';
 
 /** The parts of a node that request handlers need. */
-export interface ServingNode extends Pick<OpenNode, 'self' | 'clusterId' | 'clock' | 'codecs' | 'metadata'> {
+export interface ServingNode extends Pick<
+  OpenNode,
+  'self' | 'clusterId' | 'clock' | 'clocks' | 'codecs' | 'metadata'
+> {
   readonly disk?: OpenNode['disk'];
   /** Undefined on a node without the broker role. */
   readonly broker: BrokerServices | undefined;
@@ -197,6 +200,7 @@ function contextOf(
     metadata,
     imageFollowers,
     closing,
+    clocks: node.clocks,
     disk: node.disk,
     gateway,
     partitionSources: new PartitionSources(),

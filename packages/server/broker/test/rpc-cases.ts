@@ -159,6 +159,7 @@ export const cases: Readonly<Record<string, Case>> = {
     topic('describe'),
     TOPIC,
   ),
+  'ClusterService/AcceptClusterTime': ofCluster(clusterService.AcceptClusterTime, 'alter'),
   'ClusterService/DescribeClusterHealth': ofCluster(clusterService.DescribeClusterHealth, 'describe'),
   'AdminService/CreateTopics': on(
     adminService.CreateTopics,

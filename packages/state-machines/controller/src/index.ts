@@ -27,6 +27,7 @@ export {
   type DataDefault,
 } from './brokers/broker-settings.ts';
 export * from './brokers/clock-comparison.ts';
+export * from './brokers/clock-jumps.ts';
 export { stableMs } from './brokers/crash-loops.ts';
 export { admittedBrokers, bucketKeeper, obstacleOf, replicaObstacles } from './brokers/fitness.ts';
 export {

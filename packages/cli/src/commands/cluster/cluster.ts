@@ -1,4 +1,4 @@
-// Implements `tidemark cluster info`, `health` and `unregister`.
+// Implements `tidemark cluster info`, `health`, `accept-time` and `unregister`.
 import { TidemarkError } from '@tidemark/core';
 import { healthWithDrained } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
@@ -58,6 +58,21 @@ export async function clusterHealth(
     renderDocument(context.output ?? 'table', health, () => healthView(health, Date.now())),
   );
   return health.healthy ? undefined : exitCodes.unhealthy;
+}
+
+export async function acceptTime(context: CommandContext): Promise<undefined> {
+  const document = await withAdmin(context.cluster, (admin) => admin.cluster.acceptTime());
+  const { clusterTimeMs, skippedMs } = document;
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderDocument(context.output ?? 'table', document, () => [
+      renderFields([
+        ['cluster time', new Date(clusterTimeMs).toISOString()],
+        ['accepted jump', skippedMs === 0 ? 'none' : `${Math.round(skippedMs / 1_000)} s`],
+      ]),
+    ]),
+  );
+  return undefined;
 }
 
 export async function unregisterBroker(

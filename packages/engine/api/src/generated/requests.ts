@@ -20,6 +20,7 @@ export { listTopicNames } from '../requests/admin/list-topic-names.ts';
 export { reassignPartitions } from '../requests/admin/reassign-partitions.ts';
 export { unregisterBroker } from '../requests/admin/unregister-broker.ts';
 export { upgradeMetadataVersion } from '../requests/admin/upgrade-metadata-version.ts';
+export { acceptClusterTime } from '../requests/cluster/accept-cluster-time.ts';
 export { describeClusterHealth } from '../requests/cluster/describe-cluster-health.ts';
 export { describeCluster } from '../requests/cluster/describe-cluster.ts';
 export { checkFeatureUpdates } from '../requests/cluster/features.ts';

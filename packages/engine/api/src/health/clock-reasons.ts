@@ -12,19 +12,22 @@ import { counted, listed, named, type HealthInputs, type HealthReason } from './
 
 const SYNCHRONIZE = 'synchronize the clocks of all hosts, for example with NTP';
 
-const warning = (detail: string, remedy: string): HealthReason => ({
+const warning = (detail: string, remedy: string, command = ''): HealthReason => ({
   severity: 'warning',
   what: 'clock-offset',
   detail,
   remedy,
-  command: '',
+  command,
 });
 
 export function clockReasons({ clocks, image }: HealthInputs): HealthReason[] {
   if (clocks === undefined) return [];
-  if (clocks.jump !== undefined) return [jumpReason(clocks.jump)];
   const offsets = [...clocks.offsetsMs].sort(([one], [other]) => one - other);
-  return isConfirmedBasis(clocks.basis) ? wrongClockReasons(offsets, image) : [noMajorityReason(offsets)];
+  if (!isConfirmedBasis(clocks.basis)) return [noMajorityReason(offsets)];
+  return [
+    ...(clocks.jump === undefined ? [] : [jumpReason(clocks.jump)]),
+    ...wrongClockReasons(offsets, image),
+  ];
 }
 
 type Offsets = readonly (readonly [nodeId: number, offsetMs: number])[];
@@ -56,9 +59,10 @@ function noMajorityReason(offsets: Offsets): HealthReason {
 }
 
 function jumpReason({ byMs, leftMs }: NonNullable<ClockReport['jump']>): HealthReason {
-  const jump = `${Math.round(Math.abs(byMs) / 1_000)} s ${byMs > 0 ? 'ahead' : 'back'}`;
+  const left = counted(Math.ceil(leftMs / 60_000), 'more minute');
   return warning(
-    `the clock of the only host has jumped ${jump}, so nothing is deleted by age for ${counted(Math.ceil(leftMs / 60_000), 'more minute')}`,
-    'if the clock is wrong, correct it before then and before any restart; after a suspend of the host, no action is needed',
+    `the cluster time has jumped ${Math.round(byMs / 1_000)} s ahead, or all nodes were stopped for that long, so this time counts towards no deletion for ${left}`,
+    'if the clocks are wrong, correct them before then; if they are right, wait, or accept the time to let deletions catch up now',
+    'tidemark cluster accept-time',
   );
 }

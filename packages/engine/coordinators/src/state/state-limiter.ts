@@ -4,7 +4,7 @@
 // limits sends nothing.
 import { PeriodicTask } from '@tidemark/async';
 import { exceedsMaxStringBytes, listOf, struct, type CodecValue, integer } from '@tidemark/codec';
-import { type BrokerId, failure, type Failure, isFailure } from '@tidemark/core';
+import { type BrokerId, confirmedTime, failure, type Failure, isFailure } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { type BrokerCalls, brokerCalls, type CallContext } from '@tidemark/replica';
 import {
@@ -154,7 +154,8 @@ export class StateLimiter {
     if (full.size === 0) return;
     await transactions.remove(
       (id, { sessionTimeoutMs = Infinity, updateTimestampMs }) =>
-        clock.wallMs() - updateTimestampMs >= sessionTimeoutMs && full.has(image().namespaceOf(id)?.name),
+        confirmedTime(clock, clock.wallMs(), updateTimestampMs) - updateTimestampMs >= sessionTimeoutMs &&
+        full.has(image().namespaceOf(id)?.name),
     );
   }
 

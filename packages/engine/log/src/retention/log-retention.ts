@@ -140,7 +140,6 @@ export class LogRetention {
     const limits = hasRetention(config)
       ? (otherLimits ?? config)
       : { retentionMs: NO_LIMIT, retentionBytes: NO_LIMIT };
-    const confirmedMs = confirmedTime(this.#context.clock, nowMs);
     let remainingBytes = segments.sizeBytes;
     let count = 0;
     for (const segment of segments.all()) segment.writtenBy(nowMs);
@@ -151,6 +150,7 @@ export class LogRetention {
       const ownMs = config.isOffloaded === true ? Math.min(recordMs, segment.writtenMs) : recordMs;
       const newestMs = otherLimits === undefined ? ownMs : Math.max(recordMs, segment.writtenMs);
       const candidate = { sizeBytes: segment.sizeBytes, endOffset, newestMs };
+      const confirmedMs = confirmedTime(this.#context.clock, nowMs, newestMs);
       const now = { nowMs: confirmedMs, logStartOffset, highWatermark, remainingBytes };
       // Compaction may have emptied a segment. It is removed together with the next expired one.
       if (segment.sizeBytes === 0 && segment !== segments.active) continue;

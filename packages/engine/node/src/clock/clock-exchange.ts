@@ -1,25 +1,32 @@
 // Sets the `ClusterClock` of a node. Every second, the active controller reads the clocks of all hosts and
-// chooses the cluster time, and every other node reads that time from the active controller.
+// chooses the cluster time, and every other node reads that time and its jumps from the active controller.
+// The controller also collects the jumps that the others know of, so a new controller continues their hour.
 
-import { deferred, withTimeout } from '@tidemark/async';
+import { deferred, settledWithin, type Deferred } from '@tidemark/async';
 import {
   chooseClusterTime,
   clocksAgree,
   clockVotes,
+  followJumps,
   isConfirmedBasis,
+  jumpInDoubt,
+  type ClockJump,
   type ClockReading,
   type ClusterTime,
+  type JumpWitness,
 } from '@tidemark/controller';
-import { hostLookup, type NodeId, type Timer } from '@tidemark/core';
+import { failure, hostLookup, type Failure, type NodeId, type Timer } from '@tidemark/core';
 import { peerChannels, type MetadataNode, type PeerChannel } from '@tidemark/quorum';
 import type { NodeLogger } from '../node-ports.ts';
 import { decodeClockMessage, encodeClockMessage, type ClockMessage } from './clock-codec.ts';
 import type { ClusterClock } from './cluster-clock.ts';
+import type { JumpStore } from './jump-store.ts';
 
 export interface ClockExchangeOptions {
   readonly clock: ClusterClock;
   readonly metadata: MetadataNode;
   readonly log: NodeLogger;
+  readonly jumpStore: JumpStore;
   /** The latest confirmed wall time from before this start, or 0. */
   readonly passedMs: number;
 }
@@ -31,20 +38,23 @@ export interface ClockExchangeOptions {
 interface Round {
   readonly startMs: number;
   readonly nodes: ReadonlySet<NodeId>;
-  readonly readings: Map<NodeId, ClockReading>;
+  readonly readings: Map<NodeId, Reading>;
 }
+
+type Reading = ClockReading & JumpWitness;
 
 /** Also the longest round trip that counts, which limits the error of a reading. */
 const ROUND_MS = 1_000;
 /** The interval of requests until the node has learned the cluster time. */
 const RETRY_MS = 50;
-const MAX_START_WAIT_MS = 5 * ROUND_MS;
+/** How long a node waits for the cluster time at its start, and for others to learn that it was accepted. */
+export const MAX_CLOCK_WAIT_MS = 5 * ROUND_MS;
 
 const CONDITIONS = {
   right: 'the clock of this host is confirmed',
   wrong: 'the clock of this host is wrong: this node uses the time of the other nodes',
   unconfirmed: 'no majority of the nodes agrees on the time: nothing is deleted by age',
-  jumped: 'the clock of this host has jumped: nothing is deleted by age for an hour',
+  jumped: 'the cluster time has jumped ahead: the skipped time counts towards no deletion for an hour',
 } as const;
 
 export class ClockExchange {
@@ -53,6 +63,9 @@ export class ClockExchange {
   readonly #firstTime = deferred();
   #round: Round | undefined;
   #timer: Timer | undefined;
+  /** Resolves after a round in which no node had a jump in doubt. */
+  #acceptance: Deferred | undefined;
+  #isClosed = false;
   #logged: keyof typeof CONDITIONS = 'right';
 
   constructor(options: ClockExchangeOptions) {
@@ -72,15 +85,31 @@ export class ClockExchange {
   async synchronize(): Promise<void> {
     const { clock } = this.#options;
     if (clock.time?.basis !== 'majority') this.#tick();
-    await withTimeout(
-      clock,
-      MAX_START_WAIT_MS,
-      () => this.#firstTime.promise,
-      () => undefined,
-    );
+    await settledWithin(clock, [this.#firstTime.promise], MAX_CLOCK_WAIT_MS);
+  }
+
+  /**
+   * Lets the skipped time count for deletions, and returns its length in ms. Call this on the active
+   * controller. Resolves when the nodes that respond have learned it. The others do so when they return.
+   */
+  async acceptTime(): Promise<number | Failure> {
+    const { clock, log } = this.#options;
+    if (!isConfirmedBasis(clock.time?.basis)) {
+      return failure(
+        'INVALID_REQUEST',
+        'no majority of the nodes agrees on the time, so there is none to accept: synchronize the clocks, or start the stopped nodes',
+      );
+    }
+    const { jump } = clock;
+    if (jump === undefined) return 0;
+    clock.acceptJumps();
+    log.warn({ skippedMs: jump.byMs }, 'an operator has accepted the cluster time: the skipped time counts');
+    await settledWithin(clock, [(this.#acceptance ??= deferred()).promise], MAX_CLOCK_WAIT_MS);
+    return jump.byMs;
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#timer?.cancel();
   }
 
@@ -91,6 +120,7 @@ export class ClockExchange {
       this.#round = undefined;
       if (metadata.leader !== undefined) this.#request(metadata.leader.nodeId);
     }
+    this.#options.jumpStore.update();
     this.#timer?.cancel();
     this.#timer = clock.setTimer(clock.time === undefined ? RETRY_MS : ROUND_MS, () => this.#tick());
   }
@@ -107,9 +137,9 @@ export class ClockExchange {
         ...metadata.quorum.voters.map(({ nodeId }) => nodeId),
         ...metadata.image.brokers().map(({ id }) => id as number as NodeId),
       ]),
-      readings: new Map<NodeId, ClockReading>(),
+      readings: new Map<NodeId, Reading>(),
     });
-    this.#add(round, self, { hostOriginMs: clock.hostWallMs() - nowMs, time: clock.time });
+    this.#add(round, self, { hostOriginMs: clock.hostWallMs() - nowMs, ...clock.witness });
     for (const node of round.nodes) if (!round.readings.has(node)) this.#request(node);
   }
 
@@ -120,16 +150,15 @@ export class ClockExchange {
 
   #respond(to: NodeId, sentMs: number): void {
     const { clock } = this.#options;
-    const whole = (wallMs: number): number => Math.max(0, Math.floor(wallMs));
     const response = {
-      hostMs: whole(clock.hostWallMs()),
-      clusterMs: whole(clock.wallMs()),
+      hostMs: clock.hostWallMs(),
+      clusterMs: clock.wallMs(),
       basis: clock.time?.basis,
     };
-    this.#channel.send(to, encodeClockMessage({ sentMs, response }));
+    this.#channel.send(to, encodeClockMessage({ sentMs, response, history: clock.witness.history }));
   }
 
-  #receive(from: NodeId, { sentMs, response }: ClockMessage): void {
+  #receive(from: NodeId, { sentMs, response, history }: ClockMessage): void {
     if (response === undefined) {
       this.#respond(from, sentMs);
       return;
@@ -148,9 +177,11 @@ export class ClockExchange {
     if (from === metadata.leader?.nodeId) {
       // A guess does not replace a better time, which the controller takes from this node in its next round.
       const isWorse = basis === 'guess' && (clock.time?.basis ?? 'guess') !== 'guess';
-      if (time !== undefined && !isWorse) this.#set(time);
+      // A controller that guesses has only its stored history, which does not belong to this time.
+      const jumps = basis === 'guess' ? undefined : history?.jumps;
+      if (time !== undefined && !isWorse) this.#set(time, jumps);
     } else if (round?.nodes.has(from) === true && sentMs >= round.startMs)
-      this.#add(round, from, { hostOriginMs: originOf(response.hostMs), time });
+      this.#add(round, from, { hostOriginMs: originOf(response.hostMs), time, history });
   }
 
   #sharesHost(node: NodeId): boolean {
@@ -158,13 +189,13 @@ export class ClockExchange {
     return hostOf(node) === hostOf(this.#channel.self);
   }
 
-  #add(round: Round, node: NodeId, reading: ClockReading): void {
+  #add(round: Round, node: NodeId, reading: Reading): void {
     round.readings.set(node, reading);
     if (round.readings.size === round.nodes.size) this.#finish(round);
     else if (this.#options.clock.time === undefined) {
       // A start does not wait for stopped nodes if the others are enough.
       const time = this.#choose(round);
-      if (isConfirmedBasis(time.basis)) this.#set(time);
+      if (isConfirmedBasis(time.basis)) this.#set(time, this.#jumpsTo(time, round));
     }
   }
 
@@ -175,21 +206,36 @@ export class ClockExchange {
     return chooseClusterTime(readings, hostCount, passedMs - round.startMs);
   }
 
+  #jumpsTo(time: ClusterTime, round: Round): readonly ClockJump[] {
+    const { clock } = this.#options;
+    // The own reading is from the start of the round, and may lack a jump or its acceptance.
+    const others = [...round.readings].flatMap(([node, reading]) =>
+      node === this.#channel.self ? [] : reading,
+    );
+    return followJumps([clock.witness, ...others], time.originMs, clock.monotonicMs());
+  }
+
   #finish(round: Round): void {
     const { clock, metadata } = this.#options;
     this.#round = undefined;
     // An active controller reaches most voters. With fewer responses, it was paused or has lost messages.
     if (2 * round.readings.size <= metadata.quorum.voters.length) return;
     const time = this.#choose(round);
-    this.#set(time);
+    this.#set(time, this.#jumpsTo(time, round));
     const offsetsMs = new Map<number, number>();
     for (const [node, { hostOriginMs }] of round.readings) offsetsMs.set(node, hostOriginMs - time.originMs);
     metadata.sessions.reportClocks({ basis: time.basis, offsetsMs, jump: clock.jump });
+    const isInDoubt = ({ history }: Reading): boolean =>
+      history !== undefined && jumpInDoubt(history.jumps, history.wallMs) !== undefined;
+    if ([...round.readings.values()].some(isInDoubt)) return;
+    this.#acceptance?.resolve();
+    this.#acceptance = undefined;
   }
 
-  #set(time: ClusterTime): void {
-    const { clock, log } = this.#options;
-    clock.set(time);
+  #set(time: ClusterTime, jumps: readonly ClockJump[] | undefined): void {
+    const { clock, log, jumpStore } = this.#options;
+    clock.set(time, jumps);
+    if (!this.#isClosed) jumpStore.update();
     this.#firstTime.resolve();
     const condition = conditionOf(clock);
     if (condition === this.#logged) return;
@@ -200,7 +246,7 @@ export class ClockExchange {
 }
 
 function conditionOf(clock: ClusterClock): keyof typeof CONDITIONS {
-  if (clock.jump !== undefined) return 'jumped';
   if (!isConfirmedBasis(clock.time?.basis)) return 'unconfirmed';
+  if (clock.jump !== undefined) return 'jumped';
   return clocksAgree(clock.hostWallMs(), clock.wallMs()) ? 'right' : 'wrong';
 }

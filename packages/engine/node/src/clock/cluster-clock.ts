@@ -1,27 +1,27 @@
 // The clock of all parts of a node. Its wall time is the cluster time, which `ClockExchange` sets and the
 // monotonic clock carries on. Each reading compares the host's clock with it, so no part ever sees a jump
-// that the cluster has not accepted.
+// that the cluster has not followed. The time and its jumps always change together.
 
-import { clocksAgree, isConfirmedBasis, type ClockReport, type ClusterTime } from '@tidemark/controller';
+import {
+  clocksAgree,
+  followJumps,
+  isConfirmedBasis,
+  jumpInDoubt,
+  knowsTime,
+  skippedTime,
+  type ClockJump,
+  type ClockReport,
+  type ClusterTime,
+  type JumpHistory,
+  type JumpWitness,
+} from '@tidemark/controller';
 import type { Clock, Timer } from '@tidemark/core';
-
-/** How long the only node of a cluster deletes nothing by age after its clock has jumped, in ms. */
-export const JUMP_DOUBT_MS = 3_600_000;
-
-interface Jump {
-  readonly byMs: number;
-  /** The origin before the first of the jumps that are in doubt. */
-  readonly fromOriginMs: number;
-  /** The wall time just after the jump. */
-  readonly toMs: number;
-  readonly untilMs: number;
-}
 
 export class ClusterClock implements Clock {
   readonly host: Clock;
   #time: ClusterTime | undefined;
-  /** The latest jump that this node has followed because it is alone. */
-  #jump: Jump | undefined;
+  #jumps: readonly ClockJump[] = [];
+  #stored: JumpHistory | undefined;
 
   constructor(host: Clock) {
     this.host = host;
@@ -32,19 +32,34 @@ export class ClusterClock implements Clock {
     return this.#time;
   }
 
-  /** The jump for which deletions wait now, if any. */
+  /** The skipped time that counts towards no deletion now, if any. */
   get jump(): ClockReport['jump'] {
-    if (this.#jump === undefined) return undefined;
-    const leftMs = this.#jump.untilMs - this.monotonicMs();
-    return leftMs > 0 ? { byMs: this.#jump.byMs, leftMs } : undefined;
+    // This reading comes first, because it may notice a jump.
+    const wallMs = this.wallMs();
+    return jumpInDoubt(this.#jumps, wallMs);
   }
 
-  set(time: ClusterTime): void {
-    const before = this.#time;
+  /** What this node knows about jumps. */
+  get witness(): JumpWitness {
+    const time = this.#time;
+    if (!knowsTime({ time })) return { time, history: this.#stored };
+    return { time, history: { wallMs: Math.floor(time!.originMs + this.monotonicMs()), jumps: this.#jumps } };
+  }
+
+  /** Takes what the node has stored before its start. Call this before the first `set`. */
+  recall(stored: JumpHistory | undefined): void {
+    this.#stored = stored;
+  }
+
+  /** Without `jumps`, this node is their only witness. */
+  set(time: ClusterTime, jumps = followJumps([this.witness], time.originMs, this.monotonicMs())): void {
     this.#time = time;
-    if (time.basis !== 'alone') this.#jump = undefined;
-    else if (before !== undefined && !clocksAgree(before.originMs, time.originMs))
-      this.#jumped(before.originMs, time.originMs);
+    this.#jumps = jumps;
+  }
+
+  /** Lets all time that was skipped so far count. */
+  acceptJumps(): void {
+    this.#jumps = this.#jumps.map((jump) => ({ ...jump, isAccepted: true }));
   }
 
   wallMs(): number {
@@ -59,18 +74,14 @@ export class ClusterClock implements Clock {
     return hostMs;
   }
 
-  confirmedWallMs(): number {
-    // This reading comes first, because it may notice a jump.
+  confirmedWallMs(sinceMs = -Infinity): number {
     const wallMs = this.wallMs();
-    return isConfirmedBasis(this.#time?.basis) && this.jump === undefined ? wallMs : 0;
+    return isConfirmedBasis(this.#time?.basis) ? wallMs - skippedTime(this.#jumps, wallMs, sinceMs) : 0;
   }
 
-  skippedSince(wallMs: number): number {
-    if (this.#time?.basis !== 'alone') return 0;
-    // This reading may notice a jump.
-    this.wallMs();
-    if (this.jump === undefined || wallMs >= this.#jump!.toMs) return 0;
-    return Math.max(0, Math.round(this.#time.originMs - this.#jump!.fromOriginMs));
+  skippedSince(sinceMs: number): number {
+    const wallMs = this.wallMs();
+    return skippedTime(this.#jumps, wallMs, sinceMs);
   }
 
   hostWallMs(): number {
@@ -83,16 +94,5 @@ export class ClusterClock implements Clock {
 
   setTimer(delayMs: number, callback: () => void): Timer {
     return this.host.setTimer(delayMs, callback);
-  }
-
-  #jumped(beforeMs: number, afterMs: number): void {
-    const byMs = afterMs - beforeMs;
-    const fromOriginMs = this.jump === undefined ? beforeMs : this.#jump!.fromOriginMs;
-    // A return from the past does not end the doubt, because the data written meanwhile now looks old.
-    const isUndone = byMs < 0 && clocksAgree(afterMs, fromOriginMs);
-    const nowMs = this.monotonicMs();
-    this.#jump = isUndone
-      ? undefined
-      : { byMs, fromOriginMs, toMs: Math.floor(afterMs + nowMs), untilMs: nowMs + JUMP_DOUBT_MS };
   }
 }

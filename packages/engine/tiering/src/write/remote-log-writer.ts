@@ -388,10 +388,11 @@ export class RemoteLogWriter {
 
   /** `remoteBytes` is the size of the remote log from the extent on. */
   #exceedsRetention(extent: Extent, remoteBytes: number): boolean {
+    const { clock } = this.#context;
     const { localLog, highWatermark } = this.#partition;
     const remainingBytes = remoteBytes + localLog.sizeFrom(this.#uploadedEnd).minBytes;
     return isExpired(extent, this.#leadership.tiering, {
-      nowMs: confirmedTime(this.#context.clock),
+      nowMs: confirmedTime(clock, clock.wallMs(), extent.newestMs),
       logStartOffset: 0,
       highWatermark,
       remainingBytes,

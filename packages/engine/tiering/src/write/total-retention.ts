@@ -45,7 +45,8 @@ export class TotalRetention {
     const { clock, floors } = context;
     const { log, settings } = partition;
     const nowMs = clock.wallMs();
-    const remoteAgeMs = confirmedTime(clock, nowMs) - this.#newestRemoteOnlyMs;
+    const newestMs = this.#newestRemoteOnlyMs;
+    const remoteAgeMs = confirmedTime(clock, nowMs, newestMs) - newestMs;
     const limits = {
       retentionBytes: tiering.retentionBytes,
       retentionMs: remoteAgeMs > tiering.retentionMs ? tiering.retentionMs : NO_LIMIT,

@@ -19,10 +19,11 @@ export interface Clock {
    */
   wallMs(): number;
   /**
-   * Like `wallMs`, but 0 while that time is in doubt. Only the clock of a server node has this method,
-   * because its wall time is the one on which the cluster agrees.
+   * `wallMs` less `skippedSince(sinceMs)`, or 0 while the nodes do not agree on the time. Without `sinceMs`,
+   * all skipped time is left out. Only the clock of a server node has this method, because its wall time is
+   * the one on which the cluster agrees.
    */
-  confirmedWallMs?(): number;
+  confirmedWallMs?(sinceMs?: number): number;
   /**
    * The part of the time since `wallMs` that may not have passed, because the clock has jumped ahead and is
    * still in doubt, in ms. Only the clock of a server node has this method.
@@ -42,10 +43,11 @@ export interface Clock {
 
 /**
  * Limits a wall time to the time that has certainly passed. Every deletion by age must use the result, which
- * is 0 while the time is in doubt.
+ * lacks the time that a recent jump has skipped, and is 0 while the nodes do not agree on the time. Pass
+ * `sinceMs` if the age counts from that wall time, so that jumps before it delay nothing.
  */
-export const confirmedTime = (clock: Clock, wallMs = clock.wallMs()): number =>
-  Math.min(wallMs, clock.confirmedWallMs?.() ?? Infinity);
+export const confirmedTime = (clock: Clock, wallMs = clock.wallMs(), sinceMs?: number): number =>
+  Math.min(wallMs, clock.confirmedWallMs?.(sinceMs) ?? Infinity);
 
 /** See `Clock.skippedSince`. A lifetime that began at `wallMs` ends this much later. */
 export const skippedSince = (clock: Clock, wallMs: number): number => clock.skippedSince?.(wallMs) ?? 0;
@@ -53,5 +55,11 @@ export const skippedSince = (clock: Clock, wallMs: number): number => clock.skip
 /** The wall time of `durationMs` ago. A jump that is in doubt does not count as time that has passed. */
 export function wallTimeAgo(clock: Clock, durationMs: number): number {
   const wallMs = clock.wallMs() - durationMs;
-  return wallMs - skippedSince(clock, wallMs);
+  // Going back across one jump can reach an earlier one.
+  let skippedMs = 0;
+  for (;;) {
+    const totalMs = skippedSince(clock, wallMs - skippedMs);
+    if (totalMs <= skippedMs) return wallMs - skippedMs;
+    skippedMs = totalMs;
+  }
 }

@@ -10,6 +10,26 @@ export interface AbortedTransactionOutput {
   'firstOffset': (number);
 }
 
+export interface AcceptClusterTimeRequest {
+  'timeoutMs'?: (number);
+}
+
+export interface AcceptClusterTimeRequestOutput {
+  'timeoutMs': (number);
+}
+
+export interface AcceptClusterTimeResponse {
+  'error'?: (ErrorDetail | null);
+  'skippedMs'?: (number);
+  'clusterTimeMs'?: (number);
+}
+
+export interface AcceptClusterTimeResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'skippedMs': (number);
+  'clusterTimeMs': (number);
+}
+
 export interface Acl {
   'resourceType'?: (string);
   'resourceName'?: (string);

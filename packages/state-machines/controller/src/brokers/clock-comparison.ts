@@ -38,7 +38,7 @@ export interface ClockReport {
   readonly basis: TimeBasis;
   /** For each node that has responded, how far its host is ahead of the cluster time, in ms. */
   readonly offsetsMs: ReadonlyMap<number, number>;
-  /** Defined while the only host of a cluster delays deletions because its clock has jumped. */
+  /** Defined while `byMs` of skipped time count towards no deletion; see `followJumps`. */
   readonly jump?: { readonly byMs: number; readonly leftMs: number } | undefined;
 }
 
@@ -64,7 +64,8 @@ export function clockVotes(
   return { readings: [...byHost.values()], hostCount: new Set(nodes.map(hostOf)).size };
 }
 
-const knowsTime = (reading: ClockReading | undefined): boolean =>
+/** Whether the time of a node continues one that was confirmed. */
+export const knowsTime = (reading: Pick<ClockReading, 'time'> | undefined): boolean =>
   (reading?.time?.basis ?? 'guess') !== 'guess';
 
 /**

@@ -2,6 +2,8 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
+import type { AcceptClusterTimeRequest as _tidemark_internal_v1_AcceptClusterTimeRequest, AcceptClusterTimeRequestOutput as _tidemark_internal_v1_AcceptClusterTimeRequestOutput } from '@tidemark/messages';
+import type { AcceptClusterTimeResponse as _tidemark_internal_v1_AcceptClusterTimeResponse, AcceptClusterTimeResponseOutput as _tidemark_internal_v1_AcceptClusterTimeResponseOutput } from '@tidemark/messages';
 import type { DescribeClusterHealthRequest as _tidemark_internal_v1_DescribeClusterHealthRequest, DescribeClusterHealthRequestOutput as _tidemark_internal_v1_DescribeClusterHealthRequestOutput } from '@tidemark/messages';
 import type { DescribeClusterHealthResponse as _tidemark_internal_v1_DescribeClusterHealthResponse, DescribeClusterHealthResponseOutput as _tidemark_internal_v1_DescribeClusterHealthResponseOutput } from '@tidemark/messages';
 import type { DescribeClusterRequest as _tidemark_internal_v1_DescribeClusterRequest, DescribeClusterRequestOutput as _tidemark_internal_v1_DescribeClusterRequestOutput } from '@tidemark/messages';
@@ -12,6 +14,8 @@ import type { WatchMetadataRequest as _tidemark_internal_v1_WatchMetadataRequest
 import type { WatchMetadataResponse as _tidemark_internal_v1_WatchMetadataResponse, WatchMetadataResponseOutput as _tidemark_internal_v1_WatchMetadataResponseOutput } from '@tidemark/messages';
 
 export interface ClusterServiceHandlers extends grpc.UntypedServiceImplementation {
+  AcceptClusterTime: grpc.handleUnaryCall<_tidemark_internal_v1_AcceptClusterTimeRequestOutput, _tidemark_internal_v1_AcceptClusterTimeResponse>;
+  
   DescribeCluster: grpc.handleUnaryCall<_tidemark_internal_v1_DescribeClusterRequestOutput, _tidemark_internal_v1_DescribeClusterResponse>;
   
   DescribeClusterHealth: grpc.handleUnaryCall<_tidemark_internal_v1_DescribeClusterHealthRequestOutput, _tidemark_internal_v1_DescribeClusterHealthResponse>;
@@ -23,6 +27,7 @@ export interface ClusterServiceHandlers extends grpc.UntypedServiceImplementatio
 }
 
 export interface ClusterServiceDefinition extends grpc.ServiceDefinition {
+  AcceptClusterTime: MethodDefinition<_tidemark_internal_v1_AcceptClusterTimeRequest, _tidemark_internal_v1_AcceptClusterTimeResponse, _tidemark_internal_v1_AcceptClusterTimeRequestOutput, _tidemark_internal_v1_AcceptClusterTimeResponseOutput>
   DescribeCluster: MethodDefinition<_tidemark_internal_v1_DescribeClusterRequest, _tidemark_internal_v1_DescribeClusterResponse, _tidemark_internal_v1_DescribeClusterRequestOutput, _tidemark_internal_v1_DescribeClusterResponseOutput>
   DescribeClusterHealth: MethodDefinition<_tidemark_internal_v1_DescribeClusterHealthRequest, _tidemark_internal_v1_DescribeClusterHealthResponse, _tidemark_internal_v1_DescribeClusterHealthRequestOutput, _tidemark_internal_v1_DescribeClusterHealthResponseOutput>
   GetMetadata: MethodDefinition<_tidemark_internal_v1_GetMetadataRequest, _tidemark_internal_v1_GetMetadataResponse, _tidemark_internal_v1_GetMetadataRequestOutput, _tidemark_internal_v1_GetMetadataResponseOutput>
