@@ -18,6 +18,7 @@ import type { FaultSchedule } from './faults/faults.ts';
 import { FullDiskTrial } from './faults/full-disk-trial.ts';
 import { runFullStateTrial } from './faults/full-state-trial.ts';
 import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
+import { acceptCorrectedClocks, ClockJumpTrial } from './faults/clock-jump-trial.ts';
 import { acceptLosses } from './faults/disk-replacements.ts';
 import { HostReplacementTrial } from './faults/host-replacement-trial.ts';
 import { Nemesis } from './faults/nemesis.ts';
@@ -80,7 +81,7 @@ export interface SeedOptions {
   /**
    * Ends the run with a trial. By default, one in `TRIAL_ONE_IN` seeds has a `ReachabilityTrial`, with
    * alternating troubles, one a `HostReplacementTrial` or a slow link, and two a `HangingDiskTrial`, or
-   * sometimes a `WrongClockTrial`.
+   * sometimes a `WrongClockTrial` and a `ClockJumpTrial`.
    */
   readonly trial?: Trial;
 }
@@ -292,8 +293,10 @@ class SeedRun {
     if (trial === 'hanging-disk') {
       await new HangingDiskTrial(this.#world, records, prng.fork('trial')).run();
       if (this.#options.seed % (2 * TRIAL_ONE_IN) === 2) await new FullDiskTrial(this.#world).run();
-    } else if (trial === 'wrong-clock') await new WrongClockTrial(this.#world, prng.fork('trial')).run();
-    else if (trial === 'slow-link') {
+    } else if (trial === 'wrong-clock') {
+      await new WrongClockTrial(this.#world, prng.fork('trial')).run();
+      await new ClockJumpTrial(this.#world, prng.fork('clock jump')).run();
+    } else if (trial === 'slow-link') {
       const { replication, unreachableMs } = clusterVariantOf(this.#options.seed, loads);
       await runSlowLinkTrial(this.#world, prng.fork('trial'), replication);
       await runCutLinkTrial(this.#world, prng.fork('cut link'), unreachableMs);
@@ -323,6 +326,7 @@ class SeedRun {
       if (this.#hasFailed) return;
       probe.send();
       acceptLosses(this.#world);
+      acceptCorrectedClocks(this.#world);
       const others = nemesis.areDisksReplaced
         ? probe.isAcknowledged
           ? (this.#unequal() ??

@@ -82,6 +82,8 @@ const checkerNames = [
   'slow-link',
   /** A node has used a wrong time although most clocks were right, or kept leading with a wrong clock. */
   'wrong-clock',
+  /** Time that a jump of most clocks had skipped has deleted a record, or the jump has stopped retention. */
+  'clock-jump',
   /** With one link cut, a write or a call did not go on in time, or leaders kept moving. */
   'cut-link',
   /** A broker was fenced although it was only slow, or unreachable for only one other broker. */

@@ -17,6 +17,7 @@ import { topicSettings, type TopicSettings } from '@tidemark/replica';
 import { STUCK_JOB_GROUP, STUCK_JOB_LIMITS } from '../../clients/stuck-job-group.ts';
 import { TIERED_TOPIC, tieringIntervals } from '../../tiering/tiering-options.ts';
 import { JOB_TOPIC, JOB_GROUP, SCHEDULE_TOPIC_PREFIX } from '../checkers/client-history.ts';
+import { CLOCK_JUMP_TOPICS } from '../faults/clock-jump-trial.ts';
 import { SLOW_LINK_TOPIC } from '../faults/slow-link-trial.ts';
 import { cleanupConfig, cleanupIntervals } from '../loads/cleanup-load.ts';
 import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
@@ -191,7 +192,7 @@ function topicSettingsOf(
     settings = topicSettings(topicConfigOf(config, overrides), PRODUCER_ID_EXPIRATION_MS);
     variant.settings.set(key, settings);
   }
-  if (topic === SLOW_LINK_TOPIC) return settings;
+  if (topic === SLOW_LINK_TOPIC || CLOCK_JUMP_TOPICS.includes(topic)) return settings;
   // The checkers of the other workloads only expect removals by DeleteRecords, so disable retention and
   // compaction.
   const segmentBytes = isInternalTopic(topic)
