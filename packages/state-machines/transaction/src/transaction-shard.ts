@@ -324,7 +324,8 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
     if (transaction === undefined || !isOpen(transaction)) return;
     const { state, startTimestampMs, updateTimestampMs, timeoutMs } = transaction;
     const isPrepared = state === 'Prepared';
-    const ageMs = Math.max(0, time.timestampMs - (isPrepared ? updateTimestampMs : startTimestampMs));
+    const sinceMs = isPrepared ? updateTimestampMs : startTimestampMs;
+    const ageMs = Math.max(0, time.timestampMs - sinceMs - (time.skippedSince?.(sinceMs) ?? 0));
     const leftMs = (limitMs: number): number => Math.max(0, limitMs - ageMs);
     const { preparedMaxAgeMs } = this.#settings;
     const waitMs = isPrepared

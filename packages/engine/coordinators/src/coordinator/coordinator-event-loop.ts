@@ -15,6 +15,7 @@ import {
   failedReplies,
   failure,
   NO_OUTPUT,
+  skippedSince,
   type ErrorName,
   type Failure,
   type Shard,
@@ -167,8 +168,10 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
 
   #time(): ShardTime {
     const { clock, shardClock = clock } = this.#options;
-    return { nowMs: shardClock.monotonicMs(), timestampMs: clock.wallMs() };
+    return { nowMs: shardClock.monotonicMs(), timestampMs: clock.wallMs(), skippedSince: this.#skippedSince };
   }
+
+  readonly #skippedSince = (wallMs: number): number => skippedSince(this.#options.clock, wallMs);
 
   /**
    * A full disk reverts appends. If the log end changed for any other reason, another writer has appended and
