@@ -192,6 +192,13 @@ const mistakes: readonly Mutant[] = [
     // An upload must be late just when its topic is deleted.
     seeds: 350,
   },
+  {
+    name: 'tiering: records expire after half of retention.ms',
+    file: 'replica/dist/topic-settings.js',
+    find: 'tiering: {\n            retentionMs,',
+    replace: 'tiering: {\n            retentionMs: retentionMs / 2,',
+    expected: ['deleted-before-upload', 'lost-write'],
+  },
 ];
 
 export const tieringMutants = mistakes.map((mutant): Mutant => ({ ...mutant, profile: 'tiering' }));

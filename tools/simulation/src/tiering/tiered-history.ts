@@ -37,6 +37,8 @@ export class TieredHistory {
   #deletingBefore = 0;
   #deleted = { before: 0, leaderEpoch: 0 };
   #logEnd = 0;
+  /** Records below it may have been older than `retention.ms` for some node. */
+  #agedEnd = 0;
   /** In the newest image. */
   prefix: string | undefined;
 
@@ -56,6 +58,10 @@ export class TieredHistory {
 
   deleted(before: number, leaderEpoch: number): void {
     if (before > this.#deleted.before) this.#deleted = { before, leaderEpoch };
+  }
+
+  aged(endOffset: number): void {
+    this.#agedEnd = Math.max(this.#agedEnd, endOffset);
   }
 
   committed(prefix: string, endOffset: number): void {
@@ -123,10 +129,11 @@ export class TieredHistory {
    * Records below it may be gone because of DeleteRecords, retention, or because tiering was switched off.
    */
   get #removableEnd(): number {
-    // Wall clocks jump.
-    if (this.#retention === 'time') return Infinity;
-    const expiredEnd =
-      this.#retention === 'bytes' ? this.#logEnd - TOTAL_RETENTION.bytes / MAX_BYTES_PER_OFFSET : 0;
+    const expiredEnd = {
+      none: 0,
+      bytes: this.#logEnd - TOTAL_RETENTION.bytes / MAX_BYTES_PER_OFFSET,
+      time: this.#agedEnd,
+    }[this.#retention];
     const retiredEnds = [...this.#remoteEnds].map(([prefix, end]) => (prefix === this.prefix ? 0 : end));
     return Math.max(this.#deletingBefore, expiredEnd, ...retiredEnds);
   }

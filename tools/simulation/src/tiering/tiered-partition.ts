@@ -4,11 +4,12 @@
 import type { Offset, ProducerEpoch, ProducerId } from '@tidemark/core';
 import { BatchBuilder, type BuildOptions, readBatchHeader } from '@tidemark/record';
 import type { Partition, ReplicaManager, TransactionPartition } from '@tidemark/replica';
+import { RecordAges } from '../cluster/checkers/record-ages.ts';
 import type { SimHost } from '../cluster/nodes/sim-host.ts';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
 import type { SimPrng } from '../ports/sim-prng.ts';
 import { isAborting, TieredHistory } from './tiered-history.ts';
-import type { TieredTopicOptions } from './tiering-options.ts';
+import { type TieredTopicOptions, TOTAL_RETENTION } from './tiering-options.ts';
 
 interface Target {
   readonly host: SimHost;
@@ -19,12 +20,14 @@ interface Target {
 const TIMEOUT_MS = 400;
 const MAX_OPEN_TRANSACTIONS = 2;
 const MAX_TRANSACTION_MS = 300;
+const MAX_BACKDATING_MS = 100;
 
 export class TieredPartition {
   readonly history: TieredHistory;
   readonly address: TransactionPartition;
   readonly #world: SimWorld;
   readonly #prng: SimPrng;
+  readonly #ages: RecordAges;
   readonly #builder = new BatchBuilder({ capacityBytes: 256 });
   readonly #openTransactions = new Set<number>();
   #count = 0;
@@ -36,6 +39,7 @@ export class TieredPartition {
     this.#world = world;
     this.address = address;
     this.#prng = prng;
+    this.#ages = new RecordAges(world, address.topic, address.partition);
     this.history = new TieredHistory(
       (checker, what) => world.violations.report(checker, `${address.topic}-${address.partition}: ${what}`),
       options,
@@ -43,6 +47,8 @@ export class TieredPartition {
   }
 
   observe(): void {
+    this.#ages.observe();
+    this.history.aged(this.#ages.endOfOlder(TOTAL_RETENTION.ms - MAX_BACKDATING_MS));
     for (const { host, replicas, replica } of this.#targets())
       this.history.checkReplica(host.id, replica, replicas.image.remoteTopic(replica.topicId)?.prefix);
   }
@@ -213,7 +219,7 @@ export class TieredPartition {
 
   /** Timestamps are out of order between batches, and equal within one. */
   #batch(options?: BuildOptions): Uint8Array {
-    const timestampMs = Math.floor(this.#world.clock.wallMs()) - this.#prng.below(100);
+    const timestampMs = Math.floor(this.#world.clock.wallMs()) - this.#prng.below(MAX_BACKDATING_MS);
     this.#builder.reset();
     for (let left = 1 + this.#prng.below(3); left > 0; left--)
       this.#builder.append(timestampMs, null, Buffer.from(`${++this.#count}`));
