@@ -8,7 +8,7 @@ import type { NodeId } from '@tidemark/core';
 import type { LogConfig } from '@tidemark/log';
 import { metadataLogConfig } from '@tidemark/quorum';
 import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
-import type { ReplicationSettings, TopicSettings } from '@tidemark/replica';
+import type { ReplicationSettings } from '@tidemark/replica';
 import type { NodeConstants } from '@tidemark/node';
 import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
@@ -61,11 +61,9 @@ export interface ClusterVariant {
   readonly tiering: TieringLoadOptions | undefined;
   /** `remote.backup.secret` */
   readonly backupSecret?: string | undefined;
-  /** Further settings of the brokers, each as `name=value`. */
+  /** Further settings of the brokers, each as `name=value`. They replace those of the simulator. */
   readonly brokerSettings?: readonly string[] | undefined;
   readonly constants?: NodeConstants | undefined;
-  /** Topic settings by their overrides as JSON. */
-  readonly settings: Map<string, TopicSettings>;
   /** The configuration of each node. */
   readonly configs: Map<NodeId, BrokerConfig>;
 }
@@ -135,7 +133,6 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
     hasRacks: loads.hasRacks === true,
     hasKafkaListener: loads.kafka !== undefined,
     brokerSettings: brokerSettingsOf(loads),
-    settings: new Map(),
     configs: new Map(),
   };
   return loads.isLean === true ? leanVariant(variant) : variant;

@@ -4,13 +4,12 @@
 import {
   type BrokerConfig,
   brokerConfigs,
-  type ConfigOverrides,
   describeProblems,
   NO_LIMIT,
   resolveConfig,
-  topicConfigOf,
 } from '@tidemark/config';
-import { isInternalTopic } from '@tidemark/core';
+import type { MetadataImage } from '@tidemark/controller';
+import { isInternalTopic, type TopicName } from '@tidemark/core';
 import type { LogConfig } from '@tidemark/log';
 import { nodeSettings, withConstants, type NodeSettings } from '@tidemark/node';
 import { topicSettings, type TopicSettings } from '@tidemark/replica';
@@ -82,7 +81,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
         highWatermarkMs: variant.highWatermarkMs,
       },
       coordinatorLogs: { slackBytes: 2_048, checkMs: 100, revisitMs: 1_000 },
-      settings: (image, topic) => topicSettingsOf(variant, usual.config, topic, image.topicConfigs(topic)),
+      settings: (image, topic) => topicSettingsOf(variant, usual, image, topic),
       throttle: () => ({ leaderBytesPerSecond: Infinity, followerBytesPerSecond: Infinity }),
     },
     groups: {
@@ -146,7 +145,7 @@ function configOf(
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
   const voters = initialVoters.map(({ nodeId, endpoint }) => `${nodeId}@${endpoint.host}:${endpoint.port}`);
-  const file = [
+  const lines = [
     `node.id=${self.nodeId}`,
     'cluster.id=simulated',
     `controller.quorum.voters=${voters.join(',')}`,
@@ -162,7 +161,8 @@ function configOf(
     ...(hasRacks ? [`broker.rack=${rackOfNode(self.nodeId)}`] : []),
     ...(tiering === undefined ? [] : ['remote.log.storage.url=s3://simulated']),
     ...brokerSettings,
-  ].join('\n');
+  ];
+  const file = [...new Map(lines.map((line) => [line.split('=')[0], line])).values()].join('\n');
   const resolved = resolveConfig(brokerConfigs, { file });
   if (!resolved.ok) throw new RangeError(describeProblems(resolved.problems));
   ({ config } = resolved);
@@ -173,28 +173,17 @@ function configOf(
 /** The state of a group is one batch, which must fit into a segment. */
 const MIN_COORDINATOR_SEGMENT_BYTES = 8 * 1024;
 
-/**
- * Caches the settings for each set of overrides, because all nodes request them after every change of a
- * topic. As in a server, each call returns a new object.
- */
+/** The settings that a server would use, with the changes that the workloads need. */
 function topicSettingsOf(
   variant: ClusterVariant,
-  config: BrokerConfig,
-  topic: string,
-  overrides: ConfigOverrides,
+  usual: NodeSettings,
+  image: MetadataImage,
+  topic: TopicName,
 ): TopicSettings {
-  const cleanup = cleanupConfig(config, topic);
+  const cleanup = cleanupConfig(usual.config, topic);
   if (cleanup !== undefined) return simulated(variant, topicSettings(cleanup, PRODUCER_ID_EXPIRATION_MS), {});
-  // Every node has its own image, so compare the content.
-  const key = JSON.stringify([...overrides]);
-  let settings = variant.settings.get(key);
-  if (settings === undefined) {
-    settings = topicSettings(topicConfigOf(config, overrides), PRODUCER_ID_EXPIRATION_MS);
-    variant.settings.set(key, settings);
-  }
+  const settings = usual.replicas.settings(image, topic);
   if (topic === SLOW_LINK_TOPIC || CLOCK_JUMP_TOPICS.includes(topic)) return settings;
-  // The checkers of the other workloads only expect removals by DeleteRecords, so disable retention and
-  // compaction.
   const segmentBytes = isInternalTopic(topic)
     ? Math.max(variant.recordSegmentBytes, MIN_COORDINATOR_SEGMENT_BYTES)
     : variant.recordSegmentBytes;
@@ -207,6 +196,8 @@ function topicSettingsOf(
   }
   if (settings.tiering !== undefined || topic === TIERED_TOPIC)
     return simulated(variant, settings, { segmentBytes: variant.tieredSegmentBytes ?? 1_024 });
+  // The checkers of the other workloads only expect removals by DeleteRecords, so disable retention and
+  // compaction.
   return simulated(variant, settings, {
     segmentBytes,
     retentionMs: NO_LIMIT,
