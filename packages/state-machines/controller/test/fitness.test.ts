@@ -257,6 +257,20 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       expect(scene.unfitIds).to.deep.equal([1]);
     });
 
+    it('stays unfit while the next broker without its listener has registered, but not reported', () => {
+      const scene = withData(3, WITH_KAFKA);
+      scene.restart(1, '');
+      scene.stop(2);
+      scene.failOver();
+      scene.cluster.sessions.settings.requested(scene.image.broker(2)!);
+      scene.register(2, '');
+      scene.cluster.runDueTasks();
+      expect(scene.unfitIds).to.deep.equal([1]);
+      scene.report(2);
+      scene.heartbeat(2);
+      expect(scene.unfitIds).to.deep.equal([1, 2]);
+    });
+
     it('is not blamed for the extra listener of the only other broker', () => {
       const scene = withData(2, '');
       scene.restart(1, WITH_KAFKA);

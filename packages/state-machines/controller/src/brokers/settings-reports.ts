@@ -24,11 +24,14 @@ export class SettingsReports {
   readonly #latest = new Map<BrokerId, BrokerSettings>();
   /** The brokers that have started, and whose changes have not been accepted yet. */
   readonly #former = new Map<BrokerId, FormerBroker>();
+  /** For each broker that has restarted and not responded yet, the listeners that it had before. */
+  readonly #earlierEndpoints = new Map<BrokerId, BrokerImage['endpoints']>();
 
   clear(): void {
     this.#reports.clear();
     this.#latest.clear();
     this.#former.clear();
+    this.#earlierEndpoints.clear();
   }
 
   /** Records that a new incarnation has replaced `before`, or has joined if that is undefined. */
@@ -37,9 +40,11 @@ export class SettingsReports {
     if (before === undefined) {
       this.#latest.delete(id);
       this.#former.delete(id);
+      this.#earlierEndpoints.delete(id);
     }
-    if (this.#former.has(id)) return;
-    this.#former.set(id, { settings: before && this.of(before), endpoints: before?.endpoints });
+    const endpoints = before && this.endpointsOf(before);
+    if (endpoints !== undefined) this.#earlierEndpoints.set(id, endpoints);
+    if (!this.#former.has(id)) this.#former.set(id, { settings: before && this.of(before), endpoints });
   }
 
   /** Records that the broker is being asked. It stays fenced until it has responded. */
@@ -53,6 +58,7 @@ export class SettingsReports {
   responded({ id, epoch }: BrokerImage, response: BrokerSettings | 'unsupported'): void {
     if (this.#reports.get(id)?.epoch !== epoch) return;
     this.#reports.set(id, { epoch, response });
+    this.#earlierEndpoints.delete(id);
     if (response !== 'unsupported') this.#latest.set(id, response);
   }
 
@@ -78,10 +84,18 @@ export class SettingsReports {
     return this.#latest.get(broker.id) ?? broker.settings;
   }
 
+  /**
+   * The broker's listeners. Like its settings, they change only with its response. Before that,
+   * it cannot be judged, and would clear an unfit broker that lacks the same listener.
+   */
+  endpointsOf({ id, endpoints }: BrokerImage): BrokerImage['endpoints'] {
+    return this.#earlierEndpoints.get(id) ?? endpoints;
+  }
+
   /** Defined from the start of a broker until its changes are accepted. */
   former(id: BrokerId): FormerBroker | undefined {
     return this.#former.get(id);
   }
 }
 
-export type SettingsView = Pick<SettingsReports, 'current' | 'former' | 'of' | 'responseOf'>;
+export type SettingsView = Pick<SettingsReports, 'current' | 'endpointsOf' | 'former' | 'of' | 'responseOf'>;

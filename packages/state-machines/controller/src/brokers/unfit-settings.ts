@@ -92,7 +92,7 @@ function judgedBrokers({ image, sessions, nowMs, config }: SettingsEvidence): re
     isAbsent: broker.fenced && sessions.silentMs(broker.id, nowMs) >= delayMs,
     settings: sessions.settings.of(broker),
     fenced: broker.fenced,
-    endpoints: broker.endpoints,
+    endpoints: sessions.settings.endpointsOf(broker),
     former: sessions.settings.current(broker) && sessions.settings.former(broker.id),
   }));
 }
