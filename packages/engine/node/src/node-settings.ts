@@ -9,7 +9,7 @@ import {
   type BrokerConfig,
 } from '@tidemark/config';
 import { effectiveConfig, isRepairing, type MetadataImage } from '@tidemark/controller';
-import type { BrokerId, NodeId } from '@tidemark/core';
+import { METADATA_VERSION_LEVEL, type BrokerId, type NodeId } from '@tidemark/core';
 import type { LogDirSettings, LogConfig } from '@tidemark/log';
 import { type BrokerLifecycleOptions, metadataLogConfig, type MetadataNodeOptions } from '@tidemark/quorum';
 import { defaultRaftLimits } from '@tidemark/raft';
@@ -46,6 +46,10 @@ export interface NodeSettings extends FeatureSettings {
   readonly diskHangTimeoutMs: number;
   /** `controlled.shutdown.timeout.ms`; undefined if `controlled.shutdown.enable` is false. */
   readonly controlledShutdownMs: number | undefined;
+  /**
+   * The highest level of `metadata.version` that the node supports. A cluster that it founds starts there.
+   */
+  readonly highestLevel: number;
 }
 
 /** Number of leader heartbeats in one election timeout. */
@@ -147,6 +151,7 @@ export function nodeSettings(config: BrokerConfig, heapBytes = Infinity): NodeSe
     controlledShutdownMs: config.get('controlled.shutdown.enable')
       ? config.get('controlled.shutdown.timeout.ms')
       : undefined,
+    highestLevel: METADATA_VERSION_LEVEL,
   };
 }
 

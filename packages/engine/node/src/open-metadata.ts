@@ -42,7 +42,7 @@ const LOG_INTERVAL_MS = 60_000;
 /** `passedMs` is the latest confirmed wall time in the metadata log, or 0. */
 export async function openMetadata(
   { clock, prng, disk, log, failure, observer, advertised, identifyPeer }: NodePorts,
-  { config, metadata: settings, metadataLog }: NodeSettings,
+  { config, metadata: settings, metadataLog, highestLevel }: NodeSettings,
   { identity, logManager, store, openNetwork, onDiskFull }: OpenMetadataOptions,
 ): Promise<{ readonly metadata: MetadataNode; readonly passedMs: number }> {
   const { clusterId, directoryId } = identity;
@@ -100,7 +100,7 @@ export async function openMetadata(
     broker: role.isBroker ? (identity.nodeId as BrokerId) : undefined,
     log: partition,
     hardStateCopy: new HardStateCopy(disk),
-    controller: new Controller(config),
+    controller: new Controller(config, highestLevel, highestLevel),
     observer: loggingObserver(log, observer.raft),
     onWaiting: (missing) =>
       log.info({ missing }, 'waiting for the other voters: all of them must be running for the first start'),

@@ -1,6 +1,7 @@
 // A saved run that once failed: its seed and its shrunk scenario. The tests replay all of them.
 
 import type { BackupScenario } from '../backups/backup-options.ts';
+import type { MixedScenario } from '../mixed/mixed-options.ts';
 import type { RestoreScenario } from '../restores/restore-options.ts';
 import type { CheckerName } from './checkers/violations.ts';
 import type { FaultSchedule } from './faults/faults.ts';
@@ -9,6 +10,7 @@ import type { Workloads } from './loads/workloads.ts';
 /** With its seed, this determines a run. */
 export type Scenario =
   | { readonly schedule: FaultSchedule; readonly loads: Workloads }
+  | MixedScenario
   | RestoreScenario
   | BackupScenario;
 

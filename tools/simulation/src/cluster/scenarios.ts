@@ -2,6 +2,8 @@
 
 import { drawBackupScenario } from '../backups/backup-options.ts';
 import { runBackups } from '../backups/backup-run.ts';
+import { drawMixedScenario } from '../mixed/mixed-options.ts';
+import { runMixed } from '../mixed/mixed-run.ts';
 import { drawRestoreScenario } from '../restores/restore-options.ts';
 import { runRestores } from '../restores/restore-run.ts';
 import type { Profile } from './loads/profiles.ts';
@@ -14,6 +16,7 @@ import { shrinkList, shrinkSchedule } from './shrink.ts';
 
 export function drawScenario(seed: number, clients: ClientWorkloadSelection, profile: Profile): Scenario {
   if (profile === 'backups') return drawBackupScenario(seed);
+  if (profile === 'mixed') return drawMixedScenario(seed);
   return profile === 'restores' ? drawRestoreScenario(seed) : scenarioForSeed(seed, clients, profile);
 }
 
@@ -27,6 +30,7 @@ export function scenarioSize(scenario: Scenario): string {
 export function runScenario(seed: number, scenario: Scenario, minEvents?: number): Promise<RunResult> {
   if ('steps' in scenario) return runRestores(seed, scenario);
   if ('clusters' in scenario) return runBackups(seed, scenario);
+  if ('episodes' in scenario) return runMixed(seed, scenario);
   const { schedule, loads } = scenario;
   return runProduction({ seed, schedule, loads, ...(minEvents === undefined ? {} : { minEvents }) });
 }
@@ -43,7 +47,8 @@ export async function shrinkScenario(
     const fails = async (steps: typeof scenario.steps) => (await trial({ ...scenario, steps })) === checker;
     return { ...scenario, steps: await shrinkList(scenario.steps, fails) };
   }
-  const { schedule, loads } = scenario;
-  const shrunk = await shrinkSchedule(schedule, checker, (each) => trial({ schedule: each, loads }));
-  return { schedule: shrunk.schedule, loads };
+  const shrunk = await shrinkSchedule(scenario.schedule, checker, (schedule) =>
+    trial({ ...scenario, schedule }),
+  );
+  return { ...scenario, schedule: shrunk.schedule };
 }

@@ -4,6 +4,7 @@
 import { applicationMutants } from './application-mutants.ts';
 import { flowMutants } from './flow-mutants.ts';
 import { jobEventMutants } from './job-event-mutants.ts';
+import { mixedMutants } from './mixed-mutants.ts';
 import { repairMutants } from './repair-mutants.ts';
 import { stateMutants } from './state-mutants.ts';
 import { workerMutants } from './worker-mutants.ts';
@@ -176,6 +177,7 @@ export const mutants: readonly Mutant[] = [
   ...restoreMutants,
   ...backupMutants,
   ...repairMutants,
+  ...mixedMutants,
   ...stateMutants,
   ...invariantMutants,
 ];

@@ -227,6 +227,14 @@ const checkerNames = [
   'synced-record-lost',
   /** A move has removed an in-sync replica, although one of the remaining replicas was out of sync. */
   'running-copy-dropped',
+  /** A record or a committed offset is gone although a broker with replicas was told to keep it. */
+  'removed-too-early',
+  /** A broker that differs from the others, or keeps crashing, got a replica that another one could take. */
+  'unfit-broker-used',
+  /** Such a broker leads a partition although an in-sync replica has the settings that clients rely on. */
+  'unfit-leader',
+  /** A difference between brokers has blocked a new topic or a failover, or has had effects after its end. */
+  'difference-blocks',
   /** The cluster has accepted more stored state than a broker can load. */
   'state-unbounded',
   'liveness',

@@ -13,10 +13,9 @@ import {
 import { isFailure, OFFSETS_TOPIC, partitionName, type BrokerId } from '@tidemark/core';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import type { RecordLoad } from '../loads/record-load.ts';
-import { ProductionImageView } from '../nodes/production-image.ts';
+import { metadataOf } from '../nodes/production-image.ts';
 import type { SimHost } from '../nodes/sim-host.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
-import type { ImageView } from '../nodes/simulated-node.ts';
 import { shuffle } from '../shuffle.ts';
 import { runMoveTrial } from './move-trial.ts';
 
@@ -233,9 +232,4 @@ export class RepairTrial {
       await clock.advance(STEP_MS);
     }
   }
-}
-
-function metadataOf(view: ImageView): MetadataImage {
-  if (view instanceof ProductionImageView) return view.image;
-  throw new TypeError('the repair trial needs production nodes');
 }

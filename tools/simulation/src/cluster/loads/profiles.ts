@@ -25,6 +25,7 @@ import { drawApplication, drawRouting, type Workloads } from './workloads.ts';
  * - `tiered-clients`, `tiered-kafka`: `clients` and `kafka` on tiered topics.
  * - `restores`: several clusters on one bucket. It has steps instead of a schedule and workloads
  *   (`restores/`).
+ * - `mixed`: brokers that differ, join and crash in loops. It has episodes instead of workloads (`mixed/`).
  * - `backups`: a cluster that is lost and restored while applications work (`backups/`). It is not in the
  *   rotation.
  */
@@ -43,6 +44,7 @@ const profiles = [
   'tiered-clients',
   'tiered-kafka',
   'restores',
+  'mixed',
   'backups',
 ] as const;
 export type Profile = (typeof profiles)[number];
@@ -61,7 +63,7 @@ const ROTATION: readonly Profile[] = [
   'kafka',
   'repair',
   'clients-racks',
-  'kafka',
+  'mixed',
   'restores',
   'outages',
   'kafka-racks',

@@ -42,4 +42,9 @@ export class ProductionImageView implements ImageView {
   }
 }
 
+export function metadataOf(view: ImageView): MetadataImage {
+  if (view instanceof ProductionImageView) return view.image;
+  throw new TypeError('this check needs production nodes');
+}
+
 const valueOf = ({ configs }: TopicImage): string | undefined => configs.get(VALUE_CONFIG);

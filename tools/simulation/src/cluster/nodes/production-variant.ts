@@ -64,6 +64,10 @@ export interface ClusterVariant {
   /** Further settings of the brokers, each as `name=value`. They replace those of the simulator. */
   readonly brokerSettings?: readonly string[] | undefined;
   readonly constants?: NodeConstants | undefined;
+  /** Whether retention and compaction follow the settings of brokers and topics. Default: both are off. */
+  readonly followsDefaults?: boolean | undefined;
+  /** The highest level of `metadata.version` that the nodes support. Default: the latest. */
+  readonly highestLevel?: number | undefined;
   /** The configuration of each node. */
   readonly configs: Map<NodeId, BrokerConfig>;
 }

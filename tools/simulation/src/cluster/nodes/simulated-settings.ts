@@ -97,7 +97,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
         offsetsRetentionMs: expiry?.afterMs ?? usual.groups.settings.offsetsRetentionMs,
       },
       limits: { ...usual.groups.limits, loadChunkBytes: 512, retryMs: 50 },
-      retentionCheckMs: expiry?.checkMs ?? 60_000,
+      retentionCheckMs: expiry?.checkMs ?? (variant.followsDefaults === true ? 500 : 60_000),
     },
     transactions: {
       ...usual.transactions,
@@ -132,6 +132,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
       ...variant.tiering?.sizes,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
     },
+    highestLevel: variant.highestLevel ?? usual.highestLevel,
     diskHangTimeoutMs: DISK_HANG_TIMEOUT_MS,
     controlledShutdownMs: 1_000,
   };
@@ -187,6 +188,7 @@ function topicSettingsOf(
   const segmentBytes = isInternalTopic(topic)
     ? Math.max(variant.recordSegmentBytes, MIN_COORDINATOR_SEGMENT_BYTES)
     : variant.recordSegmentBytes;
+  if (variant.followsDefaults === true) return simulated(variant, settings, { segmentBytes });
   const outage = variant.hasOutages ? outageLogConfig(topic) : undefined;
   if (variant.later?.hasRetention === true && topic.startsWith(SCHEDULE_TOPIC_PREFIX)) {
     return keepingNothing(variant, settings);
