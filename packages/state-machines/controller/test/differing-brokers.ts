@@ -128,6 +128,7 @@ export class DifferingBrokers {
   /** Another controller becomes active, and asks the running brokers. */
   failOver(): void {
     this.cluster.failOver();
+    for (const broker of this.image.brokers()) this.cluster.sessions.settings.requested(broker);
     for (const id of this.#running) this.report(id);
     this.cluster.runDueTasks();
   }

@@ -44,7 +44,9 @@ export class SettingsReports {
     }
     const endpoints = before && this.endpointsOf(before);
     if (endpoints !== undefined) this.#earlierEndpoints.set(id, endpoints);
-    if (!this.#former.has(id)) this.#former.set(id, { settings: before && this.of(before), endpoints });
+    // A broker that crashes before its changes are accepted is still compared with what it was before them.
+    const former = this.#former.get(id) ?? { settings: before && this.of(before), endpoints };
+    this.#former.set(id, { ...former, endpoints: former.endpoints ?? endpoints });
   }
 
   /** Records that the broker is being asked. It stays fenced until it has responded. */
