@@ -237,6 +237,15 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       });
     }
 
+    it('leads no new partition while one fit broker is left', () => {
+      const scene = withData(6, ACLS);
+      for (const id of [1, 2, 3, 4, 5]) scene.restart(id, '');
+      expect(scene.create('later', 12, 3)).to.equal('ok');
+      const { partitions } = scene.image.topicByName('later')!;
+      expect(partitions.map(({ leader }) => leader)).to.deep.equal(Array(12).fill(6));
+      expect(new Set(partitions.flatMap(({ replicas }) => replicas)).size).to.equal(6);
+    });
+
     it('does not hold up its own replacement if it was lost before a rolling change', () => {
       const scene = withData(4, YEAR);
       scene.stop(4);

@@ -5,6 +5,7 @@ import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import {
   failure,
   hostCount,
+  hostLookup,
   type BrokerId,
   type Failure,
   type LeaderEpoch,
@@ -87,7 +88,25 @@ export function automaticPlacement(
       'All brokers are fenced or shutting down, so a new partition would have no leader.',
     );
   }
-  return { ok: true, replicas: placeReplicas(brokers, partitionCount, replicationFactor, prng) };
+  const placed = placeReplicas(brokers, partitionCount, replicationFactor, prng);
+  const leaders = fit.filter(({ fenced }) => !fenced).map(({ id }) => id);
+  const needsUnfit = brokers.length > fit.length && leaders.length > 0;
+  return { ok: true, replicas: needsUnfit ? withLeaders(image, placed, leaders) : placed };
+}
+
+/** Gives each partition that has none of `leaders` one of them, in place of another replica. */
+function withLeaders(
+  image: MetadataImage,
+  placed: readonly (readonly BrokerId[])[],
+  leaders: readonly BrokerId[],
+): readonly (readonly BrokerId[])[] {
+  const hostOf = hostLookup(image.brokers());
+  return placed.map((replicas, partition) => {
+    if (replicas.some((id) => leaders.includes(id))) return replicas;
+    const leader = leaders[partition % leaders.length]!;
+    const replaced = replicas.find((id) => hostOf(id) === hostOf(leader)) ?? replicas.at(-1);
+    return replicas.map((id) => (id === replaced ? leader : id));
+  });
 }
 
 /**
