@@ -35,7 +35,8 @@ class FakeAdmin {
       return Promise.resolve([{ ...move }]);
     },
     listPartitionReassignments: (): Promise<readonly never[]> => Promise.resolve([]),
-    describe: (): Promise<unknown> => Promise.resolve({ brokers: [{ id: 1 }, { id: 2 }, { id: 3 }] }),
+    describe: (): Promise<unknown> =>
+      Promise.resolve({ brokers: [{ id: 1 }, { id: 2 }, { id: 3 }], nodes: [] }),
   };
 
   readonly topics = {

@@ -27,7 +27,7 @@ class Stream {
     const context = {
       clock,
       memoryShares: this.shares,
-      quotas: { of: () => ({ waitMs: () => 0 }) },
+      quotas: { of: () => ({ waitMs: () => 0, limit: () => Infinity }) },
       partitionSources: { acquire: () => ({ read, wait: ignore }) },
     };
     const caller = ANONYMOUS_CALLER;
