@@ -29,10 +29,14 @@ const LOCAL = [
   [1, 3, 2],
 ];
 
+/** With its default cache, the broker reads neither partition from the disk, whose delays would differ. */
+const withLocalTopic = (test: Parameters<typeof withTopic>[1]) =>
+  withTopic(LOCAL, test, { hasDefaultTimeouts: true });
+
 describe('the ID of a message', () => {
   it(
     'acknowledges all its records, and is confirmed once',
-    withTopic(LOCAL, async (s) => {
+    withLocalTopic(async (s) => {
       const consumer = await holdingMessage(s);
       consumer.acknowledge();
       await s.until(() => consumer.processed.length === 0);
@@ -45,7 +49,7 @@ describe('the ID of a message', () => {
     for (const state of ['held', 'processed']) {
       it(
         `keeps its records from being sent again if the consumer resumes with it ${state}`,
-        withTopic(LOCAL, async (s) => {
+        withLocalTopic(async (s) => {
           const consumer = await holdingMessage(s);
           consumer.cancel();
           if (state === 'processed') consumer.acknowledge();
@@ -63,7 +67,7 @@ describe('the ID of a message', () => {
 
     it(
       'is accepted by CommitTransaction',
-      withTopic(LOCAL, async (s) => {
+      withLocalTopic(async (s) => {
         const consumer = await holdingMessage(s);
         const deliveryIds = consumer.told('records').map(({ deliveryId }) => deliveryId);
         await s.fixture.admin.topics.create({ name: 'out', partitions: 1 });
