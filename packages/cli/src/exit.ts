@@ -117,7 +117,7 @@ function hintOf(error: TidemarkError): string | undefined {
     error.error === 'NETWORK_EXCEPTION' && addresses.some(({ state }) => state === 'mismatch');
   if (isMismatch) return OTHER_CONNECTION;
   if (addresses.some(({ cause }) => cause.includes('may be starting')))
-    return 'start all voters of a new cluster, or wait for the nodes with --timeout';
+    return 'check the address against `listeners`, start all voters of a new cluster, or wait for the nodes with --timeout';
   const hint = hints[error.error];
   const operation = deniedOperation(error.message);
   return operation === undefined ? hint : hint?.replace(/--operation \w+/, `--operation ${operation}`);

@@ -4,10 +4,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Admin } from '@tidemark/client/admin';
+import { adminService } from '@tidemark/grpc';
 import { ServerProcess } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
-import { processOptions } from '../start-server.ts';
+import { processOptions, runInProcess } from '../start-server.ts';
 import { examplesIn } from './markdown-examples.ts';
 
 /** The arguments of each `tidemark` command in the shell examples of a page. */
@@ -101,5 +102,38 @@ describe('adding a broker, first with a mistake @extended', () => {
     await start(settings);
     await stateIs('up');
     expect(await output(['cluster', 'health'])).not.to.match(/unfit|disagree/);
+  });
+});
+
+describe('a new broker that lacks the authorizer @extended', () => {
+  let cluster: Cluster;
+
+  before(async () => {
+    const acls = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': 'true' };
+    cluster = await Cluster.start({
+      nodes: [
+        { id: 1, settings: acls },
+        { id: 2, roles: 'broker', joinsLater: true },
+      ],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
+  });
+
+  after(() => cluster.dispose());
+
+  it('enforces the ACLs all the same, and logs that it is unfit', async () => {
+    const [first, added] = [cluster.node(1), cluster.node(2)];
+    const through = (node: typeof first, args: string) =>
+      runInProcess([...args.split(' '), '--brokers', node.address]);
+    await through(first, 'topic create secret');
+    expect(await through(first, 'acl add --allow User:owner --topic secret --operation all')).to.include({
+      code: 0,
+    });
+    await added.start();
+    const { results } = await added.call(adminService.DeleteTopics, { topics: [{ name: 'secret' }] });
+    expect(results[0]!.error?.message).to.contain('may not');
+    await eventually('a warning', () =>
+      added.server.log.find(({ msg }) => msg.startsWith('a broker is unfit')),
+    );
   });
 });

@@ -1,5 +1,6 @@
 export { allowAuthenticated, checkedByHandler } from './access/access-rule.ts';
-export { type Authorizer, aclAuthorizerOf, allowAllAuthorizer } from './access/authorizer.ts';
+export { type Authorizer, allowAllAuthorizer } from './access/authorizer.ts';
+export { nodeAuthorizer } from './access/node-authorizer.ts';
 export { ANONYMOUS_CALLER, ownerOf, type Caller } from './access/caller.ts';
 export { NamespaceAuthorizer, namespaceOfCaller } from './access/namespace-authorizer.ts';
 export { QueueAuthorizer } from './access/queue-authorizer.ts';

@@ -22,6 +22,7 @@ import {
   HardStateCopy,
 } from '@tidemark/quorum';
 import type { RaftObserver } from '@tidemark/raft';
+import { logFitness } from './fitness-warnings.ts';
 import type { MetaProperties } from './meta-properties.ts';
 import { warnOfLosses } from './loss-warnings.ts';
 import type { NodeLogger, NodePorts } from './node-ports.ts';
@@ -140,6 +141,9 @@ export async function openMetadata(
   // Other nodes would repeat the warnings, also long afterwards when they catch up.
   metadata.onImage((image, previous) => {
     if (metadata.isActive) warnOfLosses(image, previous, log);
+    if (image.parts.brokers === previous.parts.brokers) return;
+    for (const { id } of image.brokers())
+      if (metadata.isActive || id === identity.nodeId) logFitness(image, previous, id, log);
   });
   return { metadata, passedMs };
 }

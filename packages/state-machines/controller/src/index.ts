@@ -29,7 +29,8 @@ export {
 export * from './brokers/clock-comparison.ts';
 export * from './brokers/clock-jumps.ts';
 export { stableMs } from './brokers/crash-loops.ts';
-export { admittedBrokers, bucketKeeper, obstacleOf, replicaObstacles } from './brokers/fitness.ts';
+export { accessRules } from './brokers/access-rules.ts';
+export { admittedBrokers, differsIn, bucketKeeper, obstacleOf, replicaObstacles } from './brokers/fitness.ts';
 export {
   effectiveConfig,
   hasEffectiveConfigChanged,

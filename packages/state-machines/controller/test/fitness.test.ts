@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { NOT_REPORTED, type MetadataRecord } from '@tidemark/controller';
+import { accessRules, NOT_REPORTED, type MetadataRecord } from '@tidemark/controller';
 import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { DELAY_MS, DifferingBrokers } from './differing-brokers.ts';
 
@@ -34,7 +34,7 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       ['log.cleaner.enable=false', '', 'log.cleaner.enable'],
       ['', 'trusted.proxies=0.0.0.0/0', 'trusted.proxies'],
       ['group.share.record.lock.duration.ms=60000', '', 'group.share.record.lock.duration.ms'],
-      [WITH_KAFKA, '', 'listeners (it lacks KAFKA)'],
+      [WITH_KAFKA, '', 'the listener KAFKA, which it lacks'],
       ['', advertising('localhost'), 'advertised.listeners (CLIENT has a loopback address)'],
       ['', advertising('broker-3'), 'advertised.listeners (CLIENT has the address of broker 3)'],
       ['listener.security.protocol.map=CLIENT:SASL_PLAINTEXT', '', 'the security protocol of CLIENT'],
@@ -54,6 +54,24 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
         expect(scene.replicaCounts).to.deep.equal([12, 12, 12, 12]);
       });
     }
+
+    it('enforces ACLs as the others do until it is corrected', () => {
+      const open = 'allow.everyone.if.no.acl.found=true';
+      const rulesWith = (file: string, own: string) => {
+        const scene = withData(3, file);
+        scene.start(4, own);
+        return accessRules(scene.image, scene.effective(4));
+      };
+      const superUsers = level === FIRST_METADATA_VERSION_LEVEL ? [] : ['User:admin'];
+      expect(rulesWith(`${ACLS}\nsuper.users=User:admin`, '')).to.deep.equal({
+        superUsers,
+        allowIfNoAclFound: false,
+      });
+      expect(rulesWith(ACLS, `${ACLS}\n${open}`)).to.include({ allowIfNoAclFound: false });
+      expect(rulesWith(`${ACLS}\n${open}`, '')).to.include({ allowIfNoAclFound: true });
+      expect(rulesWith('', `${ACLS}\n${open}`)).to.include({ allowIfNoAclFound: true });
+      expect(rulesWith(YEAR, '')).to.equal(undefined);
+    });
 
     it('is fit with differences that do no harm', () => {
       const scene = withData(3, `${ACLS}\nsuper.users=User:a;User:b\nremote.log.storage.url=s3://records`);

@@ -77,7 +77,7 @@ const MAX_REMEMBERED = 50_000;
  */
 const MAX_REMEMBERED_NAME = 512;
 
-/** The authorizer that applies if `authorizer.class.name` is set. */
+/** The authorizer that the node's own settings would give if `authorizer.class.name` were set. */
 export const aclAuthorizerOf = ({
   config,
   metadata,

@@ -48,7 +48,8 @@ function unfitReasons(
       same.map(({ id }) => id),
     )} is unfit, because ${cause}. It gets no new replicas, and leads only where no other replica can`,
     remedy: `${remedy} (${GUIDE})`,
-    command,
+    // A stopped broker cannot be asked for its settings.
+    command: same.some(({ id }) => image.isActive(id)) ? command : '',
   }));
 }
 

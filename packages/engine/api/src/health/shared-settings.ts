@@ -4,9 +4,9 @@
 import type { BrokerConfig } from '@tidemark/config';
 import {
   COMPARED_SETTINGS,
+  differsIn,
   isClientListener,
   NOT_REPORTED,
-  obstacleOf,
   protocolSetting,
   safestDefaults,
   settingText,
@@ -94,7 +94,7 @@ export function settingReasons({ image, reports = [] }: HealthInputs): HealthRea
   const isExplained = (name: string, ids: readonly number[]): boolean =>
     ids.every((id) => image.broker(id) !== undefined) &&
     (overruled.some((each) => each.name === name) ||
-      ids.some((id) => obstacleOf(image, id as BrokerId, 'unfit')?.text.includes(name)));
+      ids.some((id) => differsIn(image, id as BrokerId, name)));
   const byRole = groupBy(reports, ({ nodeId }) => image.broker(nodeId) !== undefined);
   return [...byRole.values()].flatMap((peers) => {
     const settings = peers.flatMap((report) =>

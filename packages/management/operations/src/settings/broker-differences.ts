@@ -14,6 +14,8 @@ const OWN_SETTINGS = new Set([
   'log.dir',
   'advertised.listeners',
 ]);
+/** These only give another setting its value, which is compared. */
+const OTHER_UNITS = new Set(['log.retention.minutes', 'log.retention.hours', 'log.roll.hours']);
 
 export interface SettingValue {
   readonly name: string;
@@ -41,7 +43,7 @@ export async function differingSettings(
       }));
     }),
   );
-  const compared = described.flat().filter(({ name }) => !OWN_SETTINGS.has(name));
+  const compared = described.flat().filter(({ name }) => !OWN_SETTINGS.has(name) && !OTHER_UNITS.has(name));
   const values = [...groupBy(compared, ({ name }) => name)].flatMap(([name, all]) => {
     const byValue = [...groupBy(all, ({ value }) => value)];
     // A broker lists a setting of one listener only if it is set.

@@ -2,13 +2,12 @@
 // listeners.
 
 import {
-  aclAuthorizerOf,
-  allowAllAuthorizer,
+  NamespaceAuthorizer,
+  nodeAuthorizer,
+  QueueAuthorizer,
   type Authorizer,
   type BrokerContext,
   type OnDenied,
-  NamespaceAuthorizer,
-  QueueAuthorizer,
 } from '@tidemark/api';
 import { ANONYMOUS, isSasl, listenerProtocol, type Listener } from '@tidemark/config';
 import { acceptedScramCredentials, type ScramCredential } from '@tidemark/controller';
@@ -48,10 +47,8 @@ export interface ServiceListeners {
 type Parts = Pick<ProcessContext, 'authorizer' | 'config' | 'clock' | 'log' | 'metadata' | 'metrics'>;
 
 export function authorizerOf({ config, metadata }: Pick<Parts, 'config' | 'metadata'>): Authorizer {
-  const acls =
-    config.get('authorizer.class.name') === '' ? allowAllAuthorizer : aclAuthorizerOf({ config, metadata });
   return new QueueAuthorizer(
-    new NamespaceAuthorizer(acls, () => metadata.image.access),
+    new NamespaceAuthorizer(nodeAuthorizer(config, metadata), () => metadata.image.access),
     () => metadata.image,
   );
 }

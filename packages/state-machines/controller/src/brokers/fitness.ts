@@ -65,6 +65,10 @@ export const obstacleOf = (
   kind: ReplicaObstacle['kind'],
 ): ReplicaObstacle | undefined => replicaObstacles(conditionOf(image, id)).find((each) => each.kind === kind);
 
+/** Whether the verdict on the broker names this setting. Verdicts are stored at every `metadata.version`. */
+export const differsIn = (image: MetadataImage, id: BrokerId, setting: string): boolean =>
+  image.impairments(id).some(({ kind, cause }) => kind === 'settings' && cause.includes(setting));
+
 /**
  * Whether the broker counts for new partitions. An unfit broker that has joined later and has no replicas is
  * treated as if it had not joined. Other unfit brokers are used if the fit ones are too few, so that a

@@ -18,6 +18,7 @@ import {
 import type { BrokerId } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { DATA_DEFAULTS, settingOf, settingText, type DataDefault } from './broker-settings.ts';
+import { differsIn } from './fitness.ts';
 
 export interface SafestDefault {
   readonly name: DataDefault;
@@ -64,7 +65,7 @@ function findSafestDefaults(image: MetadataImage): readonly SafestDefault[] {
  */
 export const isDisputedDefault = (image: MetadataImage, name: DataDefault): boolean =>
   safestDefaults(image).some((each) => each.name === name && each.overruled.length > 0) ||
-  image.brokers().some(({ id }) => image.impairments(id).some(({ cause }) => cause.includes(name)));
+  image.brokers().some(({ id }) => differsIn(image, id, name));
 
 /** Whether `effectiveConfig` can differ between two images for the node `self`. */
 export function hasEffectiveConfigChanged(

@@ -31,7 +31,7 @@ export function unusableListeners(
     const others = references.flatMap(({ endpoints }) => endpointNamed(endpoints, name) ?? []);
     if (others.length < references.length) return [];
     const own = endpointNamed(broker.endpoints, name);
-    if (own === undefined) return { name, text: `listeners (it lacks ${name})` };
+    if (own === undefined) return { name, text: `the listener ${name}, which it lacks` };
     // All brokers may advertise one load balancer.
     if (others.every((other) => isSameAddress(own, other))) return [];
     // A broker may take over the address of a stopped one, but a restart of its twin does not excuse it.

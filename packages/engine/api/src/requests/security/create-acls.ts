@@ -1,6 +1,6 @@
 // SecurityService.CreateAcls.
 
-import type { AclBinding } from '@tidemark/controller';
+import { accessRules, type AclBinding } from '@tidemark/controller';
 import { failure, type Failure, isFailure } from '@tidemark/core';
 import {
   failureDetail,
@@ -47,7 +47,7 @@ export const createAcls = defineRequest({
     call: ApiCall,
   ): Promise<CreateAclsResponse> {
     const wanted = await longWork(context, call.caller).map(acls, (acl) => bindingOf(context, acl));
-    const unenforced = context.config.get('authorizer.class.name') === '';
+    const unenforced = accessRules(context.metadata.image, context.config) === undefined;
     if (unenforced && !wanted.every(isFailure)) {
       context.log.warn(
         {},
