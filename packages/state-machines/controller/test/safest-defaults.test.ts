@@ -13,7 +13,7 @@ import {
   settingText,
   type DataDefault,
 } from '@tidemark/controller';
-import type { BrokerId } from '@tidemark/core';
+import { FIRST_METADATA_VERSION_LEVEL, type BrokerId } from '@tidemark/core';
 import { DELAY_MS, DifferingBrokers } from './differing-brokers.ts';
 
 const RETENTION = 'log.retention.ms';
@@ -59,6 +59,22 @@ describe('the defaults for data, while the brokers with replicas disagree', () =
       expect(valuesOf(scene, name)).to.deep.equal([other]);
     });
   }
+
+  it('delete nothing on an unfit broker below metadata.version 5, until the last one has followed', () => {
+    const scene = new DifferingBrokers(
+      Array<string>(3).fill(`${RETENTION}=9000`),
+      FIRST_METADATA_VERSION_LEVEL,
+    );
+    scene.create('orders', 4, 3);
+    const file = `${RETENTION}=5000\noffsets.retention.minutes=1`;
+    for (const id of [1, 2]) scene.restart(id, file);
+    expect(valuesOf(scene, RETENTION)).to.deep.equal(['Infinity', '9000']);
+    expect(valuesOf(scene, 'offsets.retention.minutes')).to.deep.equal(['2147483647', '10080']);
+    const before = scene.image;
+    scene.restart(3, file);
+    expect(hasEffectiveConfigChanged(scene.image, before, 1 as BrokerId)).to.equal(true);
+    expect(valuesOf(scene, RETENTION)).to.deep.equal(['5000']);
+  });
 
   it('remove nothing if one broker deletes and another compacts', () => {
     const scene = withData(3, '');

@@ -8,9 +8,6 @@ const GUIDE = 'docs/operations/unfit-brokers.md';
 
 export function fitnessReasons(inputs: HealthInputs): HealthReason[] {
   const { image, config } = inputs;
-  const raise = image.allows('brokerFitness')
-    ? ''
-    : '. Until you run "tidemark cluster upgrade", each broker applies its own retention to the replicas that it has';
   return [
     ...unfitReasons(
       inputs,
@@ -21,7 +18,7 @@ export function fitnessReasons(inputs: HealthInputs): HealthReason[] {
     ...unfitReasons(
       inputs,
       'settings',
-      `restart it with the values of the other brokers. If the change is intended, make it on them, too${raise}`,
+      `restart it with the values of the other brokers. If the change is intended, make it on them, too`,
       'tidemark broker diff',
     ),
     ...overruledReasons(inputs),

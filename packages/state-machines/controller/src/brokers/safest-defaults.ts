@@ -76,6 +76,8 @@ export function hasEffectiveConfigChanged(
   if (image.brokerConfigs('') !== previous.brokerConfigs('')) return true;
   if (image.brokerConfigs(self) !== previous.brokerConfigs(self)) return true;
   if (image.hasReplicas(self) !== previous.hasReplicas(self)) return true;
+  const [paused, pausedBefore] = [pausedDefaults(image, self), pausedDefaults(previous, self)];
+  if (paused.join() !== pausedBefore.join()) return true;
   const hasSameInputs =
     image.parts.brokerConfigs === previous.parts.brokerConfigs &&
     image.parts.brokers.size === previous.parts.brokers.size &&
@@ -111,8 +113,30 @@ export function effectiveConfig(image: MetadataImage, config: BrokerConfig): Bro
         ? effective.without(name)
         : effective.overlaid(new Map([[name, settingFrom(name, value)]]));
   }
-  return effective;
+  return effective.overlaid(
+    new Map(pausedDefaults(image, self).map(([name, value]) => [name, settingFrom(name, value)])),
+  );
 }
+
+/** Values with which a broker loses nothing, whatever the others have. */
+const KEEPING_ALL: readonly (readonly [DataDefault, string])[] = [
+  ['log.retention.ms', String(NO_LIMIT)],
+  ['log.retention.bytes', String(NO_LIMIT)],
+  ['log.cleanup.policy', ''],
+  ['log.cleaner.delete.retention.ms', String(NO_LIMIT)],
+  ['offsets.retention.minutes', String(2 ** 31 - 1)],
+  ['flush.policy', 'ack'],
+  ['unclean.leader.election.enable', 'false'],
+];
+
+/**
+ * Without the settings in the metadata, an unfit broker knows only in which defaults it differs. It deletes
+ * nothing by those. As a follower, it still removes the records that its leaders have deleted.
+ */
+const pausedDefaults = (image: MetadataImage, self: BrokerId): typeof KEEPING_ALL =>
+  image.allows('brokerFitness') || !image.hasReplicas(self)
+    ? []
+    : KEEPING_ALL.filter(([name]) => differsIn(image, self, name));
 
 function settingFrom(name: DataDefault, value: string): ConfigSetting {
   const { noLimit = formatConfigValue(NO_LIMIT) }: { readonly noLimit?: number | string } =
