@@ -34,6 +34,7 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       ['log.cleaner.enable=false', '', 'log.cleaner.enable'],
       ['', 'trusted.proxies=0.0.0.0/0', 'trusted.proxies'],
       ['group.share.record.lock.duration.ms=60000', '', 'group.share.record.lock.duration.ms'],
+      ['remote.backup.secret=sixteen-characters', '', 'remote.backup.secret'],
       [WITH_KAFKA, '', 'the listener KAFKA, which it lacks'],
       ['', advertising('localhost'), 'advertised.listeners (CLIENT has a loopback address)'],
       ['', advertising('broker-3'), 'advertised.listeners (CLIENT has the address of broker 3)'],

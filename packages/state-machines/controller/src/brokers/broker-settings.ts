@@ -104,6 +104,7 @@ const EXACT = {
   'remote.log.storage.url': (value) => value.replace(/\/$/, ''),
   // Hosts may reach the same store at different addresses.
   'remote.log.storage.s3.endpoint': isGiven,
+  'remote.backup.secret': asItIs,
 } as const satisfies Partial<Record<SettingName, typeof asItIs>>;
 
 export const COMPARED_SETTINGS = Object.keys({ ...DATA_DEFAULTS, ...LIMITS, ...EXACT }) as SettingName[];
@@ -113,6 +114,8 @@ const valueText = (value: ConfigValue): string => [value].flat().map(String).sor
 /** The value in a form that is the same for equal values. */
 export function settingText(config: BrokerConfig, name: SettingName): string {
   if (name === 'remote.log.storage.url' && !config.get('remote.log.storage.system.enable')) return '';
+  // A secret never leaves its node.
+  if (name === 'remote.backup.secret') return isGiven(config.get(name));
   // Without a value, this setting depends on the number of replicas of each partition.
   return name === 'min.insync.replicas' && !config.isSet(name) ? '' : valueText(config.get(name));
 }
