@@ -144,13 +144,6 @@ const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
       replace: 'clock.wallMs()',
       title: 'in a full namespace',
     },
-    {
-      name: 'a jump of the clocks makes a new coordinator abort transactions',
-      file: 'packages/state-machines/transaction/src/transaction-shard.ts',
-      find: 'time.skippedSince?.(sinceMs) ?? 0',
-      replace: '0',
-      title: 'abort a transaction',
-    },
   ],
   'packages/engine/log/test/compaction.test.ts': [
     {

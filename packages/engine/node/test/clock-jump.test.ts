@@ -78,19 +78,6 @@ describe('a jump of all clocks @extended', () => {
       expect(await fixture.admin.cluster.acceptTime()).to.include({ skippedMs: 0 });
     }));
 
-  it('does not make a new coordinator abort a transaction', () =>
-    ClientFixture.run(async (fixture) => {
-      await fixture.admin.topics.create({ name: 'orders', partitions: 1 });
-      const config = { 'transactional.id': 'checkout' };
-      await using producer = new Producer({ ...fixture.main.options, config });
-      await producer.transaction(async (transaction) => {
-        await transaction.send({ topic: 'orders', value: 'a' });
-        await jumpAll(fixture);
-        await fixture.restartBrokers();
-        await fixture.pause(1_000);
-      });
-    }));
-
   it('does not end the session of a transactional ID in a full namespace', () =>
     ClientFixture.run(async (fixture) => {
       await fixture.admin.namespaces.create('shop', {

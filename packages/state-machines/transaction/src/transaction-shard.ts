@@ -324,8 +324,7 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
     if (transaction === undefined || !isOpen(transaction)) return;
     const { state, startTimestampMs, updateTimestampMs, timeoutMs } = transaction;
     const isPrepared = state === 'Prepared';
-    const sinceMs = isPrepared ? updateTimestampMs : startTimestampMs;
-    const ageMs = Math.max(0, time.timestampMs - sinceMs - (time.skippedSince?.(sinceMs) ?? 0));
+    const ageMs = Math.max(0, time.timestampMs - (isPrepared ? updateTimestampMs : startTimestampMs));
     const leftMs = (limitMs: number): number => Math.max(0, limitMs - ageMs);
     const { preparedMaxAgeMs } = this.#settings;
     const waitMs = isPrepared

@@ -15,7 +15,6 @@ import {
   failedReplies,
   failure,
   NO_OUTPUT,
-  skippedSince,
   type ErrorName,
   type Failure,
   type Shard,
@@ -168,10 +167,8 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
 
   #time(): ShardTime {
     const { clock, shardClock = clock } = this.#options;
-    return { nowMs: shardClock.monotonicMs(), timestampMs: clock.wallMs(), skippedSince: this.#skippedSince };
+    return { nowMs: shardClock.monotonicMs(), timestampMs: clock.wallMs() };
   }
-
-  readonly #skippedSince = (wallMs: number): number => skippedSince(this.#options.clock, wallMs);
 
   /**
    * A full disk reverts appends. If the log end changed for any other reason, another writer has appended and

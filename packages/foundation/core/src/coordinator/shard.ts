@@ -19,8 +19,6 @@ export interface ShardTime {
   readonly nowMs: number;
   /** Milliseconds since the Unix epoch, for records. */
   readonly timestampMs: TimestampMs;
-  /** See `Clock.skippedSince`. Without it, no time was skipped. */
-  readonly skippedSince?: (timestampMs: TimestampMs) => number;
 }
 
 export interface ShardReply {
