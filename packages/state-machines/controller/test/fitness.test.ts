@@ -34,6 +34,11 @@ for (const level of [FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL]) {
       ['log.cleaner.enable=false', '', 'log.cleaner.enable'],
       ['', 'trusted.proxies=0.0.0.0/0', 'trusted.proxies'],
       ['group.share.record.lock.duration.ms=60000', '', 'group.share.record.lock.duration.ms'],
+      [
+        'remote.log.storage.url=file:///one',
+        'remote.log.storage.url=file:///other',
+        'remote.log.storage.url',
+      ],
       ['remote.backup.secret=sixteen-characters', '', 'remote.backup.secret'],
       [WITH_KAFKA, '', 'the listener KAFKA, which it lacks'],
       ['', advertising('localhost'), 'advertised.listeners (CLIENT has a loopback address)'],

@@ -17,6 +17,7 @@ import {
 } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
+import { hashOf } from '../image/persistent-map.ts';
 
 type SettingName = ConfigName<BrokerSpecs>;
 
@@ -82,6 +83,12 @@ const LIMITS = {
 const asItIs = (value: string): string => value;
 const isGiven = (value: string): string => String(value !== '');
 
+/** A folder is named by a hash, so that the metadata and its backups have no path of a host. */
+function bucketText(value: string): string {
+  const url = value.replace(/\/$/, '');
+  return url.startsWith('file://') ? `file:${hashOf(url)}` : url;
+}
+
 /** Any difference in these can do harm. Each function removes what does not matter about a value. */
 const EXACT = {
   'log.message.timestamp.type': asItIs,
@@ -101,7 +108,7 @@ const EXACT = {
   'sasl.oauthbearer.expected.audience': asItIs,
   'sasl.oauthbearer.expected.issuer': asItIs,
   'sasl.oauthbearer.sub.claim.name': asItIs,
-  'remote.log.storage.url': (value) => value.replace(/\/$/, ''),
+  'remote.log.storage.url': bucketText,
   // Hosts may reach the same store at different addresses.
   'remote.log.storage.s3.endpoint': isGiven,
   'remote.backup.secret': asItIs,
@@ -120,6 +127,9 @@ export function settingText(config: BrokerConfig, name: SettingName): string {
   return name === 'min.insync.replicas' && !config.isSet(name) ? '' : valueText(config.get(name));
 }
 
+const storedText = (config: BrokerConfig, name: SettingName): string =>
+  (name === 'remote.log.storage.url' ? bucketText : asItIs)(settingText(config, name));
+
 const BUILT_IN: BrokerSettings = new Map(
   COMPARED_SETTINGS.map((name) => [name, settingText(new Config(brokerConfigs, new Map()), name)]),
 );
@@ -132,7 +142,7 @@ export const protocolSetting = (listener: string): string => `the security proto
 /** `config` is that of the node, without dynamic settings. */
 export function brokerSettings(config: BrokerConfig): BrokerSettings {
   const settings = new Map<string, string>(
-    COMPARED_SETTINGS.map((name) => [name, settingText(config, name)] as const).filter(
+    COMPARED_SETTINGS.map((name) => [name, storedText(config, name)] as const).filter(
       ([name, value]) => value !== BUILT_IN.get(name),
     ),
   );

@@ -114,7 +114,7 @@ export class PersistentMap<K extends string, V> {
 /**
  * FNV-1a over the UTF-16 code units with murmur3's finalizer, so that all 32 bits depend on the whole key.
  */
-function hashOf(key: string): number {
+export function hashOf(key: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
