@@ -4,6 +4,12 @@ import { parseKeyValue } from '../command-context.ts';
 import { usageFailure } from '../exit.ts';
 import type { Column } from '../output/report.ts';
 
+export interface ConfigChangeOptions {
+  readonly set?: readonly string[];
+  readonly unset?: readonly string[];
+  readonly dryRun?: boolean;
+}
+
 /** Returns a map from setting name to new value. Settings from `--unset` get null, which resets them. */
 export function configChanges(
   set: readonly string[],

@@ -20,7 +20,7 @@ import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
-import { configChanges } from '../config-changes.ts';
+import { configChanges, type ConfigChangeOptions } from '../config-changes.ts';
 import { exitCodeOf, runMoves, type RunMovesOptions } from '../partition/run-moves.ts';
 import { hostPort } from './cluster-view.ts';
 import { formatDiskSize } from './disk.ts';
@@ -63,16 +63,10 @@ export async function compareBrokers(context: CommandContext): Promise<undefined
   return undefined;
 }
 
-interface AlterOptions {
-  readonly set?: readonly string[];
-  readonly unset?: readonly string[];
-  readonly dryRun?: boolean;
-}
-
 export async function alterBrokers(
   context: CommandContext,
   _: readonly string[],
-  { set = [], unset = [], dryRun = false }: AlterOptions,
+  { set = [], unset = [], dryRun = false }: ConfigChangeOptions,
 ): Promise<undefined> {
   const change = { resource: { type: 'broker', name: '' }, changes: configChanges(set, unset) } as const;
   await withAdmin(context.cluster, (admin) => admin.configs.alter(change, { validateOnly: dryRun }));

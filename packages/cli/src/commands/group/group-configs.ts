@@ -4,18 +4,12 @@ import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, toCommandFailure } from '../../exit.ts';
 import { renderList } from '../../output/report.ts';
-import { configChanges, configColumns } from '../config-changes.ts';
-
-interface AlterOptions {
-  readonly set?: readonly string[];
-  readonly unset?: readonly string[];
-  readonly dryRun?: boolean;
-}
+import { configChanges, configColumns, type ConfigChangeOptions } from '../config-changes.ts';
 
 export async function alterGroup(
   context: CommandContext,
   [groupId]: readonly string[],
-  { set = [], unset = [], dryRun = false }: AlterOptions,
+  { set = [], unset = [], dryRun = false }: ConfigChangeOptions,
 ): Promise<undefined> {
   const changes = configChanges(set, unset);
   const resource = { type: 'group', name: groupId! } as const;
