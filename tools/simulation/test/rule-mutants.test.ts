@@ -93,7 +93,7 @@ const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
       title: 'even before that is fenced',
     },
     {
-      name: 'a leader takes new records for those that it has lost',
+      name: 'a leader mistakes new records for the records that it has lost',
       file: 'packages/engine/replica/src/replication/record-checks.ts',
       find: 'found.log.endOffsetForEpoch(epoch)?.endOffset ?? 0',
       replace: 'found.log.logEndOffset',

@@ -104,7 +104,7 @@ export class RetiredLogs {
     );
   }
 
-  /** Deletes the logs that are no longer needed, and forgets those that are replicas again. */
+  /** Deletes the logs that are no longer needed, and stops tracking a log whose replica has returned. */
   release(): void {
     const { context, logManager, tasks } = this.#options;
     const nowMs = context.clock.monotonicMs();

@@ -1,5 +1,5 @@
-// Removes the directories of partitions that were deleted while this broker was down, and retires those that
-// were moved. Other directories are reported and kept.
+// Removes the directories of partitions that were deleted while this broker was down, and retires the logs
+// of replicas that were moved away. Other directories are reported and kept.
 
 import { TidemarkError } from '@tidemark/core';
 import { isCausedByFullDisk } from '@tidemark/log';

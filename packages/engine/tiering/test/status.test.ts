@@ -4,7 +4,7 @@ import { collectTieringProblems } from '../src/index.ts';
 import { addressOf, range, TIERED, TieredCluster, withRemoteRecords } from './tiered-cluster.ts';
 
 describe('the status of tiered storage', () => {
-  /** Of the brokers other than node 1, and without the report that the store as a whole cannot be used. */
+  /** Returns the problems of all brokers but node 1, except the report that the whole store is unusable. */
   async function problems({ clock, controller }: TieredCluster) {
     const context = { self: 1 as BrokerId, requests: controller.peerRequests, image: () => controller.image };
     const reports = await clock.settle(collectTieringProblems(context, undefined));

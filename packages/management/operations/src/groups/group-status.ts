@@ -92,8 +92,8 @@ const unreadPositions = (rows: readonly GroupPartitionRow[]): readonly RecordsTo
   rows.filter(({ lag }) => lag > 0).map(positionOf);
 
 /**
- * Replaces a lag in offsets with the number of records. That number can be the higher one, because it has
- * later records, and those that a share group has finished out of order.
+ * Replaces a lag in offsets with the number of records. That number can be the higher one, because it
+ * includes later records, and records that a share group has finished out of order.
  */
 function withCountedLag(row: GroupPartitionRow, unread: UnreadRecords): GroupPartitionRow {
   const count = unread(positionOf(row))?.count ?? Infinity;

@@ -44,7 +44,7 @@ const preferring =
 export const DATA_DEFAULTS = {
   'log.retention.ms': higher,
   'log.retention.bytes': higher,
-  // Each policy removes records that the other one keeps, so only those that all brokers have are safe.
+  // Each policy removes records that the other one keeps, so a policy is safe only if all brokers have it.
   'log.cleanup.policy': (one, other) =>
     one
       .split(',')
