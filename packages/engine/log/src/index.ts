@@ -18,6 +18,8 @@ export {
   isCausedByOpenFailure,
 } from './disk/disk-failure.ts';
 export type { SpaceLevel, SpaceStatus } from './disk/disk-space.ts';
+export type { JournalLimits } from './journal/journal-context.ts';
+export { hasJournalEntries } from './journal/journal-file.ts';
 export { LogManager, type LogManagerOptions } from './log-manager.ts';
 export type { HostedPartition } from './partition-directories.ts';
 export { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';

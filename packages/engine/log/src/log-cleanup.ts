@@ -94,8 +94,16 @@ export class LogCleanup implements BackgroundWork {
       // of a transaction that is committed later.
       const stable = lastStableOffset(this.#state, highWatermark);
       const limit = Math.min(stable, this.#writer.acknowledgeable, this.#state.flushedOffset);
-      if (await this.#retention.isActiveExpired(nowMs, limit)) await this.#writer.rollIdle();
-      return this.#retention.run(nowMs, limit, () => this.#writer.queue.revertible, keptFrom);
+      if (await this.#retention.isActiveExpired(nowMs, limit)) {
+        await this.#writer.journaled.syncSegments();
+        await this.#writer.rollIdle();
+      }
+      return this.#retention.run(
+        nowMs,
+        Math.min(limit, this.#state.syncedOffset),
+        () => this.#writer.queue.revertible,
+        keptFrom,
+      );
     });
   }
 

@@ -6,6 +6,7 @@ import type { CleanerSettings } from './compaction/cleaner-settings.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
 import type { OpenFiles } from './disk/open-files.ts';
 import type { SegmentIndexes } from './index/segment-indexes.ts';
+import type { Journal } from './journal/journal.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
 import type { EventLoopBudget } from './offload/event-loop-budget.ts';
 import type { ProducerBudget } from './producer/producer-budget.ts';
@@ -41,7 +42,8 @@ export interface LogContext {
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
   readonly space: DiskSpace;
-  /** Name of the only log that accepts appends while the space is exhausted. */
+  readonly journal: Journal;
+  /** Name of the only log that accepts appends while the space is exhausted. It never uses the journal. */
   readonly urgentPartition: string | undefined;
   readonly files: OpenFiles;
   readonly indexes: IndexCache;

@@ -19,6 +19,9 @@ import { DiskSpace, NoSpareSpace } from './disk/disk-space.ts';
 import type { LogDirCheckpoints, OffsetCheckpoint } from './disk/log-dir-checkpoints.ts';
 import { OpenFiles } from './disk/open-files.ts';
 import { SegmentIndexCache } from './index/segment-index-cache.ts';
+import { defaultJournalLimits, type JournalLimits } from './journal/journal-context.ts';
+import { journalPaths } from './journal/journal-file.ts';
+import { Journal } from './journal/journal.ts';
 import type { LogContext, WriteLimits } from './log-context.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
 import { EventLoopBudget } from './offload/event-loop-budget.ts';
@@ -62,7 +65,7 @@ export interface LogDirSettings {
    * closed. Default: 2,048.
    */
   readonly maxOpenFiles?: number | undefined;
-  /** The partition whose disk operations do not queue behind those of the others. */
+  /** The partition whose disk operations do not queue behind those of the others, or use the journal. */
   readonly urgentPartition?: string | undefined;
   /**
    * A checkpoint saves the indexes, epochs and producer state of a log only if it has grown by this many
@@ -74,6 +77,8 @@ export interface LogDirSettings {
    * call `checkSpace` regularly. Default: 0, with which appends can use the whole disk.
    */
   readonly reserveBytes?: number | undefined;
+  /** Default: `defaultJournalLimits`. The journal is used only after `LogManager.enableJournal`. */
+  readonly journal?: JournalLimits | undefined;
   /** Maximum number of producer ids to remember per partition. Default: 100,000. */
   readonly maxProducerIds?: number | undefined;
   /** Memory for the producers of all partitions, in bytes. Default: no limit. */
@@ -105,6 +110,7 @@ export class LogDirContext implements LogContext {
   readonly buffers: BufferPool;
   readonly batchWorker: BatchWorker | undefined;
   readonly space: DiskSpace;
+  readonly journal: Journal;
   readonly urgentPartition: string | undefined;
   readonly files: OpenFiles;
   readonly indexes: SegmentIndexCache;
@@ -146,6 +152,11 @@ export class LogDirContext implements LogContext {
       pendingBytes: () => this.pendingBytes,
       onLevel: () => events.onSpaceLevel?.(),
     });
+    this.journal = new Journal(
+      this,
+      journalPaths(settings.directory),
+      settings.journal ?? defaultJournalLimits,
+    );
     this.files = new OpenFiles(disk, MAX_IDLE_FILES);
     this.buffers = settings.buffers ?? new BufferPool();
     this.tailBudget = new TailCacheBudget(settings.tailBytes ?? 16 * MIB, this.buffers);

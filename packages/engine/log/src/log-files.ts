@@ -90,18 +90,18 @@ export class LogFiles {
   }
 
   async #finishRolled(): Promise<void> {
-    const { segments, flushedOffset, nextOffset } = this.#state;
+    const { segments, syncedOffset, nextOffset } = this.#state;
     const { disk } = this.#context;
     for (const [index, segment] of segments.all().entries()) {
       const endOffset = segments.endOffsetOf(index, nextOffset);
       // A segment is final only once a record after it is synced. Until then, a failed write can revert the
       // roll and make the segment active again.
-      if (segment === segments.active || endOffset >= flushedOffset) break;
+      if (segment === segments.active || endOffset >= syncedOffset) break;
       if (!hasUnsaved(segment)) continue;
       await this.#persist(segment, endOffset, true);
       await this.#letGo(segment);
     }
-    const due = this.#rollSnapshots.filter(({ offset }) => offset <= flushedOffset);
+    const due = this.#rollSnapshots.filter(({ offset }) => offset <= syncedOffset);
     for (const { offset, bytes } of due) {
       await writeSnapshot(disk, this.#state.directory, offset, bytes);
       this.#rollSnapshots = this.#rollSnapshots.filter((snapshot) => snapshot.offset !== offset);
@@ -111,8 +111,8 @@ export class LogFiles {
   /** Everything below the offset must be synced. Resolves when the checkpoint is durable. */
   async checkpoint({ offset, producers, position }: Checkpoint): Promise<void> {
     const { disk } = this.#context;
-    const { name, segments, directory, flushedOffset } = this.#state;
-    invariant(offset <= flushedOffset, 'a checkpoint is synced', { name, offset, flushedOffset });
+    const { name, segments, directory, syncedOffset } = this.#state;
+    invariant(offset <= syncedOffset, 'a checkpoint is synced', { name, offset, syncedOffset });
     // There is nothing to save before the first segment file exists. Recovery would create a new log and
     // ignore the other files.
     if (segments.count === 1 && !segments.active.isCreated) return;

@@ -100,7 +100,7 @@ export class LogMaintenance {
   }
 
   truncateTo(offset: Offset): Promise<Offset> {
-    return this.#exclusively(async () => {
+    return this.#exclusively(offset, async () => {
       if (offset < this.#state.logStartOffset) await this.#restartAt(offset);
       else if (offset < this.#state.nextOffset) await truncateLog(this.#context, this.#state, offset);
       else this.#state.epochs.truncateFromEnd(offset);
@@ -112,7 +112,7 @@ export class LogMaintenance {
     offset: Offset,
     { firstBatchOffset = offset, producers }: LogStart,
   ): Promise<Offset> {
-    return this.#exclusively(async () => {
+    return this.#exclusively(-1, async () => {
       await this.#restartAt(offset, firstBatchOffset, producers);
       await this.#files.attempt('The producer state', () =>
         this.#startWith(producers && readProducerSnapshot(producers)),
@@ -219,13 +219,19 @@ export class LogMaintenance {
     this.#isDiscarded = true;
     await background.idle();
     await this.run(async () => {
-      await this.#writer.idle();
-      await this.#writer.sync.idle();
-      await this.#release(background);
+      try {
+        await this.#writer.idle();
+        if (this.#context.offline === undefined) await this.#writer.journaled.voidAll();
+      } finally {
+        await this.#writer.sync.idle();
+        await this.#release(background);
+      }
     });
   }
 
   async #settle(): Promise<void> {
+    // The next log of this name knows nothing of the entries, so it could not void them.
+    await this.#writer.journaled.voidAll();
     const { name, directory, segments } = this.#state;
     const { offset, syncedOffset } = this.#end();
     const checkpoint = this.#files.capture(this.#context.checkpointBytes * CLOSING_FACTOR);
@@ -261,14 +267,16 @@ export class LogMaintenance {
 
   /**
    * Runs a truncation without concurrent operations. Appends are rejected while it waits for its turn,
-   * because the log end will change.
+   * because the log end will change. It may remove the records from `keptEnd` on.
    */
-  #exclusively(work: () => Promise<void>): Promise<Offset> {
+  #exclusively(keptEnd: number, work: () => Promise<void>): Promise<Offset> {
     this.#writer.admission.truncations += 1;
     return this.run(async () => {
       try {
         this.#assertUsable();
         await this.#writer.idle();
+        // A replay would bring back what is cut, and what stays may be durable only in the journal.
+        if (keptEnd < this.#state.nextOffset) await this.#writer.journaled.voidAll();
         await this.#writer.sync.hold();
         // Check again, because the write or sync that was just awaited may have failed. The disk contents are
         // then unknown, so the log must not be truncated.

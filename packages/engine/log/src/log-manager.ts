@@ -26,12 +26,15 @@ import { classifyDiskError, isCausedByFullDisk, storageError } from './disk/disk
 import type { SpaceStatus } from './disk/disk-space.ts';
 import { LogDirCheckpoints } from './disk/log-dir-checkpoints.ts';
 import { ReserveFile } from './disk/reserve-file.ts';
+import { journalPaths } from './journal/journal-file.ts';
+import { JournalReplay } from './journal/journal-replay.ts';
 import { isCompacted, type LogConfig } from './log-config.ts';
 import { LogDirContext, type LogDirEvents, type LogDirSettings } from './log-dir-context.ts';
 import { PartitionDirectories, type HostedPartition } from './partition-directories.ts';
 import { PartitionLog } from './partition-log.ts';
 import { parsePartitionName } from './partition-name.ts';
 import { takeCleanShutdown, writeCleanShutdown, type CleanShutdown } from './recovery/clean-shutdown.ts';
+import { dataLossError } from './recovery/data-loss-checks.ts';
 import { recoverLog } from './recovery/recovery.ts';
 import { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 
@@ -61,12 +64,12 @@ const IDLE_CHECKS = 100;
 
 export class LogManager {
   readonly directory: string;
-  /** Marker of the previous run; undefined if it did not end with a successful `close`. */
-  readonly cleanShutdown: CleanShutdown | undefined;
+  readonly #cleanShutdown: CleanShutdown | undefined;
   readonly #options: LogManagerOptions;
   readonly #context: LogDirContext;
   readonly #lock: DirectoryLock;
   readonly #directories: PartitionDirectories;
+  readonly #replay: JournalReplay;
   readonly #logs = new Map<string, Promise<PartitionLog>>();
   readonly #open = new Map<string, PartitionLog>();
   /**
@@ -91,7 +94,7 @@ export class LogManager {
     checkpoints: LogDirCheckpoints,
   ) {
     this.directory = options.directory;
-    this.cleanShutdown = cleanShutdown;
+    this.#cleanShutdown = cleanShutdown;
     this.#options = options;
     this.#lock = lock;
     const { disk, clock } = options;
@@ -99,6 +102,7 @@ export class LogManager {
       for (const log of this.#open.values()) log.abandon(cause);
     });
     this.#directories = new PartitionDirectories(this.#context, this.directory, () => this.#deletionId());
+    this.#replay = new JournalReplay(this.#context, journalPaths(this.directory));
   }
 
   /**
@@ -153,6 +157,7 @@ export class LogManager {
       await logManager.#directories.load();
       for (const { name } of logManager.listPartitions()) logManager.#untouched.add(name);
       checkpoints.noteUnknown(logManager.#untouched);
+      await logManager.#replay.run(logManager.#directories);
       await logManager.checkSpace();
       if (logManager.offline !== undefined) throw TidemarkError.from(logManager.offline);
       return logManager;
@@ -160,6 +165,32 @@ export class LogManager {
       await lock.release();
       throw error;
     }
+  }
+
+  /** Marker of the previous run; undefined if it did not end with a successful `close`. */
+  get cleanShutdown(): CleanShutdown | undefined {
+    return this.#replay.hasFoundEntries ? undefined : this.#cleanShutdown;
+  }
+
+  /**
+   * The journal of an earlier run is missing or damaged, so any log may lack records that were acknowledged
+   * as durable. This stays true, also across restarts, until `acceptJournalLoss`.
+   */
+  get hasLostJournal(): boolean {
+    return this.#replay.isLost;
+  }
+
+  /** Call this when the cluster no longer relies on the lost records. Rejects with KAFKA_STORAGE_ERROR. */
+  async acceptJournalLoss(): Promise<void> {
+    await this.#withDiskErrors(this.#replay.acceptLoss());
+  }
+
+  /**
+   * Lets the logs share their syncs in a journal. Call this only when the folder is durably marked so that no
+   * version without a journal opens it, because such a version would miss acknowledged records after a crash.
+   */
+  enableJournal(): void {
+    this.#context.journal.allow(() => this.#replay.isDone);
   }
 
   /** Set once the disk has failed. All operations then fail with this error. */
@@ -283,6 +314,7 @@ export class LogManager {
       if (exists && !(await this.#withDiskErrors(directories.isOwn(name)))) return false;
       const target = exists ? await this.#withDiskErrors(directories.rename(name, 'delete')) : undefined;
       this.#untouched.delete(name);
+      await this.#withDiskErrors(this.#replay.discard(name));
       await directories.forget(name);
       if (target !== undefined) this.#removeLater(target, known?.config.fileDeleteDelayMs ?? 0);
       return true;
@@ -351,6 +383,7 @@ export class LogManager {
       await log.checkpoint();
     }
     await this.#saveCheckpoints();
+    await this.#context.journal.trim();
   }
 
   /**
@@ -416,6 +449,7 @@ export class LogManager {
     this.#isClosed = true;
     for (const timer of this.#timers) timer.cancel();
     try {
+      await this.#context.journal.close();
       await this.#closeLogs();
       if (this.#context.offline === undefined) {
         await this.#context.checkpoints.save();
@@ -445,6 +479,10 @@ export class LogManager {
       if (acceptsLoss) {
         checkpoints.acceptLoss(name);
         await checkpoints.save();
+      }
+      if (!(await this.#replay.replay({ name, topicId }))) {
+        if (!acceptsLoss) throw dataLossError(name, 'has lost a segment for which the journal has records');
+        await this.#replay.discard(name);
       }
       const recoveryPoint = checkpoints.recoveryPoints.get(name);
       const flushedOffset = checkpoints.flushedOffsets.get(name);

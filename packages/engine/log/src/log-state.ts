@@ -1,8 +1,7 @@
-// The state that the parts of one log share. Contract: each offset has a single writer. logStart <= flushed
-// <= written <= next, where written is the log end offset for readers and next is the offset of the next
-// append.
+// The state that the parts of one log share. Contract: logStart <= flushed <= written <= next and synced <=
+// flushed, where written is the log end offset for readers and next is the offset of the next append.
 
-import type { Offset } from '@tidemark/core';
+import type { Offset, TopicId } from '@tidemark/core';
 import type { PurgeTracker } from './compaction/purge-tracker.ts';
 import type { LogConfig } from './log-config.ts';
 import type { ProducerState } from './producer/producer-state.ts';
@@ -22,6 +21,7 @@ export interface LogDamage {
 
 export interface LogState {
   readonly name: string;
+  readonly topicId: TopicId;
   readonly directory: string;
   config: LogConfig;
   readonly segments: SegmentList;
@@ -30,7 +30,10 @@ export interface LogState {
   durableStartOffset: number;
   nextOffset: number;
   writtenOffset: number;
+  /** Records below this offset survive a power failure, in the segments or in the journal. */
   flushedOffset: number;
+  /** Records below this offset are synced in the segments. The log's other files may only rely on these. */
+  syncedOffset: number;
   readonly epochs: LeaderEpochCache;
   readonly producers: ProducerState;
   readonly startProducers: StartProducersFile;

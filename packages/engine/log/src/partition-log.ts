@@ -112,9 +112,14 @@ export class PartitionLog {
     return this.#state.nextOffset as Offset;
   }
 
-  /** Everything below this offset is synced to disk. */
+  /** Everything below this offset survives a power failure, in the segments or in the folder's journal. */
   get flushedOffset(): Offset {
     return this.#state.flushedOffset as Offset;
+  }
+
+  /** Everything below this offset is synced in the segments. At most `flushedOffset`. */
+  get syncedOffset(): Offset {
+    return this.#state.syncedOffset as Offset;
   }
 
   /**
@@ -335,7 +340,7 @@ export class PartitionLog {
     this.#state.epochs.assign(epoch, this.#state.nextOffset);
   }
 
-  /** Resolves when all earlier appends are durable. Rejects with KAFKA_STORAGE_ERROR. */
+  /** Resolves when all earlier appends are synced in the segments. Rejects with KAFKA_STORAGE_ERROR. */
   flush(): Promise<void> {
     if (this.#state.isReleased) return Promise.reject(TidemarkError.from(logClosedFailure(this.name)));
     return this.#writer.sync.through(this.#state.nextOffset);
@@ -536,7 +541,7 @@ export class PartitionLog {
     return this.#maintenance.close(this.#cleanup);
   }
 
-  /** Closes the log without saving anything, because its directory is about to be removed. */
+  /** Closes the log without a checkpoint, because its directory is about to be removed. */
   discard(): Promise<void> {
     return this.#maintenance.discard(this.#cleanup);
   }
@@ -549,11 +554,12 @@ export class PartitionLog {
 
 function initialLogState(
   context: LogContext,
-  { name, directory, config, recovered }: PartitionLogOptions,
+  { name, topicId, directory, config, recovered }: PartitionLogOptions,
 ): LogState {
   const { segments, epochs, producers, manifest, logStartOffset, endOffset, report } = recovered;
   return {
     name,
+    topicId,
     directory,
     config,
     segments,
@@ -562,6 +568,7 @@ function initialLogState(
     nextOffset: endOffset,
     writtenOffset: endOffset,
     flushedOffset: endOffset,
+    syncedOffset: endOffset,
     epochs,
     producers,
     startProducers: recovered.startProducers,

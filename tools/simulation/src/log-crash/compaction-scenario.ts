@@ -26,6 +26,7 @@ import { SimPrng } from '../ports/sim-prng.ts';
 import type { CompactionExpectation, FoundRecord, ModelRecord } from './compaction-model.ts';
 import { parseBatches } from './log-checks.ts';
 import { scenarioCodecs } from './scenario-batches.ts';
+import { SCENARIO_JOURNAL } from './scenario-log.ts';
 
 const PARTITION = 'compacted-0';
 const TOPIC_ID = 'c3RvcnktdG9waWMtaWQtMQ' as TopicId;
@@ -67,8 +68,10 @@ export async function openCompactedLog(
     directory: 'logs',
     tailBytes: 0,
     cleaner: { dedupeBufferBytes: config.dedupeBufferBytes, ioBytesPerSecond: Infinity },
+    journal: SCENARIO_JOURNAL,
     onOffline,
   });
+  logManager.enableJournal();
   return { logManager, log: await logManager.openPartition(PARTITION, TOPIC_ID, config) };
 }
 

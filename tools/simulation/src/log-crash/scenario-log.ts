@@ -2,7 +2,13 @@
 // index intervals are small, so that a short story covers rolls, indexes and deletions.
 
 import { invariant, TidemarkError, type Clock, type Disk, type TopicId } from '@tidemark/core';
-import { defaultLogConfig, LogManager, type LogConfig, type PartitionLog } from '@tidemark/log';
+import {
+  defaultLogConfig,
+  LogManager,
+  type JournalLimits,
+  type LogConfig,
+  type PartitionLog,
+} from '@tidemark/log';
 import { SimPrng } from '../ports/sim-prng.ts';
 import { parseBatches, type LogView } from './log-checks.ts';
 import { scenarioCodecs } from './scenario-batches.ts';
@@ -13,6 +19,14 @@ const TOPIC_ID = 'c3RvcnktdG9waWMtaWQtMQ' as TopicId;
 const READ_BYTES = 64 * 1024;
 
 export type FlushPolicy = LogConfig['flushPolicy'];
+
+/** A journal that a story fills many times. Larger writes sync the segment, so both ways alternate. */
+export const SCENARIO_JOURNAL: JournalLimits = {
+  capacityBytes: 32 * 1024,
+  maxEntryBytes: 1_500,
+  fewLogs: 0,
+  writesBeforeCreation: 0,
+};
 
 const scenarioConfig = (flushPolicy: FlushPolicy): LogConfig => ({
   ...defaultLogConfig,
@@ -54,10 +68,12 @@ export class ScenarioLog {
       directory: SCENARIO_FOLDER,
       // Checkpoints save the files of the log in some cases, and only sync it in others.
       checkpointBytes: 200,
+      journal: SCENARIO_JOURNAL,
       onOffline: (cause: unknown) => {
         this.offlineCause = cause;
       },
     });
+    this.#logManager.enableJournal();
     this.#log = await this.#logManager.openPartition(
       SCENARIO_PARTITION,
       TOPIC_ID,

@@ -11,14 +11,13 @@ import type { LogState } from '../log-state.ts';
 import { openForWriting } from '../segment/segment-opening.ts';
 import type { Segment } from '../segment/segment.ts';
 import type { AppendAdmission } from './admission.ts';
-import type { CommitQueue, WriteGroup, RollSnapshot } from './commit-queue.ts';
+import type { CommitQueue, WriteGroup } from './commit-queue.ts';
 
 export interface CommitEvents {
-  /**
-   * Called when a group is in the page cache, with its number of records and the producer snapshots of the
-   * segments it started.
-   */
-  onWritten(records: number, snapshots: readonly RollSnapshot[]): void;
+  /** Called when a group is in the page cache, while its bytes are still valid. */
+  persist(group: WriteGroup): void;
+  /** Called after `persist`, when the group has left the queue. */
+  onWritten(): void;
   /** Called when all queued appends from `nextOffset` on were reverted. */
   onRolledBack(nextOffset: number, error: Error): void;
 }
@@ -86,17 +85,17 @@ export class CommitLoop {
   #written(group: WriteGroup): void {
     const state = this.#state;
     invariant(group.baseOffset === state.writtenOffset, 'groups are written in order');
-    const records = group.endOffset - state.writtenOffset;
     state.writtenOffset = group.endOffset;
     for (const append of group.appends) {
       if (!append.isCached) state.tail.clear();
       else state.tail.add(append.bytes, append.baseOffset, append.endOffset, append.isOwned);
     }
+    this.#events.persist(group);
     this.#queue.settle();
     this.#context.pendingBytes -= group.sizeBytes;
     invariant(this.#context.pendingBytes >= 0, 'pending bytes are released once');
     this.#admission.wrote();
-    this.#events.onWritten(records, group.snapshots);
+    this.#events.onWritten();
     group.written.resolve();
   }
 

@@ -10,7 +10,8 @@ import type { LogState } from '../log-state.ts';
 import { AppendAdmission } from './admission.ts';
 import { Appender } from './appender.ts';
 import { CommitLoop } from './commit-loop.ts';
-import { CommitQueue, type RollSnapshot } from './commit-queue.ts';
+import { CommitQueue, type WriteGroup } from './commit-queue.ts';
+import { JournaledWrites } from './journaled-writes.ts';
 import { SyncLoop } from './sync-loop.ts';
 
 export class LogWriter {
@@ -18,6 +19,7 @@ export class LogWriter {
   readonly queue: CommitQueue;
   readonly appender: Appender;
   readonly sync: SyncLoop;
+  readonly journaled: JournaledWrites;
   readonly #context: LogContext;
   readonly #state: LogState;
   readonly #files: LogFiles;
@@ -41,9 +43,11 @@ export class LogWriter {
     this.#acknowledgeable = state.flushedOffset;
     this.admission = new AppendAdmission(context, state.name);
     this.queue = new CommitQueue(context.limits.maxWriteBytes);
-    this.sync = new SyncLoop(context, state, () => this.#flushed());
+    this.sync = new SyncLoop(context, state, () => this.#synced());
+    this.journaled = new JournaledWrites(context, state, this.sync, () => this.#advance());
     this.#commit = new CommitLoop(context, state, this.queue, this.admission, {
-      onWritten: (records, snapshots) => this.#written(records, snapshots),
+      persist: (group) => this.#persist(group),
+      onWritten: () => this.#written(),
       onRolledBack: (offset, error) => this.#rolledBack(offset, error),
     });
     this.appender = new Appender(context, state, this.queue, this.admission, () => this.#commit.kick());
@@ -115,17 +119,21 @@ export class LogWriter {
     this.#flushTimer = undefined;
   }
 
-  #written(records: number, snapshots: readonly RollSnapshot[]): void {
+  #persist(group: WriteGroup): void {
     const { config } = this.#state;
+    const { snapshots, baseOffset, endOffset } = group;
     this.#files.rolled(snapshots);
-    this.#recordsSinceFlush += records;
-    if (config.flushPolicy === 'ack') this.sync.request();
-    else {
+    this.#recordsSinceFlush += endOffset - baseOffset;
+    if (config.flushPolicy === 'ack') {
+      if (!this.journaled.add(group)) this.sync.request();
+    } else if (snapshots.length > 0 || this.#recordsSinceFlush >= config.flushMessages) {
       // As in Kafka, a rolled segment is flushed in the background.
-      if (snapshots.length > 0 || this.#recordsSinceFlush >= config.flushMessages) this.sync.request();
-      else this.#startFlushTimer();
-      this.sync.wrote();
-    }
+      this.sync.request();
+    } else this.#startFlushTimer();
+    this.sync.wrote();
+  }
+
+  #written(): void {
     for (const listener of this.#writtenListeners) listener(this.#state.writtenOffset as Offset);
     this.#advance();
   }
@@ -139,7 +147,7 @@ export class LogWriter {
     });
   }
 
-  #flushed(): void {
+  #synced(): void {
     const { config, flushedOffset, writtenOffset } = this.#state;
     this.cancelFlushTimer();
     // Records that were written while the sync was running are not covered by it, so they count towards the
@@ -152,10 +160,12 @@ export class LogWriter {
 
   #rolledBack(nextOffset: number, error: Error): void {
     this.#files.truncated(nextOffset);
+    this.journaled.rolledBack();
     this.sync.rejectAbove(nextOffset, error);
   }
 
   #advance(): void {
+    this.journaled.advance();
     const { config, flushedOffset, writtenOffset, nextOffset } = this.#state;
     invariant(flushedOffset <= writtenOffset && writtenOffset <= nextOffset, 'flushed <= written <= next');
     const end = config.flushPolicy === 'ack' ? flushedOffset : writtenOffset;

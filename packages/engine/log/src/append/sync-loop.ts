@@ -1,6 +1,6 @@
 // Syncs written data: one sync at a time, which covers everything written before it started. Contract: rolled
-// segments and new directory entries are synced before the offsets after them count as flushed. No sync runs
-// during a truncation, because it would report the old log end as flushed. After a failed sync the folder is
+// segments and new directory entries are synced before the offsets after them count as synced. No sync runs
+// during a truncation, because it would report the old log end as synced. After a failed sync the folder is
 // offline and its files are never synced again (Rebello et al., ATC'20).
 
 import { deferred, type Deferred } from '@tidemark/async';
@@ -16,16 +16,22 @@ interface Waiter {
 export class SyncLoop {
   readonly #context: LogContext;
   readonly #state: LogState;
-  readonly #onFlushed: () => void;
+  readonly #onSynced: () => void;
   #running: Promise<void> | undefined;
   #isRequested = false;
   #isHeld = false;
+  #isSyncingDirectory = false;
   #waiters: Waiter[] = [];
 
-  constructor(context: LogContext, state: LogState, onFlushed: () => void) {
+  constructor(context: LogContext, state: LogState, onSynced: () => void) {
     this.#context = context;
     this.#state = state;
-    this.#onFlushed = onFlushed;
+    this.#onSynced = onSynced;
+  }
+
+  /** Whether the names of all segment files survive a power failure. */
+  get areNamesDurable(): boolean {
+    return !this.#state.isDirectoryDirty && !this.#isSyncingDirectory;
   }
 
   /** Requests a sync of everything written so far. */
@@ -47,12 +53,12 @@ export class SyncLoop {
   }
 
   /**
-   * Resolves when everything below `offset` is durable. The caller must ensure that it gets written, and then
-   * call `wrote`.
+   * Resolves when everything below `offset` is synced in the segments. The caller must ensure that it gets
+   * written, and then call `wrote`.
    */
   async through(offset: number): Promise<void> {
     if (this.#context.offline !== undefined) throw TidemarkError.from(this.#context.offline);
-    if (this.#state.flushedOffset >= offset) return;
+    if (this.#state.syncedOffset >= offset) return;
     const waiter = { offset, done: deferred() };
     this.#waiters.push(waiter);
     if (this.#state.writtenOffset >= offset) this.request();
@@ -91,32 +97,35 @@ export class SyncLoop {
       }
       if (isOffline(this.#context)) break;
       invariant(target <= this.#state.writtenOffset, 'the log was cut while it was synced');
+      if (target > this.#state.syncedOffset) this.#state.syncedOffset = target;
       if (target > this.#state.flushedOffset) this.#state.flushedOffset = target;
-      this.#onFlushed();
+      this.#onSynced();
       this.#wake();
     }
     this.#running = undefined;
   }
 
   async #sync(target: number): Promise<void> {
-    const { segments, flushedOffset, directory } = this.#state;
-    if (target > flushedOffset) {
+    const { segments, syncedOffset, directory } = this.#state;
+    if (target > syncedOffset) {
       // Collect the files before the first await, because retention may shorten the list in the meantime.
-      const first = Math.max(segments.floorIndex(flushedOffset), 0);
+      const first = Math.max(segments.floorIndex(syncedOffset), 0);
       const files = segments.slice(first, segments.floorIndex(target - 1) + 1).map(({ file }) => file);
       for (const held of files) await held?.file.sync();
     }
     if (this.#state.isDirectoryDirty) {
       this.#state.isDirectoryDirty = false;
+      this.#isSyncingDirectory = true;
       await this.#context.disk.syncDirectory(directory);
+      this.#isSyncingDirectory = false;
     }
   }
 
   #wake(): void {
-    const { flushedOffset } = this.#state;
-    const done = this.#waiters.filter(({ offset }) => offset <= flushedOffset);
+    const { syncedOffset } = this.#state;
+    const done = this.#waiters.filter(({ offset }) => offset <= syncedOffset);
     if (done.length === 0) return;
-    this.#waiters = this.#waiters.filter(({ offset }) => offset > flushedOffset);
+    this.#waiters = this.#waiters.filter(({ offset }) => offset > syncedOffset);
     for (const waiter of done) waiter.done.resolve();
   }
 }

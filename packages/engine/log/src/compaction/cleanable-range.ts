@@ -48,9 +48,9 @@ export async function findCleanableRange(
   nowMs: number,
   visitedEnd = 0,
 ): Promise<CleanableRange | undefined> {
-  const { segments, config, flushedOffset, logStartOffset, name, nextOffset } = state;
+  const { segments, config, syncedOffset, logStartOffset, name, nextOffset } = state;
   const recoveryPoint = await context.durableRecoveryPoint(name);
-  const limit = Math.min(lastStableOffset, flushedOffset, recoveryPoint);
+  const limit = Math.min(lastStableOffset, syncedOffset, recoveryPoint);
   const lagMs = config.minCompactionLagMs ?? 0;
   const confirmedMs = confirmedTime(context.clock, nowMs);
   const firstDirtyOffset = firstDirtyOffsetOf(context, state);

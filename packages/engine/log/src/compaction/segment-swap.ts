@@ -44,6 +44,8 @@ export async function swapInCleanedSegment(
     const endOffset = segments.endOffsetOf(segments.floorIndex(segment.baseOffset), state.nextOffset);
     segment.indexes ??= await context.indexes.load(segment, endOffset);
   }
+  // A replay would write the old bytes into the new file of the same name.
+  await context.journal.voidThrough(old[0]!.journalPosition);
   await state.manifest.withdraw();
   // This also syncs the name of the next segment. If cleaning removes the end of this segment, only that name
   // shows where it ended.

@@ -19,8 +19,10 @@ export interface LogRecoveryManifest {
   readonly segments: readonly StoredSegment[];
 }
 
-interface SavedLog extends Omit<LogRecoveryManifest, 'segments'> {
+interface SavedLog {
   readonly name: string;
+  readonly logStartOffset: number;
+  readonly syncedOffset: number;
   readonly segments: SegmentList;
 }
 
@@ -75,20 +77,20 @@ export class ManifestFile {
    * remains valid.
    */
   async save(log: SavedLog): Promise<void> {
-    const { name, logStartOffset, flushedOffset } = log;
+    const { name, logStartOffset, syncedOffset } = log;
     // Record 0 if the log has no synced records. A follower's first batch may begin below the log start
     // offset, and if a crash tears that batch, recovery must not take it for synced data.
-    const syncedOffset = flushedOffset > logStartOffset ? flushedOffset : 0;
-    const body = encodeBody(log, syncedOffset);
+    const flushedOffset = syncedOffset > logStartOffset ? syncedOffset : 0;
+    const body = encodeBody(log, flushedOffset);
     const header = headerOf(body);
-    if (header === this.#header || (this.#header === undefined && flushedOffset === 0)) return;
+    if (header === this.#header || (this.#header === undefined && syncedOffset === 0)) return;
     // Save the log start offset in `log-start-offset-checkpoint` first. Every log with a manifest then has an
     // entry there, so recovery notices if both copies of the offset are lost.
     await this.#context.saveLogStart(name, logStartOffset);
     this.#header = '';
     await replaceFile(this.#context.disk, this.#directory, MANIFEST_FILE, encodeUtf8(header + body));
     this.#header = header;
-    this.#flushedOffset = syncedOffset;
+    this.#flushedOffset = flushedOffset;
   }
 
   /** Durably removes the file, which also works on a full disk. Other errors take the folder offline. */

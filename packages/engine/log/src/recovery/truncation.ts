@@ -110,6 +110,7 @@ async function beginAt(
   state.durableStartOffset = offset;
   setEnd(state, offset);
   state.flushedOffset = offset;
+  state.syncedOffset = offset;
   state.epochs.clear();
   state.producers.clear();
   await removeSnapshots(context.disk, state.directory, () => true);
@@ -144,6 +145,7 @@ function setEnd(state: LogState, offset: number): void {
   state.nextOffset = offset;
   state.writtenOffset = offset;
   state.flushedOffset = Math.min(state.flushedOffset, offset);
+  state.syncedOffset = Math.min(state.syncedOffset, offset);
   state.purges.truncated(offset);
 }
 

@@ -101,7 +101,7 @@ export class LogRetention {
 
   /** Advances the log start offset to `offset`. */
   async startAt(offset: number): Promise<void> {
-    const { segments, flushedOffset, logStartOffset } = this.#state;
+    const { segments, syncedOffset, logStartOffset } = this.#state;
     if (offset <= logStartOffset) {
       // The offset may have been advanced while the disk was full. Nothing is written if it is already
       // durable.
@@ -119,7 +119,7 @@ export class LogRetention {
     let count = 0;
     while (count < segments.count - 1) {
       const endOffset = segments.at(count + 1)!.baseOffset;
-      if (endOffset > offset || endOffset >= flushedOffset) break;
+      if (endOffset > offset || endOffset >= syncedOffset) break;
       count += 1;
     }
     const isDurable = await this.#remove(count, offset);

@@ -101,7 +101,7 @@ export class LogSearch {
    * segment is empty or may still change.
    */
   #closedAt(offset: number): ClosedSegment | undefined {
-    const { segments, nextOffset, flushedOffset, truncation, isReleased } = this.#state;
+    const { segments, nextOffset, syncedOffset, truncation, isReleased } = this.#state;
     if (isReleased || truncation !== undefined) return undefined;
     const index = segments.floorIndex(offset);
     const segment = segments.at(index);
@@ -109,7 +109,7 @@ export class LogSearch {
     const endOffset = segments.endOffsetOf(index, nextOffset);
     // A segment is final only once a record after it is synced. Until then, a failed write can revert the
     // roll and make the segment active again.
-    return endOffset < flushedOffset ? { segment, endOffset } : undefined;
+    return endOffset < syncedOffset ? { segment, endOffset } : undefined;
   }
 
   /** Returns a function that indicates whether the segment is still part of the log and unchanged. */

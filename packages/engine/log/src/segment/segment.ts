@@ -94,6 +94,8 @@ export class Segment {
   stored: StoredSegment | undefined;
   /** The open log file. Set while the segment has data to write or sync. */
   file: FileLease | undefined;
+  /** The position of the segment's latest entry in the journal; -1 if it never had one. */
+  journalPosition = -1;
   /** `.swap` while a cleaned segment does not have its final name yet. */
   fileSuffix = '';
   /** Whether the file exists. The first write creates it. */

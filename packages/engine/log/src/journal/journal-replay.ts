@@ -1,0 +1,239 @@
+// Copies the entries that a crash has left in the journal back into their segments. Contract: it creates no
+// segment or directory, and a log is opened only after its entries are synced in its segments and durably
+// gone. Entries that cannot be written yet are kept, with an empty file that has the name of their log.
+
+import { Mutex, Semaphore } from '@tidemark/async';
+import { DiskError, type TopicId } from '@tidemark/core';
+import { removeIfExists } from '../disk/atomic-file.ts';
+import { classifyDiskError } from '../disk/disk-failure.ts';
+import { writeFully } from '../disk/write-fully.ts';
+import { parsePartitionName } from '../partition-name.ts';
+import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
+import type { JournalContext } from './journal-context.ts';
+import { createEmptyFile, type JournalPaths, readJournal, removeMarker } from './journal-file.ts';
+import { decodeKey, entriesOf, type JournaledLog, type JournalEntry } from './journal-format.ts';
+
+const LOGS_AT_ONCE = 32;
+
+/** Consecutive bytes of one segment. */
+interface SegmentRun extends JournalEntry {
+  readonly parts: Uint8Array[];
+  endPosition: number;
+}
+
+interface WaitingLog extends JournaledLog {
+  /** Oldest first. */
+  readonly runs: SegmentRun[];
+}
+
+/** The partitions of the log folder. */
+export interface KnownPartitions {
+  /** Whether the partition has a directory, or has lost it. */
+  isKnown(name: string): boolean;
+  /** The topic ID of the partition's directory; undefined if there is none. */
+  topicIdOf(name: string): TopicId | undefined;
+}
+
+/** All methods reject with the error of the disk. */
+export class JournalReplay {
+  readonly #context: JournalContext;
+  readonly #paths: JournalPaths;
+  readonly #mutex = new Mutex();
+  /** The logs that have not got their entries yet, by name. */
+  readonly #waiting = new Map<string, WaitingLog>();
+  #isLost = false;
+  #hasFoundEntries = false;
+
+  constructor(context: JournalContext, paths: JournalPaths) {
+    this.#context = context;
+    this.#paths = paths;
+  }
+
+  /** The journal was missing or damaged, so any log may lack records that were acknowledged as durable. */
+  get isLost(): boolean {
+    return this.#isLost;
+  }
+
+  get hasFoundEntries(): boolean {
+    return this.#hasFoundEntries;
+  }
+
+  /** Nothing of the earlier journal is left, so a new one may be created. */
+  get isDone(): boolean {
+    return !this.#isLost && this.#waiting.size === 0;
+  }
+
+  /** Replays the entries of all logs that can be written. Call this once, before any log is opened. */
+  async run(partitions: KnownPartitions): Promise<void> {
+    const { disk } = this.#context;
+    const { folder, marker } = this.#paths;
+    const wasInUse = (await disk.stat(marker)) !== undefined;
+    if ((await disk.stat(folder)) === undefined) {
+      if (wasInUse) this.#lost('is missing');
+      return;
+    }
+    // A killed process may have removed files without this sync, and a power failure could bring them back.
+    await disk.syncDirectory(folder);
+    const file = await this.#read(wasInUse);
+    this.#hasFoundEntries = this.#waiting.size > 0;
+    const semaphore = new Semaphore(LOGS_AT_ONCE);
+    const logs = [...this.#waiting.values()];
+    const outcomes = await Promise.allSettled(
+      logs.map((log) => semaphore.run(() => this.#tryReplay(log, partitions))),
+    );
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+    const restored = outcomes.filter((outcome) => outcome.status === 'fulfilled' && outcome.value).length;
+    if (restored > 0)
+      this.#context.warn(`The last records of ${restored} partitions were restored from the journal.`);
+    await this.#retire(file);
+  }
+
+  /**
+   * Replays the entries that the log still waits for. Call this before the log is recovered. Resolves with
+   * false, and keeps the entries, if the segment that they belong to is lost.
+   */
+  async replay({ name, topicId }: JournaledLog): Promise<boolean> {
+    const log = this.#waiting.get(name);
+    if (log?.topicId === topicId && !(await this.#write(log))) return false;
+    await this.discard(name);
+    return true;
+  }
+
+  /** Durably drops the entries that the log waits for, if there are any. */
+  async discard(name: string): Promise<void> {
+    if (!this.#waiting.has(name)) return;
+    const { disk } = this.#context;
+    const { folder, kept } = this.#paths;
+    await this.#mutex.run(async () => {
+      await removeIfExists(disk, `${folder}/${name}`);
+      await disk.syncDirectory(folder);
+      if (this.#waiting.size === 1 && this.#waiting.has(name)) {
+        await removeIfExists(disk, kept);
+        await disk.syncDirectory(folder);
+      }
+      this.#waiting.delete(name);
+    });
+  }
+
+  /** Forgets the loss. Until then, every later start finds it again. */
+  async acceptLoss(): Promise<void> {
+    if (this.#isLost) await removeMarker(this.#context.disk, this.#paths);
+    this.#isLost = false;
+  }
+
+  /** Fills `#waiting`, and returns the path of the journal's file if there is one. */
+  async #read(wasInUse: boolean): Promise<string | undefined> {
+    const { disk } = this.#context;
+    const { entries, kept } = this.#paths;
+    const named = new Set(await this.#listWaiting());
+    const isFirstReplay = (await disk.stat(entries)) !== undefined;
+    const path = isFirstReplay ? entries : kept;
+    const exists = isFirstReplay || (await disk.stat(kept)) !== undefined;
+    if ((wasInUse && !isFirstReplay) || (named.size > 0 && !exists)) this.#lost('is missing');
+    if (!exists) return undefined;
+    const { frames, damage } = await readJournal(disk, path);
+    if (damage !== undefined) this.#lost(damage);
+    for (const log of logsOf(frames))
+      if (isFirstReplay || named.has(log.name)) this.#waiting.set(log.name, log);
+    return path;
+  }
+
+  /** Resolves with whether the entries were written. */
+  async #tryReplay(log: WaitingLog, partitions: KnownPartitions): Promise<boolean> {
+    const { name, topicId } = log;
+    let isWritten = false;
+    let cause: unknown;
+    try {
+      if (partitions.topicIdOf(name) === topicId) isWritten = await this.#write(log);
+    } catch (error) {
+      if (!(error instanceof DiskError) || classifyDiskError(error) === 'failed') throw error;
+      cause = error;
+    }
+    if (isWritten || !partitions.isKnown(name)) this.#waiting.delete(name);
+    else {
+      this.#context.warn(
+        `The journal keeps the last records of ${name}, because its segment is missing or cannot be written. ` +
+          'Until this partition is opened or deleted, the other partitions sync their own segments, which is slower.',
+        cause,
+      );
+    }
+    return isWritten;
+  }
+
+  /** Writes and syncs the entries. Resolves with false if a segment of them is lost. */
+  async #write({ name, runs }: WaitingLog): Promise<boolean> {
+    const { disk, space } = this.#context;
+    const directory = `${this.#paths.directory}/${name}`;
+    const bases = (await disk.list(directory)).flatMap((entry) => {
+      const file = parseSegmentFile(entry.name);
+      return file?.kind === 'log' ? [file.baseOffset] : [];
+    });
+    for (const baseOffset of new Set(runs.map((run) => run.baseOffset))) {
+      if (!bases.includes(baseOffset)) {
+        // Retention does not void entries, but it removes a segment only if a later one exists.
+        if (bases.some((base) => base > baseOffset)) continue;
+        return false;
+      }
+      const file = await disk.open(`${directory}/${segmentFileName(baseOffset, 'log')}`, 'write');
+      try {
+        for (const { parts, position } of runs.filter((run) => run.baseOffset === baseOffset))
+          await space.withReserve(() => writeFully(file, parts, position));
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+    }
+    return true;
+  }
+
+  /** Leaves only the entries of the waiting logs, and the marker only if the journal was lost. */
+  async #retire(file: string | undefined): Promise<void> {
+    const { disk } = this.#context;
+    const { directory, folder, marker, incomplete, kept, damaged } = this.#paths;
+    if (this.#isLost) {
+      await createEmptyFile(disk, marker);
+      await disk.syncDirectory(directory);
+    } else await removeMarker(disk, this.#paths);
+    await removeIfExists(disk, incomplete);
+    for (const name of await this.#listWaiting())
+      if (!this.#waiting.has(name)) await disk.removeFile(`${folder}/${name}`);
+    for (const name of this.#waiting.keys()) await createEmptyFile(disk, `${folder}/${name}`);
+    if (file === undefined) return;
+    await disk.syncDirectory(folder);
+    const target = this.#waiting.size > 0 ? kept : this.#isLost ? damaged : undefined;
+    await (target === undefined ? disk.removeFile(file) : disk.rename(file, target));
+    await disk.syncDirectory(folder);
+  }
+
+  async #listWaiting(): Promise<string[]> {
+    const names = (await this.#context.disk.list(this.#paths.folder)).map(({ name }) => name);
+    return names.filter((name) => parsePartitionName(name) !== undefined);
+  }
+
+  #lost(what: string): void {
+    this.#isLost = true;
+    this.#context.warn(
+      `The journal in ${this.#paths.folder} ${what}, so the last acknowledged records of any partition may be lost here. ` +
+        'This broker leaves the ISR and ELR, and copies them from the other replicas (docs/operations/disk-failures.md).',
+    );
+  }
+}
+
+/** Groups the entries by log, and joins consecutive ones so that they need only one write. */
+function logsOf(frames: readonly Uint8Array[]): Iterable<WaitingLog> {
+  const logs = new Map<string, WaitingLog>();
+  for (const frame of frames) {
+    for (const [key, { baseOffset, position, parts }] of entriesOf(frame)) {
+      let log = logs.get(key);
+      if (log === undefined) logs.set(key, (log = { ...decodeKey(key), runs: [] }));
+      let run = log.runs.at(-1);
+      if (run?.baseOffset !== baseOffset || run.endPosition !== position)
+        log.runs.push((run = { baseOffset, position, parts: [], endPosition: position }));
+      for (const part of parts) {
+        run.parts.push(part);
+        run.endPosition += part.length;
+      }
+    }
+  }
+  return logs.values();
+}
