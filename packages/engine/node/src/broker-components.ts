@@ -61,6 +61,7 @@ export function createBrokerLifecycle(
       directoryId,
       previousBrokerEpoch: logManager.cleanShutdown?.brokerEpoch ?? -1,
       flushPolicy: config.get('flush.policy'),
+      hasLostJournal: logManager.hasLostJournal || undefined,
     },
     reachability: metadata.reachability,
     onRetry: (cause, doing) => {

@@ -10,13 +10,22 @@ import type { NodePorts } from './node-ports.ts';
 export class MetadataVersionRecorder {
   readonly #ports: NodePorts;
   readonly #unsubscribe: () => void;
+  readonly #onStored: (level: number) => void;
   #stored: MetaProperties;
   #level = 0;
   #writing: Promise<void> | undefined;
 
-  constructor(ports: NodePorts, identity: MetaProperties, metadata: Pick<MetadataNode, 'image' | 'onImage'>) {
+  /** `onStored` is called with each level that is durable in the file, first with the present one. */
+  constructor(
+    ports: NodePorts,
+    identity: MetaProperties,
+    metadata: Pick<MetadataNode, 'image' | 'onImage'>,
+    onStored: (level: number) => void,
+  ) {
     this.#ports = ports;
     this.#stored = identity;
+    this.#onStored = onStored;
+    onStored(identity.metadataVersion);
     this.#unsubscribe = metadata.onImage((image) => this.#follow(image.metadataVersion));
     this.#follow(metadata.image.metadataVersion);
   }
@@ -48,6 +57,7 @@ export class MetadataVersionRecorder {
         const raised = { ...this.#stored, metadataVersion: this.#level };
         await writeMetaProperties(disk, raised);
         this.#stored = raised;
+        this.#onStored(raised.metadataVersion);
       }
     } catch (cause) {
       // A full disk is not fatal here, because the write is retried at the next metadata change.

@@ -11,6 +11,7 @@
 // clean-shutdown marker last.
 
 import { nodeRole } from '@tidemark/config';
+import { formatLevels } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, KeyValueStore, Network } from '@tidemark/core';
 import type { LogManager } from '@tidemark/log';
 import type { BrokerLifecycle, MetadataNode, ProducerIdManager } from '@tidemark/quorum';
@@ -140,7 +141,9 @@ async function start(
   parts.metadata = metadata;
   const clocks = new ClockExchange({ clock, metadata, log, jumpStore, passedMs });
   parts.clocks = clocks;
-  parts.directoryLevel = new MetadataVersionRecorder(ports, identity, metadata);
+  parts.directoryLevel = new MetadataVersionRecorder(ports, identity, metadata, (level) => {
+    if (level >= formatLevels.journal) logManager.enableJournal();
+  });
   diskHealth.start(metadata, logManager.space, () => parts.lifecycle?.onDiskChanged());
   observer.onMetadata?.(metadata);
   parts.catchUp = catchUpOf(ports, settings, metadata, parts);
@@ -159,6 +162,7 @@ async function start(
   parts.lifecycle = lifecycle;
   observer.onStage?.('waiting to be registered with the controller');
   const epoch = await waitForRegistration(lifecycle);
+  await logManager.acceptJournalLoss();
   await clocks.synchronize();
   const replicas = createReplicaManager(ports, settings, { self, metadata, logManager, lifecycle, epoch });
   parts.replicas = replicas;

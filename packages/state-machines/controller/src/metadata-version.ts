@@ -14,6 +14,8 @@ export const formatLevels = {
   initial: FIRST_METADATA_VERSION_LEVEL,
   /** The settings of brokers, and the kinds of impairments that make them unfit. */
   brokerFitness: 5,
+  /** The journal in a log directory, and the report that it was lost. */
+  journal: 5,
 } as const;
 
 export type VersionedFormat = keyof typeof formatLevels;

@@ -49,6 +49,8 @@ interface BrokerIdentity {
   readonly previousBrokerEpoch: BrokerEpoch | -1;
   /** `flush.policy` of the broker's configuration file. */
   readonly flushPolicy: 'ack' | 'os';
+  /** True if the journal of the previous run is missing or damaged, and otherwise undefined. */
+  readonly hasLostJournal?: true | undefined;
 }
 
 export interface RegistrationOptions {

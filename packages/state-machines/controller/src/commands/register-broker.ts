@@ -5,7 +5,7 @@
 // records are lost, and a broker with its previous disk keeps its place. Otherwise, a power failure of the
 // whole cluster would leave no replica that may lead.
 
-import { listOf, text, uuid, type FieldsOf } from '@tidemark/codec';
+import { flag, listOf, text, uuid, type FieldsOf } from '@tidemark/codec';
 import { failure, isTopicId, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
 import { settingOf } from '../brokers/broker-settings.ts';
 import { endpoint, int32, int64, enumOf } from '../field-codecs.ts';
@@ -41,6 +41,10 @@ const optional = {
   hostId: text,
   /** See `BrokerImage`. */
   stateCapacityBytes: int64(),
+  /**
+   * The journal was missing or damaged, so the broker may lack acknowledged records with any flush.policy.
+   */
+  hasLostJournal: flag,
 };
 type Registration = FieldsOf<typeof fields> & OptionalFields<typeof optional>;
 export type RegisterBrokerCommand = Registration & { readonly type: 'registerBroker' };
@@ -55,6 +59,7 @@ export const registerBroker = defineCommand({
   code: 2,
   fields,
   optional,
+  fieldFormats: { hasLostJournal: 'journal' },
   response: { brokerEpoch: int64<BrokerEpoch>() },
   handle: (registration, context) => {
     const { brokerId, incarnationId, directoryId, endpoints, rack, hostId, previousBrokerEpoch } =
@@ -82,7 +87,8 @@ export const registerBroker = defineCommand({
       ...(awaitsReplicas && { awaitsReplicas }),
       ...(before?.settings && { settings: before.settings }),
     };
-    const isUnclean = before !== undefined && previousBrokerEpoch !== before.epoch;
+    const isUnclean =
+      before !== undefined && (previousBrokerEpoch !== before.epoch || registration.hasLostJournal === true);
     const changes = reconcilePartitions(image, config, {
       brokerId,
       isActive: false,
@@ -112,10 +118,11 @@ function checkHost({ brokerId, hostId }: Registration, image: MetadataImage): Fa
 
 function lostBy(
   before: BrokerImage,
-  { brokerId, directoryId, flushPolicy }: Registration,
+  { brokerId, directoryId, flushPolicy, hasLostJournal }: Registration,
   { image, sessions }: CommandContext,
 ): BrokerDataLoss {
   if (before.directoryId !== directoryId) return { brokerId, from: before.directoryId, to: directoryId };
+  if (hasLostJournal === true) return { hasLostJournal };
   // The records were written by the previous incarnation, which may have had another policy.
   const hasNotSynced = settingOf(image, brokerId, sessions.settings.of(before), 'flush.policy') === 'os';
   return { flushPolicy: brokerFlushPolicy(image, brokerId) ?? (hasNotSynced ? 'os' : flushPolicy) };

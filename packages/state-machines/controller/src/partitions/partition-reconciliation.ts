@@ -26,16 +26,19 @@ import { TopicRules } from './topic-rules.ts';
  */
 export const MAX_RECONCILED_PARTITIONS = 250;
 
-export type BrokerDataLoss = DiskChange | { readonly flushPolicy: 'ack' | 'os' };
+export type BrokerDataLoss =
+  | DiskChange
+  | { readonly flushPolicy: 'ack' | 'os' }
+  | { readonly hasLostJournal: true };
 
 /** A broker that becomes active or inactive with the current command. */
 export interface BrokerChange {
   readonly brokerId: BrokerId;
   readonly isActive: boolean;
   /**
-   * What the broker may have lost: its disk, or unsynced records, unless flush.policy is `ack` (of the topic,
-   * or else of the broker). All affected partitions are changed at once, because this cannot be detected
-   * later.
+   * What the broker may have lost: its disk, its journal, or unsynced records, unless flush.policy is `ack`
+   * (of the topic, or else of the broker). All affected partitions are changed at once, because this cannot
+   * be detected later.
    */
   readonly lost?: BrokerDataLoss;
 }
@@ -111,7 +114,7 @@ interface Loser {
 
 /** Whether replicas of the topic may lack records that counted as stored. */
 function mayLack(lost: BrokerDataLoss, { flushPolicy }: PartitionRules): boolean {
-  return 'to' in lost || (flushPolicy ?? lost.flushPolicy) !== 'ack';
+  return !('flushPolicy' in lost) || (flushPolicy ?? lost.flushPolicy) !== 'ack';
 }
 
 class Settling {

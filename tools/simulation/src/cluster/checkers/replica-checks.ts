@@ -132,16 +132,16 @@ export class ReplicaChecks {
   }
 
   /**
-   * The other checks trust `flushedOffset`. If it is wrong, records are lost only when the power of all
-   * replicas fails at that moment.
+   * The other checks trust `flushedOffset`, which follows `syncedOffset`. If that is wrong, records are lost
+   * only when the power of all replicas fails at that moment.
    */
   #checkFlushed({ name }: SeenPartition, { id, log }: OpenReplica): void {
-    if (!log.isQuiet || log.flushedOffset !== log.nextOffset) return;
+    if (!log.isQuiet || log.syncedOffset !== log.nextOffset) return;
     const host = this.#world.hosts.find((each) => each.id === id)!;
     const { writtenBytes, syncedBytes } = host.fileSizes(name, '.log');
     // The files have more than the log after a failed append, and less while segments are replaced.
     if (syncedBytes >= Math.min(writtenBytes, log.sizeBytes)) return;
-    const what = `${name}: node ${id} reports all ${log.sizeBytes} bytes as flushed, but has synced only ${syncedBytes}`;
+    const what = `${name}: node ${id} reports all ${log.sizeBytes} bytes as synced, but has synced only ${syncedBytes}`;
     this.#world.violations.report('flushed-without-sync', what);
   }
 

@@ -10,7 +10,7 @@ import {
 } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';
 import { isInternalTopic, type TopicName } from '@tidemark/core';
-import type { LogConfig } from '@tidemark/log';
+import type { JournalLimits, LogConfig } from '@tidemark/log';
 import { nodeSettings, withConstants, type NodeSettings } from '@tidemark/node';
 import { topicSettings, type TopicSettings } from '@tidemark/replica';
 import { STUCK_JOB_GROUP, STUCK_JOB_LIMITS } from '../../clients/stuck-job-group.ts';
@@ -28,6 +28,13 @@ import { withSmallReserve } from './small-reserve.ts';
 export const DISK_HANG_TIMEOUT_MS = 800;
 /** Checkpoints save the files of a log always, sometimes, or only after a roll. */
 const CHECKPOINT_BYTES = [0, 300, 64 * 1024];
+/** The journal takes nearly all writes and is soon full, takes some of them, or is as rare as in a server. */
+const JOURNALS: readonly JournalLimits[] = [
+  { capacityBytes: 32 * 1024, maxEntryBytes: 4096, fewLogs: 0, writesBeforeCreation: 0 },
+  { capacityBytes: 128 * 1024, maxEntryBytes: 600, fewLogs: 1, writesBeforeCreation: 5 },
+  { capacityBytes: 128 * 1024, maxEntryBytes: 4096, fewLogs: 0, writesBeforeCreation: 0 },
+  { capacityBytes: 1024 * 1024, maxEntryBytes: 256 * 1024, fewLogs: 8, writesBeforeCreation: 500 },
+];
 const REQUEST_TIMEOUT_MS = 500;
 const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
@@ -47,6 +54,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
     folder: {
       ...usual.folder,
       checkpointBytes: CHECKPOINT_BYTES[(env.self.nodeId + env.incarnation) % CHECKPOINT_BYTES.length],
+      journal: JOURNALS[(env.self.nodeId + env.incarnation) % JOURNALS.length],
       tailBytes: (env.self.nodeId + env.incarnation) % 2 === 0 ? 2_000 : usual.folder.tailBytes,
     },
     metadataLog: variant.log,
