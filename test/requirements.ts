@@ -3,6 +3,7 @@ import type { Context } from 'mocha';
 
 /** Completes "needs ...". `.ci/run` installs the programs. */
 const REQUIREMENTS = {
+  cc: 'a C compiler: apt-get install gcc libc6-dev',
   chromium: 'Chromium or Chrome: apt-get install chromium fonts-liberation',
   helm: 'Helm: micromamba install -c conda-forge kubernetes-helm, or see https://helm.sh/docs/intro/install',
   kcat: 'kcat: apt-get install kcat',

@@ -2,7 +2,7 @@
 // Linux and a C compiler.
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { preloadEnvironment } from './preload.ts';
+import { preloadEnvironment } from '@tidemark/harness';
 
 export const hangingCalls = ['syncs', 'writes', 'reads'] as const;
 export type HangingCalls = (typeof hangingCalls)[number];
@@ -12,7 +12,7 @@ export type HangingCalls = (typeof hangingCalls)[number];
  * a string.
  */
 export function hangingDiskEnvironment(folder: string): Readonly<Record<string, string>> | string {
-  return preloadEnvironment(folder, ['hanging-disk.c']);
+  return preloadEnvironment(folder, [new URL('hanging-disk.c', import.meta.url)]);
 }
 
 /** `directory` is the server's working directory. Returns a function that ends the hang. */

@@ -5,13 +5,12 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import type { AclEntry, Admin } from '@tidemark/client/admin';
-import { S3Server, type RunContext } from '@tidemark/harness';
+import { preloadEnvironment, S3Server, type RunContext } from '@tidemark/harness';
 import { freePorts, PeerProxies } from '@tidemark/launcher';
 import { Authority } from '../../../test/integration/certificates.ts';
 import { Cluster, type ClusterNode } from '../../../test/integration/cluster.ts';
 import { startServer, type ServerProcess } from '../../../test/integration/start-server.ts';
 import { bundleCommand, COMPOSE_NODE } from '../compose-node.ts';
-import { preloadEnvironment } from '../preload.ts';
 import { SPARED_NODE } from './figures.ts';
 
 /**
@@ -83,7 +82,10 @@ export async function startSoakCluster({ folder, signal }: RunContext): Promise<
   const authority = new Authority(folder, 'authority');
   const identity = authority.issue({ commonName: 'node', names: ['127.0.0.1'] });
   const operator = authority.issue({ commonName: 'operator' });
-  const preload = preloadEnvironment(folder, ['hanging-disk.c', 'soak/probe.c']);
+  const preload = preloadEnvironment(folder, [
+    new URL('../hanging-disk.c', import.meta.url),
+    new URL('probe.c', import.meta.url),
+  ]);
   if (typeof preload === 'string') throw new Error(`the soak test cannot build its probes: ${preload}`);
   const links = new PeerProxies();
   const nodes = await Promise.all([1, 2, 3].map((id) => nodeSpec(id, signal)));
