@@ -12,6 +12,7 @@ export { plotScript, renderSeries, type Series } from './scaling/figures.ts';
 export { Countdown } from './side-by-side/countdown.ts';
 export { renderResults } from './side-by-side/results.ts';
 export { takeTurns, takeTurnsByLoad, type Contender } from './side-by-side/turns.ts';
+export type { Workload } from './streams/clients.ts';
 export { LOAD_PROGRAM, requireLoadProgram } from './streams/load-program.ts';
 export { createCertificate } from './streams/tls.ts';
 export { resolveStreamOptions, STREAM_OPTIONS } from './streams/options.ts';

@@ -1,6 +1,7 @@
 // One Apache Kafka server. It is ended by pid, at the latest when this process exits.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { mkdir, open, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -24,6 +25,8 @@ export async function spawnKafka(options: {
   /** The lines of `server.properties`. */
   readonly settings: readonly string[];
   readonly jvmOptions: readonly string[];
+  /** Further environment variables of the server. */
+  readonly environment?: Readonly<Record<string, string>>;
 }): Promise<KafkaProcess> {
   const { folder, clusterId, settings, jvmOptions } = options;
   const [file, logFile] = [join(folder, 'server.properties'), join(folder, 'server.log')];
@@ -32,14 +35,23 @@ export async function spawnKafka(options: {
   await runKafkaTool('kafka.tools.StorageTool', ['format', '-t', clusterId, '-c', file], START_MS);
   const args = [...jvmOptions, '-Dkafka.log.level=INFO', ...(await installKafka()), 'kafka.Kafka', file];
   const log = await open(logFile, 'w');
-  const child = spawn('java', args, { stdio: ['ignore', log.fd, log.fd] });
+  const child = spawn('java', args, {
+    stdio: ['ignore', log.fd, log.fd],
+    env: { ...process.env, ...options.environment },
+  });
   const exited = once(child, 'exit');
   const kill = (): void => void child.kill('SIGKILL');
   process.once('exit', kill);
   await log.close();
   const checkRunning = (): void => {
     const status = child.exitCode ?? child.signalCode;
-    if (status !== null) throw new Error(`Kafka exited with ${status}`);
+    if (status === null) return;
+    const lastError = readFileSync(logFile, 'utf8')
+      .match(/^.*\b(ERROR|FATAL)\b.*$/gm)
+      ?.at(-1);
+    throw new Error(
+      `Kafka exited with ${status}${lastError === undefined ? '' : `, and last logged: ${lastError}`}`,
+    );
   };
   return {
     pid: child.pid!,

@@ -29,11 +29,15 @@ function clusterSettings(controllers: readonly string[]): readonly string[] {
   ];
 }
 
-/** `maxSeconds`: limit of one command. `settings`: further lines of `server.properties`. */
+/**
+ * `maxSeconds`: limit of one command. `settings`: further lines of `server.properties`. `environment`:
+ * further variables of the brokers.
+ */
 export async function startKafka(
   brokers: number,
   maxSeconds: number,
   settings: readonly string[] = [],
+  environment: Readonly<Record<string, string>> = {},
 ): Promise<MeasuredSystem> {
   await installKafka();
   const directory = await mkdtemp(join(tmpdir(), 'tidemark-bench-kafka-'));
@@ -52,6 +56,7 @@ export async function startKafka(
       clusterId: CLUSTER_ID,
       settings: [...clusterSettings(controllers), ...own, ...settings],
       jvmOptions: ['-Xms1g', '-Xmx1g', ...KAFKA_JVM_OPTIONS],
+      environment,
     });
     processes.push(server);
   });
@@ -86,6 +91,7 @@ export async function startKafka(
       await topics('--create', '--topic', topic, ...shape, ...inSync, ...flush);
     },
     deleteTopic: (topic) => topics('--delete', '--topic', topic),
+    checkRunning: () => processes.forEach((server) => server.checkRunning()),
     stop,
   };
 }

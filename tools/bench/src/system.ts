@@ -12,6 +12,8 @@ export interface MeasuredSystem {
   /** Resolves when all replicas are in sync. */
   createTopic(topic: string, cell: Cell): Promise<void>;
   deleteTopic(topic: string): Promise<void>;
+  /** Throws if a broker has exited. */
+  checkRunning(): void;
   /** Ends the brokers and removes their data. */
   stop(): Promise<void>;
 }

@@ -49,6 +49,8 @@ export interface TidemarkOptions {
   readonly node?: string;
   /** Further settings of the brokers, such as `flush.policy=os`. */
   readonly settings?: readonly string[];
+  /** Further environment variables of the brokers. */
+  readonly environment?: Readonly<Record<string, string>> | undefined;
 }
 
 export async function startTidemark(options: TidemarkOptions): Promise<TidemarkSystem> {
@@ -60,6 +62,7 @@ export async function startTidemark(options: TidemarkOptions): Promise<TidemarkS
     brokers > 1 || settings.some((text) => text.startsWith('host.brokers=')) ? (['PEER'] as const) : [];
   const cluster = await LocalCluster.start({
     ...PROCESS_OPTIONS,
+    environment: { ...process.env, ...options.environment },
     command: [command],
     // The servers have another working directory.
     execPath: node?.includes('/') === true ? resolve(node) : node,
@@ -124,6 +127,10 @@ export async function startTidemark(options: TidemarkOptions): Promise<TidemarkS
     },
     deleteTopic: async (topic) => {
       await cli('topic', 'delete', topic, '-y');
+    },
+    checkRunning: () => {
+      const ended = cluster.nodes.find(({ isRunning }) => !isRunning);
+      if (ended !== undefined) throw new Error(`Tidemark exited: ${ended.stderr.trim().split('\n').at(-1)}`);
     },
     stop: async () => {
       await cluster.stop();

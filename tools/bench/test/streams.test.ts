@@ -13,12 +13,15 @@ import {
   type Figures,
   type LoadTarget,
   type Results,
+  type Workload,
 } from '@tidemark/bench';
-import { familyOf, familyUsage, parseOptions, processUsage, signalOwn } from '@tidemark/harness';
+import { familyOf, familyUsage, messageOf, parseOptions, processUsage, signalOwn } from '@tidemark/harness';
 import { needs } from '../../../test/requirements.ts';
 
 const parseStreamOptions = (args: readonly string[]) =>
   resolveStreamOptions(parseOptions(STREAM_OPTIONS, args));
+
+const on30 = (...loads: Workload['load'][]): Workload[] => loads.map((load) => ({ load, partitions: 30 }));
 
 const figuresOf = (recordsPerSecond: number, mebibytes = 100): Figures => ({
   recordsPerSecond,
@@ -42,7 +45,7 @@ describe('options of the stream benchmark', () => {
 
   it('compare brokers per host with one replica and without Kafka', () => {
     const options = parseStreamOptions(['--host-brokers', '1,2']);
-    expect(options).to.deep.include({ brokers: 1, replicas: 1, loads: ['services'] });
+    expect(options).to.deep.include({ brokers: 1, replicas: 1, workloads: on30('services') });
     expect(systemPlans(options).map(({ brokersPerHost }) => brokersPerHost)).to.deep.equal([1, 2]);
   });
 
@@ -52,6 +55,7 @@ describe('options of the stream benchmark', () => {
     expect(clients()).to.deep.equal([
       'franz-go,grpc,go,node,python,aiokafka,confluent-kafka',
       'franz-go,kafkajs',
+      'franz-go,kafkajs',
     ]);
     expect(clients('--loads', 'handlers-ids')).to.deep.equal(['grpc,go']);
     expect(clients('--identities')).to.deep.equal(['franz-go,grpc,go']);
@@ -59,14 +63,35 @@ describe('options of the stream benchmark', () => {
   });
 
   it('run replay directly after bulk, and reject it without bulk', () => {
-    expect(parseStreamOptions(['--loads', 'replay,lz4,bulk']).loads).to.deep.equal(['bulk', 'replay', 'lz4']);
+    expect(parseStreamOptions(['--loads', 'replay,lz4,bulk']).workloads).to.deep.equal(
+      on30('bulk', 'replay', 'lz4'),
+    );
     expect(() => parseStreamOptions(['--loads', 'replay'])).to.throw('replay needs bulk');
+    expect(() => parseStreamOptions(['--loads', 'bulk,replay@6'])).to.throw('replay needs bulk');
+  });
+
+  it('default to keys, fsync and a cloud disk, and show Kafka without and with fsync', () => {
+    const flushes = (...args: string[]) => systemPlans(parseStreamOptions(args)).map(({ flush }) => flush);
+    expect(parseStreamOptions([])).to.include({ keys: true, disk: 'cloud' });
+    expect(flushes()).to.deep.equal(['always', 'never', 'by topic']);
+    expect(flushes('--no-fsync')).to.deep.equal(['never', 'never']);
+    expect(() => flushes('--set', 'flush.policy=os')).to.throw('use --no-fsync');
+  });
+
+  it('run each load on all numbers of partitions, unless it names its own', () => {
+    const { workloads } = parseStreamOptions(['--loads', 'quiet@200,bulk,bulk@6', '--partitions', '200,6']);
+    expect(workloads).to.deep.equal([
+      { load: 'bulk', partitions: 6 },
+      { load: 'bulk', partitions: 200 },
+      { load: 'quiet', partitions: 200 },
+    ]);
+    expect(() => parseStreamOptions(['--loads', 'bulk@0'])).to.throw('"bulk@0" is not NAME or NAME@N');
   });
 });
 
 describe('a turn of the stream benchmark', () => {
   /** The calls are named after their action and the number of their topic. */
-  async function turnWith(failing: RegExp, loads: Results['loads'] = ['bulk', 'replay', 'lz4']) {
+  async function turnWith(failing: RegExp, workloads = on30('bulk', 'replay', 'lz4'), exitsAt?: string) {
     const topics: string[] = [];
     const calls: string[] = [];
     const call = (action: string, topic: string): Promise<void> => {
@@ -78,11 +103,18 @@ describe('a turn of the stream benchmark', () => {
     const target: LoadTarget = {
       createTopic: (topic) => call('create', topic),
       deleteTopic: (topic) => call('delete', topic),
-      measure: (topic, load) => call(load, topic).then(() => ({ figures: figuresOf(1) })),
+      measure: (topic, { load }) => call(load, topic).then(() => ({ figures: figuresOf(1) })),
+      checkRunning: () => {
+        if (calls.some((name) => name === exitsAt)) throw new Error('exited');
+      },
     };
     const problems = [];
-    for await (const { problem } of takeTurn(target, loads, 1, false, () => undefined))
-      problems.push(problem);
+    try {
+      for await (const { problem } of takeTurn(target, workloads, 1, false, () => undefined))
+        problems.push(problem);
+    } catch (error) {
+      problems.push(`ended: ${messageOf(error)}`);
+    }
     return { calls: calls.join(', '), problems };
   }
 
@@ -94,7 +126,7 @@ describe('a turn of the stream benchmark', () => {
   });
 
   it('keeps the topic of bulk for the second replay, also if the first one fails', async () => {
-    const { calls } = await turnWith(/replay 0/, ['bulk', 'replay', 'replay-group']);
+    const { calls } = await turnWith(/replay 0/, on30('bulk', 'replay', 'replay-group'));
     expect(calls).to.equal('create 0, bulk 0, replay 0, replay-group 0, delete 0');
   });
 
@@ -104,6 +136,14 @@ describe('a turn of the stream benchmark', () => {
       'bulk did not complete',
       undefined,
     ]);
+  });
+
+  it('ends without another attempt when a server has exited', async () => {
+    expect(await turnWith(/create/, on30('bulk', 'lz4'), 'create 0')).to.deep.equal({
+      calls: 'create 0',
+      problems: ['exited', 'ended: exited'],
+    });
+    expect((await turnWith(/bulk/, on30('bulk', 'lz4'), 'bulk 0')).calls).to.equal('create 0, bulk 0');
   });
 
   it('measures nothing if the cluster stays unhealthy', async () => {
@@ -133,7 +173,7 @@ describe('a process family', () => {
 });
 
 describe('warm-up of the stream benchmark', () => {
-  const pairing = { system: 'A', client: 'franz-go' } as const;
+  const pairing = { system: 'A', client: 'franz-go', partitions: 30 } as const;
   const level = [10, 50, 100, 103, 98, 101, 130, 99];
   const passes = (load: 'bulk' | 'lz4', rates: number[]) =>
     rates.map((rate) => ({ ...pairing, load, round: 0, figures: figuresOf(rate) }));
@@ -141,7 +181,8 @@ describe('warm-up of the stream benchmark', () => {
     setup: '',
     pairings: [pairing],
     warmSeconds: { A: 90 },
-    loads: ['bulk', 'lz4', 'handlers-ids', 'steady'],
+    durableSystems: [],
+    workloads: [...on30('bulk', 'lz4', 'handlers-ids', 'steady'), { load: 'bulk', partitions: 200 }],
     measurements: [...passes('bulk', level), ...passes('lz4', lz4)],
   });
 
@@ -171,14 +212,15 @@ describe('warm-up of the stream benchmark', () => {
 describe('report of the stream benchmark', () => {
   const rounds = [figuresOf(1, 300), figuresOf(5_000), figuresOf(1_000), figuresOf(2_000)];
   const [a, b] = [
-    { system: 'A', client: 'franz-go' },
-    { system: 'B', client: 'franz-go' },
+    { system: 'A', client: 'franz-go', partitions: 30 },
+    { system: 'B', client: 'franz-go', partitions: 30 },
   ] as const;
   const results: Results = {
     setup: '2 cores.',
     pairings: [a, b],
     warmSeconds: {},
-    loads: ['bulk'],
+    durableSystems: ['A'],
+    workloads: on30('bulk'),
     measurements: [
       ...rounds.map((figures, round) => ({ ...a, load: 'bulk' as const, round, figures })),
       { ...b, load: 'bulk', round: 1, problem: 'timed out' },
@@ -188,10 +230,40 @@ describe('report of the stream benchmark', () => {
   it('counts the warm-up only for memory, and lists failed loads', () => {
     const text = renderStreams(results).replace(/ +/g, ' ');
     expect(text).to.include(
-      '| bulk | A | Kafka client (franz-go) | 2,000 (1,000-5,000) | 12.3 (12.3-12.3) | 1.50 (1.50-1.50) | - | - |',
+      '| bulk@30 | A | Kafka client (franz-go) | 2,000 (1,000-5,000) | 12.3 (12.3-12.3) | 1.50 (1.50-1.50) | - | - |',
     );
     expect(text).to.include('A: 300 MiB');
-    expect(text).to.include('- B, franz-go, round 1: bulk failed: timed out');
+    expect(text).to.include('- B, franz-go, round 1: bulk@30 failed: timed out');
+  });
+
+  it('says which system survives a power failure', () => {
+    expect(renderStreams(results).replace(/ +/g, ' '))
+      .to.include('| A | Kafka client (franz-go) | yes | 2,000 |')
+      .and.include('| B | Kafka client (franz-go) | no | - |');
+  });
+
+  it('divides by the build before round by round, without the warm-up and failed rounds', () => {
+    const measured = (system: string, partitions: number, rates: (number | undefined)[], diskBytes: number) =>
+      rates.map((rate, round) => ({
+        ...a,
+        system,
+        load: 'bulk' as const,
+        partitions,
+        round,
+        ...(rate === undefined ? {} : { figures: { ...figuresOf(rate), syncsPerSecond: 300, diskBytes } }),
+      }));
+    const text = renderStreams({
+      ...results,
+      pairings: ['Tidemark', 'Before'].map((system) => ({ ...a, system })),
+      measurements: [
+        ...measured('Before', 6, [1, 1, 1, 1, 1], 1),
+        ...measured('Tidemark', 30, [1, 200, 900, 500, 800], 1_100),
+        ...measured('Before', 30, [1, 100, 300, undefined, 100], 1_000),
+      ],
+    });
+    expect(text.replace(/ +/g, ' ')).to.include(
+      '| 650 / 100 | 3.00 | 2.00 3.00 8.00 | 300 / 300 | 1,100 / 1,000 | 1.10 |',
+    );
   });
 
   it('compares a variant with the base load of franz-go, on the same server and on Kafka', () => {
@@ -203,11 +275,11 @@ describe('report of the stream benchmark', () => {
     const text = renderStreams({
       ...results,
       pairings: measurements,
-      loads: ['fanout', 'fanout-group'],
+      workloads: on30('fanout', 'fanout-group'),
       measurements,
     });
     expect(text.replace(/ +/g, ' ')).to.include(
-      '| fanout-group | A | plain gRPC (Go stubs) | 500 | 12.3 | 1.50 | 10.0 | - | 0.50 | 0.25 |',
+      '| fanout-group@30 | A | plain gRPC (Go stubs) | 500 | 12.3 | 1.50 | 10.0 | - | - | - | 0.50 | 0.25 |',
     );
   });
 

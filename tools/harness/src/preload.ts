@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { isInstalled } from './scenario.ts';
 
 /**
- * Builds the library in `folder`, under the name of the first source. Returns the environment for the servers,
- * or a string that says why it cannot be built.
+ * Builds the library in `folder`, under the name of the first source. Returns the environment for the
+ * servers, or a string that says why it cannot be built.
  */
 export function preloadEnvironment(
   folder: string,

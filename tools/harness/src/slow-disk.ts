@@ -18,6 +18,8 @@ export const CLOUD_DISK: SlowDiskOptions = { syncDelayMs: 2, syncsPerSecond: 3_0
 export interface SlowDisk {
   /** A process gets the disk if it is started with these variables. Its children inherit the disk. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Has a file for each process, named after its ID, with its count as a native 64-bit integer. */
+  readonly countsFolder: string;
   /**
    * The syncs that the process has begun, without those of its children. The count remains after the process
    * has ended. Throws if the process did not have this disk.
@@ -43,6 +45,7 @@ export function createSlowDisk(folder: string, options: SlowDiskOptions = CLOUD_
       SLOW_DISK_SYNCS_PER_S: String(options.syncsPerSecond),
       SLOW_DISK_COUNTS: own,
     },
+    countsFolder: own,
     syncsOf: (pid) =>
       Number(new BigInt64Array(Uint8Array.from(readFileSync(join(own, String(pid)))).buffer)[0]),
   };

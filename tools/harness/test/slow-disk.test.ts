@@ -1,4 +1,5 @@
-// The slow disk delays, limits and counts the syncs of a real process. Only lower bounds of times are checked.
+// The slow disk delays, limits and counts the syncs of a real process. Only lower bounds of times are
+// checked.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -19,6 +19,7 @@ VALUE = os.urandom(1024)
 BATCH_BYTES = 512 * 1024
 LINGER_MS = 5
 RECORDS_PER_CHECK = 500
+KEY_COUNT = 100_000
 
 
 class Meter:
@@ -52,6 +53,10 @@ class Meter:
         )
 
 
+def key_of(options, number):
+    return b"customer-%d" % (number % KEY_COUNT) if options.keys else None
+
+
 async def python_bulk(options, ends):
     async with tidemark.aio.connect(options.grpc) as client:
         producer = client.topic(options.topic, acks=options.acks).producer()
@@ -59,8 +64,8 @@ async def python_bulk(options, ends):
             await producer.send(b"")
             await producer.flush()
         meter = Meter(options)
-        for _ in meter.numbers():
-            await producer.send(VALUE)
+        for number in meter.numbers():
+            await producer.send(VALUE, key=key_of(options, number))
         await producer.flush()
         meter.stop()
 
@@ -98,8 +103,9 @@ async def aiokafka_bulk(options, ends):
             await producer.send_and_wait(options.topic, b"", partition=partition)
         meter = Meter(options)
         for number in meter.numbers():
-            # Its own partitioner draws a random number for each record, which is slower.
-            await producer.send(options.topic, VALUE, partition=number % len(ends))
+            # Without a key, its own partitioner draws a random number for each record, which is slower.
+            partition = None if options.keys else number % len(ends)
+            await producer.send(options.topic, VALUE, key_of(options, number), partition)
         await producer.flush()
         meter.stop()
 
@@ -135,10 +141,10 @@ async def confluent_kafka_bulk(options, ends):
         producer.produce(options.topic, b"", partition=partition)
     producer.flush()
     meter = Meter(options)
-    for _ in meter.numbers():
+    for number in meter.numbers():
         while True:
             try:
-                producer.produce(options.topic, VALUE)
+                producer.produce(options.topic, VALUE, key_of(options, number))
                 break
             except BufferError:
                 producer.poll(0.001)
@@ -175,6 +181,7 @@ def main():
     for name in ("client", "load", "grpc", "kafka", "topic", "seconds", "pids"):
         parser.add_argument(f"--{name}", required=True)
     parser.add_argument("--acks", type=lambda text: text if text == "all" else int(text), required=True)
+    parser.add_argument("--keys", type=json.loads, required=True)
     options = parser.parse_args()
     with tidemark.connect(options.grpc) as client:
         partitions = client.call(DescribeTopicRequest(topic=options.topic), DescribeTopicResponse).partitions

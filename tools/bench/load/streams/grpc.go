@@ -35,15 +35,17 @@ func nextGrpcServer() string {
 	return all[int(dialed.Add(1))%len(all)]
 }
 
-func (g *grpcProtocol) dial() pb.RecordServiceClient {
+func dialGrpc() *grpc.ClientConn {
 	transport := insecure.NewCredentials()
 	if *authority != "" {
 		transport = credentials.NewTLS(tlsConfig())
 	}
 	connection, err := grpc.NewClient(nextGrpcServer(), grpc.WithTransportCredentials(transport))
 	must(err)
-	return pb.NewRecordServiceClient(connection)
+	return connection
 }
+
+func (g *grpcProtocol) dial() pb.RecordServiceClient { return pb.NewRecordServiceClient(dialGrpc()) }
 
 // Skips messages, such as heartbeats, until one has the part.
 func receive[Message, Part any](next func() (Message, error), part func(Message) *Part) *Part {
@@ -93,27 +95,24 @@ func (g *grpcProtocol) openProducer() producer { return g.openStream() }
 func (g *grpcProtocol) openService() writeAndWait {
 	p := g.openStream()
 	return func(value []byte) {
-		p.send(nil, &pb.NewRecord{Value: value})
+		p.send(nil, &pb.NewRecord{Key: nextKey(), Value: value})
 		p.awaitResult()
 	}
 }
 
-func (g *grpcProtocol) openHandler() writeAndWait {
+func (g *grpcProtocol) openHandler(t benchTopic) writeAndWait {
 	service := g.dial()
-	call := func(partition *int32, value []byte) {
-		record := &pb.NewRecord{Value: value}
+	call := func(partition *int32, record *pb.NewRecord) {
 		if g.withIds {
 			record.Id = rand.Text()
 		}
-		request := &pb.ProduceRecordsRequest{Topic: *topic, Partition: partition, Records: []*pb.NewRecord{record}, Acks: acksLevels[*acks]}
+		request := &pb.ProduceRecordsRequest{Topic: t.name, Partition: partition, Records: []*pb.NewRecord{record}, Acks: acksLevels[*acks]}
 		response, err := service.ProduceRecords(background, request)
 		must(err)
 		countStored(response.Receipts)
 	}
-	for partition := range int32(*partitions) {
-		call(&partition, nil)
-	}
-	return func(value []byte) { call(nil, value) }
+	forEachPartition(t, func(partition int) { call(new(int32(partition)), &pb.NewRecord{}) })
+	return func(value []byte) { call(nil, &pb.NewRecord{Key: nextKey(), Value: value}) }
 }
 
 func (g *grpcProtocol) read(each func([]byte) bool) func() {
@@ -201,7 +200,7 @@ func (p grpcProducer) writeUntil(end time.Time, values [][]byte) int {
 			return nil
 		}
 		for ; len(records) < maxRecordsPerWrite; sent++ {
-			records = append(records, &pb.NewRecord{Value: values[sent%len(values)]})
+			records = append(records, &pb.NewRecord{Key: nextKey(), Value: values[sent%len(values)]})
 		}
 		return records
 	})
@@ -212,7 +211,7 @@ func (p grpcProducer) writeOnSchedule(s schedule) {
 	p.pipeline(func() (records []*pb.NewRecord) {
 		time.Sleep(time.Until(s.due(sent).Add(linger)))
 		for ; sent < s.total && len(records) < maxRecordsPerWrite && s.due(sent).Before(time.Now()); sent++ {
-			records = append(records, &pb.NewRecord{Value: s.value(sent)})
+			records = append(records, &pb.NewRecord{Key: nextKey(), Value: s.value(sent)})
 		}
 		return records
 	})

@@ -27,11 +27,12 @@ func connect(more ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// Like franz-go's sticky partitioner, but the empty records of connectToLeaders keep their partitions.
+// Hashes keys as Kafka's own client does, and is sticky without a key. The empty records of connectToLeaders
+// keep their partitions.
 type stickyPartitioner struct{ kgo.TopicPartitioner }
 
 func (stickyPartitioner) ForTopic(name string) kgo.TopicPartitioner {
-	return stickyPartitioner{kgo.StickyPartitioner().ForTopic(name)}
+	return stickyPartitioner{kgo.StickyKeyPartitioner(nil).ForTopic(name)}
 }
 
 func (s stickyPartitioner) OnNewBatch() {
@@ -45,15 +46,15 @@ func (s stickyPartitioner) Partition(record *kgo.Record, count int) int {
 	return s.TopicPartitioner.Partition(record, count)
 }
 
-func connectToLeaders(options ...kgo.Opt) *kgo.Client {
+func connectToLeaders(t benchTopic, options ...kgo.Opt) *kgo.Client {
 	if *acks == "1" {
 		options = append(options, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(5))
 	}
-	if *sticky {
+	if *sticky || *keys {
 		options = append(options, kgo.RecordPartitioner(stickyPartitioner{}))
 	}
-	client := connect(options...)
-	for partition := range int32(*partitions) {
+	client := connect(append(options, kgo.DefaultProduceTopic(t.name))...)
+	for partition := range int32(t.partitions) {
 		client.Produce(background, &kgo.Record{Partition: partition}, mustBeStored)
 	}
 	must(client.Flush(background))
@@ -67,15 +68,17 @@ func (k kafkaProtocol) openProducer() producer {
 	if k.lz4 {
 		options = append(options, kgo.ProducerBatchCompression(kgo.Lz4Compression()))
 	}
-	return kafkaProducer{connectToLeaders(options...)}
+	return kafkaProducer{connectToLeaders(mainTopic(), options...)}
 }
 
-func (kafkaProtocol) openService() writeAndWait {
-	client := connectToLeaders()
-	return func(value []byte) { must(client.ProduceSync(background, &kgo.Record{Value: value}).FirstErr()) }
-}
+func (k kafkaProtocol) openService() writeAndWait { return k.openHandler(mainTopic()) }
 
-func (k kafkaProtocol) openHandler() writeAndWait { return k.openService() }
+func (kafkaProtocol) openHandler(t benchTopic) writeAndWait {
+	client := connectToLeaders(t)
+	return func(value []byte) {
+		must(client.ProduceSync(background, &kgo.Record{Key: nextKey(), Value: value}).FirstErr())
+	}
+}
 
 func (kafkaProtocol) read(each func([]byte) bool) func() {
 	client := connect(kgo.ConsumeTopics(*topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
@@ -91,7 +94,7 @@ func (kafkaProtocol) read(each func([]byte) bool) func() {
 
 func (p kafkaProducer) writeUntil(end time.Time, values [][]byte) (sent int) {
 	for ; sent%256 != 0 || time.Now().Before(end); sent++ {
-		p.client.Produce(background, &kgo.Record{Value: values[sent%len(values)]}, mustBeStored)
+		p.client.Produce(background, &kgo.Record{Key: nextKey(), Value: values[sent%len(values)]}, mustBeStored)
 	}
 	must(p.client.Flush(background))
 	return sent
@@ -100,7 +103,7 @@ func (p kafkaProducer) writeUntil(end time.Time, values [][]byte) (sent int) {
 func (p kafkaProducer) writeOnSchedule(s schedule) {
 	for i := range s.total {
 		time.Sleep(time.Until(s.due(i)))
-		p.client.Produce(background, &kgo.Record{Value: s.value(i)}, mustBeStored)
+		p.client.Produce(background, &kgo.Record{Key: nextKey(), Value: s.value(i)}, mustBeStored)
 	}
 	must(p.client.Flush(background))
 }

@@ -14,18 +14,21 @@ type libraryProtocol struct{ inGroup bool }
 
 type libraryProducer struct{ *tidemark.Producer[[]byte] }
 
-func openTopic() *tidemark.Topic[[]byte] {
+func openTopic(name string) *tidemark.Topic[[]byte] {
 	var options tidemark.ClientOptions
 	if *authority != "" {
 		options.TLS = tlsConfig()
 	}
 	client, err := tidemark.Connect(nextGrpcServer(), &options)
 	must(err)
-	return tidemark.NewTopic[[]byte](client, *topic, &tidemark.TopicOptions{Acks: tidemark.Acks(*acks)})
+	return tidemark.NewTopic[[]byte](client, name, &tidemark.TopicOptions{Acks: tidemark.Acks(*acks)})
 }
 
+// The library treats an empty key as none.
+func keyed() *tidemark.SendOptions { return &tidemark.SendOptions{Key: string(nextKey())} }
+
 func openLibraryProducer() libraryProducer {
-	p := libraryProducer{openTopic().NewProducer(nil)}
+	p := libraryProducer{openTopic(*topic).NewProducer(nil)}
 	for partition := range *partitions {
 		p.send(nil, &tidemark.SendOptions{Partition: &partition})
 	}
@@ -38,28 +41,26 @@ func (libraryProtocol) openProducer() producer { return openLibraryProducer() }
 func (libraryProtocol) openService() writeAndWait {
 	p := openLibraryProducer()
 	return func(value []byte) {
-		_, err := p.send(value, nil).Wait(background)
+		_, err := p.send(value, keyed()).Wait(background)
 		must(err)
 	}
 }
 
-func (libraryProtocol) openHandler() writeAndWait {
-	handle := openTopic()
+func (libraryProtocol) openHandler(t benchTopic) writeAndWait {
+	handle := openTopic(t.name)
 	send := func(value []byte, options *tidemark.SendOptions) {
 		_, err := handle.Send(background, value, options)
 		must(err)
 	}
-	for partition := range *partitions {
-		send(nil, &tidemark.SendOptions{Partition: &partition})
-	}
-	return func(value []byte) { send(value, nil) }
+	forEachPartition(t, func(partition int) { send(nil, &tidemark.SendOptions{Partition: &partition}) })
+	return func(value []byte) { send(value, keyed()) }
 }
 
 func (l libraryProtocol) read(each func([]byte) bool) func() {
 	if l.inGroup {
 		return processInGroup(each)
 	}
-	for record, err := range openTopic().Read(background, &tidemark.ReadOptions{Follow: true}) {
+	for record, err := range openTopic(*topic).Read(background, &tidemark.ReadOptions{Follow: true}) {
 		must(err)
 		if !each(record.Data) {
 			break
@@ -74,7 +75,7 @@ func processInGroup(each func([]byte) bool) (leave func()) {
 	running, stop := context.WithCancel(background)
 	reading, finish := context.WithCancel(background)
 	member.Go(func() {
-		must(openTopic().Process(running, rand.Text(), func(_ context.Context, record *tidemark.Record[[]byte]) error {
+		must(openTopic(*topic).Process(running, rand.Text(), func(_ context.Context, record *tidemark.Record[[]byte]) error {
 			oneAtATime.Lock()
 			defer oneAtATime.Unlock()
 			if !each(record.Data) {
@@ -98,7 +99,7 @@ func (p libraryProducer) send(value []byte, options *tidemark.SendOptions) *tide
 
 func (p libraryProducer) writeUntil(end time.Time, values [][]byte) (sent int) {
 	for ; sent%maxRecordsPerWrite != 0 || time.Now().Before(end); sent++ {
-		p.send(values[sent%len(values)], nil)
+		p.send(values[sent%len(values)], keyed())
 	}
 	must(p.Flush(background))
 	return sent
@@ -107,7 +108,7 @@ func (p libraryProducer) writeUntil(end time.Time, values [][]byte) (sent int) {
 func (p libraryProducer) writeOnSchedule(s schedule) {
 	for i := range s.total {
 		time.Sleep(time.Until(s.due(i)))
-		p.send(s.value(i), nil)
+		p.send(s.value(i), keyed())
 	}
 	must(p.Flush(background))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -19,6 +20,8 @@ const (
 	callers           = 64
 	maxPendingRecords = 20000
 	linger            = 5 * time.Millisecond
+	// The quiet topic and the queue have this many partitions, so that each broker leads some.
+	smallPartitions = 6
 )
 
 // Each method opens its own connections. Those for writing return after they have stored an empty record in
@@ -28,7 +31,7 @@ type protocol interface {
 	// For one caller.
 	openService() writeAndWait
 	// For concurrent callers.
-	openHandler() writeAndWait
+	openHandler(benchTopic) writeAndWait
 	// Reads the topic from its start until `each` returns false. The result closes the reader.
 	read(each func(value []byte) bool) (closeReader func())
 }
@@ -59,22 +62,40 @@ func (s schedule) value(i int) []byte {
 	return value
 }
 
-func runLoad(name string, p protocol, admin *kadm.Client) figures {
+func dueTimeOf(value []byte) time.Time {
+	return time.Unix(0, int64(binary.BigEndian.Uint64(value)))
+}
+
+// A light load of which only the latency matters.
+type probe struct {
+	// Adds latencies for the planned time, and returns their number.
+	measure func(*meter) int
+	close   func()
+}
+
+func runLoad(name, variant string, p protocol, client *kgo.Client) figures {
 	switch name {
 	case "bulk":
 		return fullSpeed(p, [][]byte{random(largeBytes)})
 	case "lz4":
 		return fullSpeed(p, events())
 	case "replay":
-		return replay(p, admin)
+		return replay(p, kadm.NewClient(client))
 	case "handlers":
-		return closedLoop(sync.OnceValue(p.openHandler))
+		return closedLoop(sync.OnceValue(func() writeAndWait { return p.openHandler(mainTopic()) }))
 	case "services":
 		return closedLoop(p.openService)
 	case "steady":
 		return fixedRate(p, 5000, 1)
 	case "fanout":
 		return fixedRate(p, 500, 30)
+	case "quiet":
+		return nextToBulk(p, openQuietTopic(p, client))
+	case "jobs":
+		if variant == "bulk" {
+			return nextToBulk(p, openJobs())
+		}
+		return alone(openJobs())
 	}
 	log.Fatalf("unknown load %q", name)
 	return figures{}
@@ -87,11 +108,52 @@ func fullSpeed(p protocol, values [][]byte) figures {
 	return m.stop(writer.writeUntil(plannedEnd(), values))
 }
 
+// One caller writes one record at a time to a topic of its own.
+func openQuietTopic(p protocol, client *kgo.Client) probe {
+	quiet := benchTopic{*topic + "-quiet", smallPartitions}
+	quiet.create(client, 0)
+	write := p.openHandler(quiet)
+	return probe{
+		measure: func(m *meter) int { return repeatUntil(plannedEnd(), write, m) },
+		close:   func() { quiet.delete(client) },
+	}
+}
+
+func alone(light probe) figures {
+	defer light.close()
+	var m meter
+	m.start()
+	return m.stop(light.measure(&m))
+}
+
+// The latencies are those of the probe, and all other figures count the records of `bulk`.
+func nextToBulk(p protocol, light probe) figures {
+	defer light.close()
+	var m meter
+	var probing sync.WaitGroup
+	writer := p.openProducer()
+	m.start()
+	probing.Go(func() { light.measure(&m) })
+	records := writer.writeUntil(plannedEnd(), [][]byte{random(largeBytes)})
+	probing.Wait()
+	return m.stop(records)
+}
+
+func repeatUntil(end time.Time, write writeAndWait, m *meter) (calls int) {
+	value := random(smallBytes)
+	for sent := time.Now(); sent.Before(end); sent = time.Now() {
+		write(value)
+		m.addLatency(sent)
+		calls++
+	}
+	return calls
+}
+
 // Each caller waits for the acknowledgement of one record before it sends the next.
 func closedLoop(open func() writeAndWait) figures {
 	var m meter
 	var all sync.WaitGroup
-	writers, value := make([]writeAndWait, callers), random(smallBytes)
+	writers := make([]writeAndWait, callers)
 	for i := range writers {
 		all.Go(func() { writers[i] = open() })
 	}
@@ -99,12 +161,7 @@ func closedLoop(open func() writeAndWait) figures {
 	m.start()
 	end := plannedEnd()
 	for _, write := range writers {
-		all.Go(func() {
-			for sent := time.Now(); sent.Before(end); sent = time.Now() {
-				write(value)
-				m.addLatency(sent)
-			}
-		})
+		all.Go(func() { repeatUntil(end, write, &m) })
 	}
 	all.Wait()
 	return m.stop(len(m.latenciesMs))
@@ -125,7 +182,7 @@ func fixedRate(p protocol, rate, consumers int) figures {
 					ready.Done()
 					return true
 				}
-				m.addLatency(time.Unix(0, int64(binary.BigEndian.Uint64(value))))
+				m.addLatency(dueTimeOf(value))
 				received++
 				return received < total
 			})
@@ -155,6 +212,19 @@ func replay(p protocol, admin *kadm.Client) figures {
 	closeReader := p.read(func([]byte) bool { received++; return received < total })
 	defer closeReader()
 	return m.stop(total)
+}
+
+// Calls `write` once for each partition, from as many callers as the loads have.
+func forEachPartition(t benchTopic, write func(partition int)) {
+	var all sync.WaitGroup
+	for first := range callers {
+		all.Go(func() {
+			for partition := first; partition < t.partitions; partition += callers {
+				write(partition)
+			}
+		})
+	}
+	all.Wait()
 }
 
 func plannedEnd() time.Time {

@@ -10,9 +10,6 @@ import (
 	"log"
 	"os"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var (
@@ -25,6 +22,9 @@ var (
 	identities  = flag.Bool("identities", false, "each client has its own certificate, and so its own principal")
 	acks        = flag.String("acks", "all", "all or 1")
 	sticky      = flag.Bool("sticky", false, "franz-go changes the partition with each batch, not with each record")
+	keys        = flag.Bool("keys", false, "each record has a key, which decides its partition")
+	syncCounts  = flag.String("sync-counts", "", "folder in which the slow disk counts the syncs of each process")
+	flush       = flag.Bool("flush", false, "with -create, Apache Kafka syncs each write to the topic")
 	seconds     = flag.Int("seconds", 10, "duration")
 	partitions  = flag.Int("partitions", 6, "partitions of the topic")
 	replicas    = flag.Int("replicas", 3, "replication factor")
@@ -52,19 +52,17 @@ func main() {
 	flag.Parse()
 	log.SetFlags(0)
 	client := connect()
-	admin := kadm.NewClient(client)
 	switch {
 	case *remove:
-		_, err := admin.DeleteTopic(background, *topic)
-		must(err)
+		mainTopic().delete(client)
 	case *create:
-		createTopic(client)
+		mainTopic().create(client, *stable)
 	case *calls != "":
 		generate(callsOf(*calls))
 	case *hold > 0:
 		holdStreams(*hold)
 	case *check:
-		must(checkBrokers(client, kmsg.MetadataRequestTopic{Topic: topic}))
+		must(checkBrokers(client, mainTopic()))
 	default:
 		name, variant, _ := strings.Cut(*load, "-")
 		var p protocol = kafkaProtocol{lz4: name == "lz4"}
@@ -73,6 +71,6 @@ func main() {
 		} else if *grpcServers != "" {
 			p = &grpcProtocol{withIds: variant == "ids", inGroup: variant == "group"}
 		}
-		must(json.NewEncoder(os.Stdout).Encode(runLoad(name, p, admin)))
+		must(json.NewEncoder(os.Stdout).Encode(runLoad(name, variant, p, client)))
 	}
 }

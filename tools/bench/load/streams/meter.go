@@ -22,16 +22,21 @@ type figures struct {
 	ClientCpuUs      float64 `json:"clientCpuUs"`
 	P50Ms            float64 `json:"p50Ms,omitempty"`
 	P99Ms            float64 `json:"p99Ms,omitempty"`
+	SyncsPerSecond   float64 `json:"syncsPerSecond,omitempty"`
+	DiskBytes        float64 `json:"diskBytes,omitempty"`
 }
 
 type meter struct {
 	started              time.Time
 	brokerCpu, clientCpu time.Duration
+	syncs                []uint64
+	deviceBytes          int
 	lock                 sync.Mutex
 	latenciesMs          []float64
 }
 
 func (m *meter) start() {
+	m.deviceBytes, m.syncs = flushedDeviceBytes(), syncsByBroker()
 	m.brokerCpu, m.clientCpu, m.started = brokerCpu(), clientCpu(), time.Now()
 }
 
@@ -44,11 +49,16 @@ func (m *meter) addLatency(since time.Time) {
 
 func (m *meter) stop(records int) figures {
 	perRecord := func(cpu time.Duration) float64 { return float64(cpu.Microseconds()) / float64(records) }
+	elapsedSeconds := time.Since(m.started).Seconds()
 	result := figures{
-		RecordsPerSecond: float64(records) / time.Since(m.started).Seconds(),
+		RecordsPerSecond: float64(records) / elapsedSeconds,
 		BrokerCpuUs:      perRecord(brokerCpu() - m.brokerCpu),
 		ClientCpuUs:      perRecord(clientCpu() - m.clientCpu),
 	}
+	for i, syncs := range syncsByBroker() {
+		result.SyncsPerSecond = max(result.SyncsPerSecond, float64(syncs-m.syncs[i])/elapsedSeconds)
+	}
+	result.DiskBytes = float64(flushedDeviceBytes()-m.deviceBytes) / float64(records**brokerCount)
 	if last := len(m.latenciesMs) - 1; last >= 0 {
 		slices.Sort(m.latenciesMs)
 		result.P50Ms, result.P99Ms = m.latenciesMs[last/2], m.latenciesMs[last*99/100]

@@ -12,8 +12,23 @@ export const LOADS = [
   'steady',
   'fanout',
   'fanout-group',
+  'quiet',
+  'jobs',
+  'jobs-bulk',
 ] as const;
 export type Load = (typeof LOADS)[number];
+
+/** A load on a topic with this many partitions. */
+export interface Workload {
+  readonly load: Load;
+  readonly partitions: number;
+}
+
+/** In ascending order. */
+export const partitionCountsOf = (workloads: readonly Workload[]): readonly number[] =>
+  [...new Set(workloads.map(({ partitions }) => partitions))].sort((a, b) => a - b);
+
+export const workloadTitle = ({ load, partitions }: Workload): string => `${load}@${partitions}`;
 
 /** The load with which a variant is compared. */
 export const baseLoad = (load: Load): Load => load.split('-')[0] as Load;
@@ -23,7 +38,10 @@ export const isReplay = (load: Load | undefined): boolean =>
   load !== undefined && baseLoad(load) === 'replay';
 
 const BASE_LOADS = LOADS.filter((load) => baseLoad(load) === load);
-const withoutLz4 = (loads: readonly Load[]): readonly Load[] => loads.filter((load) => load !== 'lz4');
+/** Leaves out these loads with their variants. */
+const without = (loads: readonly Load[], ...left: readonly Load[]): readonly Load[] =>
+  loads.filter((load) => !left.includes(baseLoad(load)));
+const NODE_LOADS = without(BASE_LOADS, 'lz4', 'quiet', 'jobs');
 
 /** These clients are in `load/python`. */
 export const PYTHON_CLIENTS = ['python', 'aiokafka', 'confluent-kafka'] as const;
@@ -38,12 +56,16 @@ interface ClientDescription {
 }
 
 export const CLIENTS: Readonly<Record<Client, ClientDescription>> = {
-  'franz-go': { label: 'Kafka client (franz-go)', isGo: true, loads: BASE_LOADS },
-  grpc: { label: 'plain gRPC (Go stubs)', isGo: true, loads: withoutLz4(LOADS) },
+  'franz-go': { label: 'Kafka client (franz-go)', isGo: true, loads: without(BASE_LOADS, 'jobs') },
+  grpc: { label: 'plain gRPC (Go stubs)', isGo: true, loads: without(LOADS, 'lz4') },
   // The library gives every single record an ID.
-  go: { label: 'Go library', isGo: true, loads: withoutLz4(LOADS).filter((load) => load !== 'handlers') },
-  node: { label: 'Node client', isGo: false, loads: withoutLz4(BASE_LOADS) },
-  kafkajs: { label: 'Kafka client (kafkajs)', isGo: false, loads: withoutLz4(BASE_LOADS) },
+  go: {
+    label: 'Go library',
+    isGo: true,
+    loads: without(LOADS, 'lz4', 'jobs').filter((load) => load !== 'handlers'),
+  },
+  node: { label: 'Node client', isGo: false, loads: NODE_LOADS },
+  kafkajs: { label: 'Kafka client (kafkajs)', isGo: false, loads: NODE_LOADS },
   python: { label: 'Python library', isGo: false, loads: ['bulk', 'replay', 'replay-group'] },
   aiokafka: { label: 'Kafka client (aiokafka)', isGo: false, loads: ['bulk', 'replay'] },
   'confluent-kafka': { label: 'Kafka client (confluent-kafka)', isGo: false, loads: ['bulk', 'replay'] },

@@ -1,21 +1,28 @@
-// Starts all systems, warms them up and lets them take turns. The systems that wait are frozen, because idle
-// brokers use CPU time too.
+// Starts all systems, warms them up and lets them take turns. Next to Kafka, the systems that wait are
+// frozen, because idle brokers use CPU time too. Builds of Tidemark cost each other the same, and keep
+// running.
 import { availableParallelism } from 'node:os';
-import { descendantsOf, familyOf, messageOf, signalOwn } from '@tidemark/harness';
+import {
+  CLOUD_DISK,
+  descendantsOf,
+  familyOf,
+  messageOf,
+  print,
+  signalOwn,
+  type SlowDisk,
+} from '@tidemark/harness';
 import { count, significant } from '../report.ts';
 import type { MeasuredSystem } from '../system.ts';
-import { CLIENTS, type Client } from './clients.ts';
+import { CLIENTS, partitionCountsOf, workloadTitle, type Client, type Workload } from './clients.ts';
 import { loadTarget } from './load-target.ts';
 import type { StreamOptions } from './options.ts';
-import type { Measurement, Outcome, Results } from './results.ts';
-import { systemPlans } from './systems.ts';
+import { isKafka, type Measurement, type Outcome, type Results } from './results.ts';
+import { systemPlans, type SystemPlan } from './systems.ts';
 import { takeTurn, type LoadTarget } from './turn.ts';
-import { isWarm } from './warm-up.ts';
+import { isWarm, warmUpWorkloads } from './warm-up.ts';
 
-interface Running {
-  readonly name: string;
+interface Contender extends SystemPlan {
   readonly system: MeasuredSystem;
-  readonly maxWarmSeconds: number;
   readonly targets: ReadonlyMap<Client, LoadTarget>;
 }
 
@@ -31,7 +38,11 @@ function setupOf(options: StreamOptions): string {
     brokers === 1 ? '1 server' : `${brokers} servers`,
     `replication factor ${replicas}`,
     `acks=${options.acks}`,
-    fsync ? 'fsync' : 'no fsync',
+    options.keys ? 'keys' : 'no keys',
+    `flush.policy=${fsync ? 'ack' : 'os'}`,
+    options.disk === 'cloud'
+      ? `a disk with ${CLOUD_DISK.syncDelayMs} ms for a sync and ${count(CLOUD_DISK.syncsPerSecond)} syncs/s`
+      : 'the local disk',
     ...(tls ? ['TLS'] : []),
     ...(identities ? ['an identity for each client'] : []),
     ...(sticky ? ['sticky partitions'] : []),
@@ -44,58 +55,90 @@ function summaryOf({ figures, problem }: Outcome): string {
   const result =
     figures === undefined
       ? 'failed'
-      : `${count(figures.recordsPerSecond)} records/s, ${significant(figures.brokerCpuUs)} µs each`;
+      : `${count(figures.recordsPerSecond)} records/s, ${significant(figures.brokerCpuUs)} µs each${figures.p50Ms === undefined ? '' : `, p50 ${significant(figures.p50Ms)} ms`}`;
   return problem === undefined ? result : `${result}: ${problem}`;
 }
 
 /**
  * Yields all results so far after every load. Ends early if `signal` is aborted. A system that does not start
- * is skipped.
+ * is skipped, and one whose server exits takes no further turns.
  */
-export async function* compare(options: StreamOptions, signal: AbortSignal): AsyncGenerator<Results> {
-  const { loads, rounds, seconds } = options;
+export async function* compare(
+  options: StreamOptions,
+  disk: SlowDisk | undefined,
+  signal: AbortSignal,
+): AsyncGenerator<Results> {
+  const { workloads, rounds, seconds } = options;
   const progress = (text: string): void => {
     if (!signal.aborted) process.stderr.write(`[${count(process.uptime())} s] ${text}\n`);
   };
-  const running: Running[] = [];
+  const started: Contender[] = [];
+  const abandoned = new Set<MeasuredSystem>();
+  const running = (): readonly MeasuredSystem[] =>
+    [...new Set(started.map(({ system }) => system))].filter((system) => !abandoned.has(system));
+  const surroundings = { options, disk, signal, allPids: () => running().flatMap(({ pids }) => pids) };
   const measurements: Measurement[] = [];
   const warmSeconds: Record<string, number> = {};
+  // With acks=1, a follower that lacks a record can become the leader.
+  const awaitsAllReplicas = options.acks === 'all' || options.replicas === 1;
   const results = (): Results => ({
     setup: setupOf(options),
-    pairings: running.flatMap(({ name, targets }) =>
+    pairings: started.flatMap(({ name, targets }) =>
       [...targets.keys()].map((client) => ({ system: name, client })),
     ),
-    loads,
+    durableSystems: started
+      .filter(({ flush }) => flush !== 'never' && awaitsAllReplicas)
+      .map(({ name }) => name),
+    workloads,
     warmSeconds,
     measurements,
   });
-  let active: string | undefined;
+  const frozen = new Set<MeasuredSystem>();
 
-  /** Runs all loads with all clients of one system. */
-  async function* pass({ name, targets }: Running, round: number): AsyncGenerator<Results> {
-    for (const each of running) send(each.system, each.name === name ? 'SIGCONT' : 'SIGSTOP');
+  /** Returns whether the system was frozen. */
+  function activate(system: MeasuredSystem): boolean {
+    if (!started.some(({ name }) => isKafka(name))) return false;
+    for (const other of running().filter((each) => each !== system)) {
+      send(other, 'SIGSTOP');
+      frozen.add(other);
+    }
+    send(system, 'SIGCONT');
+    return frozen.delete(system);
+  }
+
+  /** Runs the workloads with all clients of one system. */
+  async function* pass(
+    { name, system, targets }: Contender,
+    round: number,
+    selected: readonly Workload[],
+  ): AsyncGenerator<Results> {
+    const title = round === 0 ? 'warm-up' : `round ${round} of ${rounds}`;
     for (const [client, target] of targets) {
-      progress(
-        `${round === 0 ? 'warm-up' : `round ${round} of ${rounds}`}: ${name}, ${CLIENTS[client].label}`,
-      );
-      const wasFrozen = active !== undefined && active !== name;
-      active = name;
-      const ownLoads = loads.filter((load) => CLIENTS[client].loads.includes(load));
-      for await (const outcome of takeTurn(target, ownLoads, seconds, wasFrozen, progress)) {
-        if (signal.aborted) return;
-        progress(`  ${outcome.load}: ${summaryOf(outcome)}`);
-        measurements.push({ system: name, client, round, ...outcome });
-        yield results();
+      const own = selected.filter(({ load }) => CLIENTS[client].loads.includes(load));
+      if (own.length === 0 || abandoned.has(system)) continue;
+      progress(`${title}: ${name}, ${CLIENTS[client].label}`);
+      try {
+        for await (const outcome of takeTurn(target, own, seconds, activate(system), progress)) {
+          if (signal.aborted) return;
+          progress(`  ${workloadTitle(outcome)}: ${summaryOf(outcome)}`);
+          measurements.push({ system: name, client, round, ...outcome });
+          yield results();
+        }
+      } catch (error) {
+        if (!signal.aborted) print(`abandoned ${name} in ${title}: ${messageOf(error)}`);
+        abandoned.add(system);
+        send(system, 'SIGKILL');
       }
     }
   }
 
-  async function* warmUp(system: Running): AsyncGenerator<Results> {
-    const { name, maxWarmSeconds } = system;
+  async function* warmUp(contender: Contender): AsyncGenerator<Results> {
+    const { name, system, maxWarmSeconds } = contender;
     const startSeconds = process.uptime();
     warmSeconds[name] = 0;
-    while (!signal.aborted && warmSeconds[name] < maxWarmSeconds && !isWarm(results(), name)) {
-      yield* pass(system, 0);
+    while (warmSeconds[name] < maxWarmSeconds && !isWarm(results(), name)) {
+      if (signal.aborted || abandoned.has(system)) return;
+      yield* pass(contender, 0, warmUpWorkloads(workloads));
       warmSeconds[name] = process.uptime() - startSeconds;
     }
   }
@@ -103,24 +146,27 @@ export async function* compare(options: StreamOptions, signal: AbortSignal): Asy
   try {
     for (const plan of systemPlans(options)) {
       if (signal.aborted) return;
-      const { name, clients, maxWarmSeconds } = plan;
-      progress(`starting ${name}`);
+      progress(`starting ${plan.name}`);
       try {
-        const system = await plan.start();
+        const system = await plan.start(disk?.environment);
         const targets = new Map(
-          clients.map((client) => [client, loadTarget(plan, system, client, options, signal)]),
+          plan.clients.map((client) => [client, loadTarget(plan, system, client, surroundings)]),
         );
-        running.push({ name, system, maxWarmSeconds, targets });
+        started.push({ ...plan, system, targets });
       } catch (error) {
-        process.stdout.write(`skipped ${name}: ${messageOf(error)}\n`);
+        print(`skipped ${plan.name}: ${messageOf(error)}`);
       }
     }
-    for (const system of running) yield* warmUp(system);
-    // The order is always the same, so that every system was frozen before each of its rounds.
-    for (let round = 1; round <= rounds && !signal.aborted; round++)
-      for (const system of running) yield* pass(system, round);
+    for (const contender of started) yield* warmUp(contender);
+    // The order is always the same, so that every system has waited before each of its turns.
+    for (let round = 1; round <= rounds && !signal.aborted; round++) {
+      for (const size of partitionCountsOf(workloads)) {
+        const selected = workloads.filter(({ partitions }) => partitions === size);
+        for (const contender of started) yield* pass(contender, round, selected);
+      }
+    }
   } finally {
     killAll();
-    await Promise.all(running.map(({ system }) => system.stop()));
+    await Promise.all([...running(), ...abandoned].map((system) => system.stop()));
   }
 }

@@ -1,9 +1,10 @@
 // Runs the loads of one client against one system. The Go program manages the topics for all clients.
-import { familyOf, familyUsage, messageOf } from '@tidemark/harness';
+import { familyOf, familyUsage, messageOf, type SlowDisk } from '@tidemark/harness';
 import { outputOf } from '../child.ts';
 import { Application } from '../side-by-side/application.ts';
 import type { MeasuredSystem } from '../system.ts';
-import { CLIENTS, PYTHON_CLIENTS, type Client, type Load } from './clients.ts';
+import { CLIENTS, PYTHON_CLIENTS, type Client, type Workload } from './clients.ts';
+import { untilIdle } from './idle.ts';
 import { runLoadProgram } from './load-program.ts';
 import type { LoadRequest } from './node/application-process.ts';
 import type { StreamOptions } from './options.ts';
@@ -13,33 +14,41 @@ import type { SystemPlan } from './systems.ts';
 import { loadProgramTlsFlags } from './tls.ts';
 import type { LoadTarget } from './turn.ts';
 
-const ADMIN_MS = 30_000;
 /** How much longer than planned a load may take. */
 const GRACE_MS = 60_000;
+/** Each call of the Go program may take this much longer for each partition. */
+const PARTITION_MS = 100;
 
-type RunLoad = (topic: string, load: Load, seconds: number) => Promise<Omit<Figures, 'rssBytes'>>;
+type RunLoad = (topic: string, workload: Workload, seconds: number) => Promise<Omit<Figures, 'rssBytes'>>;
 
 function nodeLoads(
   { servers, kafkaServers, pids }: MeasuredSystem,
   library: LoadRequest['library'],
-  acks: LoadRequest['acks'],
+  { acks, keys }: StreamOptions,
 ): RunLoad {
   const application = new Application<LoadRequest>(new URL('node/application-process.js', import.meta.url));
   const addresses = (servers ?? kafkaServers!).split(',');
-  return async (topic, load, seconds) => {
-    const request = { library, acks, addresses, pids, topic, load, seconds };
+  return async (topic, workload, seconds) => {
+    const request = { library, acks, keys, addresses, pids, topic, ...workload, seconds };
     const { perSecond, serverCpuUs, clientCpuUs, p50Ms, p99Ms } = await application.measure(request);
     return { recordsPerSecond: perSecond, brokerCpuUs: serverCpuUs, clientCpuUs, p50Ms, p99Ms };
   };
 }
 
-/** After `signal` is aborted, no topic is created any more. */
+export interface Surroundings {
+  readonly options: StreamOptions;
+  readonly disk: SlowDisk | undefined;
+  /** After it is aborted, no topic is created any more. */
+  readonly signal: AbortSignal;
+  /** The servers of all systems that are running. */
+  readonly allPids: () => readonly number[];
+}
+
 export function loadTarget(
-  { brokersPerHost, checkout }: SystemPlan,
+  { brokersPerHost, checkout, flush }: SystemPlan,
   system: MeasuredSystem,
   client: Client,
-  options: StreamOptions,
-  signal: AbortSignal,
+  { options, disk, signal, allPids }: Surroundings,
 ): LoadTarget {
   const { servers, kafkaServers, pids } = system;
   const cluster = [
@@ -47,37 +56,50 @@ export function loadTarget(
     `-broker-count=${pids.length * brokersPerHost}`,
     `-replicas=${options.replicas}`,
     `-acks=${options.acks}`,
+    `-keys=${options.keys}`,
+    `-flush=${flush === 'by topic'}`,
+    `-sync-counts=${disk?.countsFolder ?? ''}`,
     `-sticky=${options.sticky}`,
     ...(client === 'grpc' ? [`-grpc=${servers}`] : []),
     ...(client === 'go' ? [`-grpc=${servers}`, '-library'] : []),
     ...loadProgramTlsFlags(options),
   ];
-  const call = (topic: string, flags: readonly string[], maxMs = ADMIN_MS): Promise<string> => {
+  const call = (
+    topic: string,
+    partitions: number,
+    flags: readonly string[],
+    seconds = 0,
+  ): Promise<string> => {
     signal.throwIfAborted();
-    return runLoadProgram([...cluster, `-topic=${topic}`, ...flags], maxMs);
+    return runLoadProgram(
+      [...cluster, `-topic=${topic}`, `-partitions=${partitions}`, ...flags],
+      seconds * 1_000 + GRACE_MS + partitions * PARTITION_MS,
+    );
   };
-  const goLoads: RunLoad = async (topic, load, seconds) => {
+  const goLoads: RunLoad = async (topic, { load, partitions }, seconds) => {
     const flags = [`-load=${load}`, `-seconds=${seconds}`, `-pids=${pids.flatMap(familyOf).join(' ')}`];
-    return JSON.parse(await call(topic, flags, seconds * 1_000 + GRACE_MS)) as Omit<Figures, 'rssBytes'>;
+    return JSON.parse(await call(topic, partitions, flags, seconds)) as Omit<Figures, 'rssBytes'>;
   };
   const runLoad = CLIENTS[client].isGo
     ? goLoads
     : PYTHON_CLIENTS.some((each) => each === client)
-      ? pythonLoads(system, client, options.acks, GRACE_MS)
-      : nodeLoads(system, client === 'kafkajs' ? client : { checkout }, options.acks);
+      ? pythonLoads(system, client, options, GRACE_MS)
+      : nodeLoads(system, client === 'kafkajs' ? client : { checkout }, options);
   return {
-    createTopic: async (topic, stableMs) => {
-      await call(topic, ['-create', `-stable=${stableMs}ms`]);
+    createTopic: async (topic, partitions, stableMs) => {
+      await call(topic, partitions, ['-create', `-stable=${stableMs}ms`]);
     },
-    deleteTopic: async (topic) => {
-      await call(topic, ['-delete']);
+    deleteTopic: async (topic, partitions) => {
+      await call(topic, partitions, ['-delete']);
     },
-    measure: async (topic, load, seconds) => {
-      // This load must not pay for the writes of the previous one.
+    checkRunning: () => system.checkRunning(),
+    measure: async (topic, workload, seconds) => {
+      // This load must not pay for the previous one, or for the creation of its topic.
+      await untilIdle(allPids());
       await outputOf('sync', [], GRACE_MS);
-      const figures = await runLoad(topic, load, seconds);
+      const figures = await runLoad(topic, workload, seconds);
       const rssBytes = Math.max(...pids.map((pid) => familyUsage(pid).rssBytes)) / brokersPerHost;
-      const problem = await call(topic, ['-check']).then(() => undefined, messageOf);
+      const problem = await call(topic, workload.partitions, ['-check']).then(() => undefined, messageOf);
       return { figures: { ...figures, rssBytes }, problem };
     },
   };

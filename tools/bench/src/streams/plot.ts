@@ -2,7 +2,7 @@
 // are medians and start at zero; lines are ranges.
 import { significant } from '../report.ts';
 import { median } from '../rounds.ts';
-import { baseLoad, CLIENTS } from './clients.ts';
+import { baseLoad, CLIENTS, workloadTitle, type Workload } from './clients.ts';
 import {
   highestRssMebibytes,
   isKafka,
@@ -38,19 +38,25 @@ const barColor = (system: string, at: number): string =>
 
 /** A variant shares the panels of its base load. */
 function panelsOf(results: Results): readonly Panel[] {
-  const { loads, pairings } = results;
-  const ofLoads = [...new Set(loads.map(baseLoad))].flatMap((base) =>
-    [mainFigure(base), 'brokerCpuUs' as const].map((figure) => ({
-      title: `${base}: ${TITLES[figure]}`,
+  const { workloads, pairings } = results;
+  const panelOf = ({ load, partitions }: Workload): string =>
+    workloadTitle({ load: baseLoad(load), partitions });
+  const firsts = workloads.filter((each, at) => workloads.map(panelOf).indexOf(panelOf(each)) === at);
+  const ofLoads = firsts.flatMap((first) =>
+    [mainFigure(first.load), 'brokerCpuUs' as const].map((figure) => ({
+      title: `${panelOf(first)}: ${TITLES[figure]}`,
       bars: pairings.flatMap((pairing, at) =>
-        loads
-          .filter((load) => baseLoad(load) === base && pairingsWith(results, load).includes(pairing))
-          .map((load) => ({
-            label: [`${pairing.system}: ${CLIENTS[pairing.client].label}`, ...load.split('-').slice(1)].join(
-              ', ',
-            ),
+        workloads
+          .filter(
+            (each) => panelOf(each) === panelOf(first) && pairingsWith(results, each.load).includes(pairing),
+          )
+          .map((workload) => ({
+            label: [
+              `${pairing.system}: ${CLIENTS[pairing.client].label}`,
+              ...workload.load.split('-').slice(1),
+            ].join(', '),
             color: barColor(pairing.system, at),
-            values: valuesOf(results, pairing, load, figure),
+            values: valuesOf(results, pairing, workload, figure),
           })),
       ),
     })),

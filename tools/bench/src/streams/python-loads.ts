@@ -4,7 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { familyOf } from '@tidemark/harness';
 import { outputOf } from '../child.ts';
 import type { MeasuredSystem } from '../system.ts';
-import type { Client, Load } from './clients.ts';
+import type { Client, Workload } from './clients.ts';
+import type { StreamOptions } from './options.ts';
 import type { Figures } from './results.ts';
 
 const inRepository = (path: string): string => fileURLToPath(new URL(`../../../../${path}`, import.meta.url));
@@ -19,9 +20,14 @@ async function install(): Promise<void> {
 }
 
 /** The first load installs the packages. Without Python, only these loads fail. */
-export function pythonLoads(system: MeasuredSystem, client: Client, acks: string, graceMs: number) {
+export function pythonLoads(
+  system: MeasuredSystem,
+  client: Client,
+  { acks, keys }: StreamOptions,
+  graceMs: number,
+) {
   let installed: Promise<void> | undefined;
-  return async (topic: string, load: Load, seconds: number): Promise<Omit<Figures, 'rssBytes'>> => {
+  return async (topic: string, { load }: Workload, seconds: number): Promise<Omit<Figures, 'rssBytes'>> => {
     await (installed ??= install());
     const pids = system.pids.flatMap(familyOf).join(' ');
     const flags = {
@@ -30,6 +36,7 @@ export function pythonLoads(system: MeasuredSystem, client: Client, acks: string
       topic,
       seconds,
       acks,
+      keys,
       pids,
       grpc: system.servers,
       kafka: system.kafkaServers,

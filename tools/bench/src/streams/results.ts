@@ -1,5 +1,5 @@
 // The results of the stream benchmark, as `--json` stores them.
-import { baseLoad, CLIENTS, type Client, type Load } from './clients.ts';
+import { baseLoad, CLIENTS, type Client, type Load, type Workload } from './clients.ts';
 
 export interface Figures {
   readonly recordsPerSecond: number;
@@ -10,6 +10,13 @@ export interface Figures {
   /** Only for loads that measure latency. */
   readonly p50Ms?: number | undefined;
   readonly p99Ms?: number | undefined;
+  /** Of the broker with the most. Only the Go clients report it, and only on the cloud disk. */
+  readonly syncsPerSecond?: number | undefined;
+  /**
+   * The block device wrote this many bytes for each record and broker, with the file system's own writes and
+   * those of other programs. Only the Go clients report it.
+   */
+  readonly diskBytes?: number | undefined;
   /** Of the largest broker, after the load. */
   readonly rssBytes: number;
 }
@@ -27,8 +34,7 @@ export interface Pairing {
   readonly client: Client;
 }
 
-export interface Measurement extends Pairing, Outcome {
-  readonly load: Load;
+export interface Measurement extends Pairing, Workload, Outcome {
   /** 0 for all passes of the warm-up, which do not count for the medians. */
   readonly round: number;
 }
@@ -39,11 +45,16 @@ export interface Results {
   readonly pairings: readonly Pairing[];
   /** How long the warm-up of each system took. */
   readonly warmSeconds: Readonly<Record<string, number>>;
-  readonly loads: readonly Load[];
+  /** In these systems, acknowledged records survive a power failure of all servers. */
+  readonly durableSystems: readonly string[];
+  readonly workloads: readonly Workload[];
   readonly measurements: readonly Measurement[];
 }
 
 export const isKafka = (system: string): boolean => system.startsWith('Apache Kafka');
+
+/** The names of the builds of Tidemark begin with these words. */
+export const BUILD_NAMES = { own: 'Tidemark', before: 'Before' } as const;
 
 export const systemNames = ({ pairings }: Results): readonly string[] => [
   ...new Set(pairings.map(({ system }) => system)),
@@ -55,24 +66,30 @@ export const pairingsWith = ({ pairings }: Results, load: Load): readonly Pairin
 /** The figure by which the results of a load are compared. */
 export function mainFigure(load: Load): 'p50Ms' | 'p99Ms' | 'recordsPerSecond' {
   if (load === 'steady') return 'p99Ms';
-  return baseLoad(load) === 'fanout' ? 'p50Ms' : 'recordsPerSecond';
+  return ['fanout', 'quiet', 'jobs'].includes(baseLoad(load)) ? 'p50Ms' : 'recordsPerSecond';
 }
 
 export const measurementsFor = (
   { measurements }: Results,
   { system, client }: Pairing,
-  load: Load,
+  { load, partitions }: Workload,
 ): readonly Measurement[] =>
-  measurements.filter((each) => each.system === system && each.client === client && each.load === load);
+  measurements.filter(
+    (each) =>
+      each.system === system &&
+      each.client === client &&
+      each.load === load &&
+      each.partitions === partitions,
+  );
 
 /** One value for each round in which the load succeeded. */
 export const valuesOf = (
   results: Results,
   pairing: Pairing,
-  load: Load,
+  workload: Workload,
   figure: keyof Figures,
 ): readonly number[] =>
-  measurementsFor(results, pairing, load)
+  measurementsFor(results, pairing, workload)
     .filter(({ round }) => round > 0)
     .flatMap(({ figures }) => figures?.[figure] ?? []);
 

@@ -6,6 +6,7 @@ import type { MeasuredSystem } from '../system.ts';
 import { startTidemark } from '../tidemark-system.ts';
 import { CLIENTS, PYTHON_CLIENTS, type Client } from './clients.ts';
 import type { StreamOptions } from './options.ts';
+import { BUILD_NAMES } from './results.ts';
 import { brokerTlsSettings } from './tls.ts';
 import { DELETE_DELAY_MS } from './turn.ts';
 
@@ -19,7 +20,13 @@ export interface SystemPlan {
   /** Another build, which is measured with its own Node client. */
   readonly checkout?: string | undefined;
   readonly maxWarmSeconds: number;
-  start(): Promise<MeasuredSystem>;
+  /**
+   * Tells whether the brokers sync before they acknowledge, and whether a setting of each topic must ask for
+   * that.
+   */
+  readonly flush: 'never' | 'always' | 'by topic';
+  /** `environment` has further variables of the brokers. */
+  start(environment?: Readonly<Record<string, string>>): Promise<MeasuredSystem>;
 }
 
 const commonSettings = ({ replicas }: StreamOptions): readonly string[] => [
@@ -27,9 +34,13 @@ const commonSettings = ({ replicas }: StreamOptions): readonly string[] => [
   `log.segment.delete.delay.ms=${DELETE_DELAY_MS}`,
 ];
 
-const selectClients = ({ clients, loads }: StreamOptions, possible: readonly Client[]): readonly Client[] =>
+const selectClients = (
+  { clients, workloads }: StreamOptions,
+  possible: readonly Client[],
+): readonly Client[] =>
   clients.filter(
-    (client) => possible.includes(client) && CLIENTS[client].loads.some((load) => loads.includes(load)),
+    (client) =>
+      possible.includes(client) && workloads.some(({ load }) => CLIENTS[client].loads.includes(load)),
   );
 
 const versionOf = (node: string): string =>
@@ -38,8 +49,13 @@ const versionOf = (node: string): string =>
 function tidemarkPlans(options: StreamOptions): readonly SystemPlan[] {
   const { brokers, nodes, before, fsync, hostBrokers } = options;
   const builds: readonly { label: string; node?: string; before?: string }[] = [
-    ...[process.execPath, ...nodes].map((node) => ({ label: `Tidemark, Node ${versionOf(node)}`, node })),
-    ...(before === undefined ? [] : [{ label: `Before, Node ${process.versions.node}`, before }]),
+    ...[process.execPath, ...nodes].map((node) => ({
+      label: `${BUILD_NAMES.own}, Node ${versionOf(node)}`,
+      node,
+    })),
+    ...(before === undefined
+      ? []
+      : [{ label: `${BUILD_NAMES.before}, Node ${process.versions.node}`, before }]),
   ];
   return builds.flatMap(({ label, ...build }) =>
     (hostBrokers ?? [1]).map((brokersPerHost) => {
@@ -58,27 +74,46 @@ function tidemarkPlans(options: StreamOptions): readonly SystemPlan[] {
         clients: selectClients(options, ['franz-go', 'grpc', 'go', 'node', ...PYTHON_CLIENTS]),
         checkout: build.before,
         maxWarmSeconds: options.warmTidemark,
-        start: () =>
-          startTidemark({ ...build, brokers, maxSeconds: MAX_SECONDS, kafkaListener: true, settings }),
+        flush: fsync ? 'always' : 'never',
+        start: (environment) =>
+          startTidemark({
+            ...build,
+            brokers,
+            maxSeconds: MAX_SECONDS,
+            kafkaListener: true,
+            settings,
+            environment,
+          }),
       };
     }),
   );
 }
 
-const kafkaPlan = (options: StreamOptions): SystemPlan => ({
-  name: `Apache Kafka ${KAFKA_VERSION}`,
-  brokersPerHost: 1,
-  clients: selectClients(options, ['franz-go', 'kafkajs']),
-  maxWarmSeconds: options.warm,
-  start: async () => {
-    requireKafka();
-    const flush = options.fsync ? ['log.flush.interval.messages=1'] : [];
-    return startKafka(options.brokers, MAX_SECONDS, [...commonSettings(options), ...flush]);
-  },
-});
+/** Both plans use the same brokers, so that the JVMs need only one long warm-up. */
+function kafkaPlans(options: StreamOptions): readonly SystemPlan[] {
+  let started: Promise<MeasuredSystem> | undefined;
+  const defaults: SystemPlan = {
+    name: `Apache Kafka ${KAFKA_VERSION}`,
+    brokersPerHost: 1,
+    clients: selectClients(options, ['franz-go', 'kafkajs']),
+    flush: 'never',
+    maxWarmSeconds: options.warm,
+    start: (environment) => {
+      requireKafka();
+      return (started ??= startKafka(options.brokers, MAX_SECONDS, commonSettings(options), environment));
+    },
+  };
+  const synced: SystemPlan = {
+    ...defaults,
+    name: `${defaults.name} with fsync`,
+    flush: 'by topic',
+    maxWarmSeconds: Math.min(options.warm, options.warmTidemark),
+  };
+  return options.fsync ? [defaults, synced] : [defaults];
+}
 
 export function systemPlans(options: StreamOptions): readonly SystemPlan[] {
-  const plans = [...tidemarkPlans(options), ...(options.kafka ? [kafkaPlan(options)] : [])].filter(
+  const plans = [...tidemarkPlans(options), ...(options.kafka ? kafkaPlans(options) : [])].filter(
     ({ clients }) => clients.length > 0,
   );
   return plans.map((plan, at) => {

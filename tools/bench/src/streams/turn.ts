@@ -1,8 +1,8 @@
 // One turn of a client: runs each load on a new, healthy topic. A failure becomes the outcome of its load,
-// and the turn continues.
+// and the turn continues, unless a server has exited.
 import { randomUUID } from 'node:crypto';
 import { messageOf } from '@tidemark/harness';
-import { isReplay, type Load } from './clients.ts';
+import { isReplay, type Workload } from './clients.ts';
 import type { Outcome } from './results.ts';
 
 /**
@@ -22,61 +22,72 @@ export interface LoadTarget {
    * Resolves when all brokers were available for `stableMs`, the leaders are spread evenly and all replicas
    * are in sync.
    */
-  createTopic(topic: string, stableMs: number): Promise<void>;
-  measure(topic: string, load: Load, seconds: number): Promise<Outcome>;
-  deleteTopic(topic: string): Promise<void>;
+  createTopic(topic: string, partitions: number, stableMs: number): Promise<void>;
+  measure(topic: string, workload: Workload, seconds: number): Promise<Outcome>;
+  deleteTopic(topic: string, partitions: number): Promise<void>;
+  /** Throws if a server has exited. */
+  checkRunning(): void;
 }
 
 type Progress = (text: string) => void;
 
-const discard = (target: LoadTarget, topic: string, progress: Progress): Promise<void> =>
+const discard = (target: LoadTarget, topic: string, partitions: number, progress: Progress): Promise<void> =>
   target
-    .deleteTopic(topic)
+    .deleteTopic(topic, partitions)
     .catch((error: unknown) => progress(`a topic was not deleted: ${messageOf(error)}`));
 
 /** Leaders that have moved return only after minutes, so each attempt uses a new topic. */
-async function healthyTopic(target: LoadTarget, stableMs: number, progress: Progress): Promise<string> {
+async function healthyTopic(
+  target: LoadTarget,
+  partitions: number,
+  stableMs: number,
+  progress: Progress,
+): Promise<string> {
   for (let attempt = 1; ; attempt++) {
     const topic = `bench-${randomUUID().slice(0, 8)}`;
     try {
-      await target.createTopic(topic, stableMs);
+      await target.createTopic(topic, partitions, stableMs);
       return topic;
     } catch (error) {
+      target.checkRunning();
       progress(`the cluster is not healthy yet: ${messageOf(error)}`);
-      await discard(target, topic, progress);
+      await discard(target, topic, partitions, progress);
       if (attempt === CREATE_ATTEMPTS) throw error;
     }
   }
 }
 
-/** The replays must follow `bulk`, whose topic they read. */
+/** The replays must follow `bulk`, whose topic they read. Throws if a server has exited. */
 export async function* takeTurn(
   target: LoadTarget,
-  loads: readonly Load[],
+  workloads: readonly Workload[],
   seconds: number,
   wasFrozen: boolean,
   progress: Progress,
-): AsyncGenerator<Outcome & { readonly load: Load }> {
+): AsyncGenerator<Outcome & Workload> {
   let topic: string | undefined;
-  for (const [at, load] of loads.entries()) {
+  for (const [at, workload] of workloads.entries()) {
+    const { load, partitions } = workload;
     let outcome: Outcome;
     try {
       if (!isReplay(load))
         topic = await healthyTopic(
           target,
+          partitions,
           at === 0 && wasFrozen ? THAWED_STABLE_MS : DELETE_DELAY_MS,
           progress,
         );
       outcome =
         topic === undefined
           ? { problem: 'bulk did not complete' }
-          : await target.measure(topic, load, seconds);
+          : await target.measure(topic, workload, seconds);
     } catch (error) {
       outcome = { problem: messageOf(error) };
     }
-    yield { load, ...outcome };
-    if (isReplay(loads[at + 1]) && (isReplay(load) || outcome.figures !== undefined)) continue;
-    if (topic !== undefined) await discard(target, topic, progress);
+    yield { ...workload, ...outcome };
+    target.checkRunning();
+    if (isReplay(workloads[at + 1]?.load) && (isReplay(load) || outcome.figures !== undefined)) continue;
+    if (topic !== undefined) await discard(target, topic, partitions, progress);
     topic = undefined;
   }
 }

@@ -2,9 +2,10 @@
 import { randomUUID } from 'node:crypto';
 import { connect } from 'node:net';
 import kafkajs from 'kafkajs';
-import { PARTITIONS, type StreamClient, type Target } from './stream-client.ts';
+import { type StreamClient, type Target } from './stream-client.ts';
 
-export function kafkaJsClient({ addresses, topic, acks }: Target): StreamClient {
+export function kafkaJsClient(target: Target): StreamClient {
+  const { addresses, topic, partitions, acks } = target;
   const kafka = new kafkajs.Kafka({
     brokers: [...addresses],
     logLevel: kafkajs.logLevel.NOTHING,
@@ -12,6 +13,7 @@ export function kafkaJsClient({ addresses, topic, acks }: Target): StreamClient 
     socketFactory: ({ host, port, onConnect }) => connect({ host, port, noDelay: true }, onConnect),
   });
   return {
+    target,
     // kafkajs never merges calls, and Kafka handles one request of a connection at a time.
     maxPendingSends: 2,
     openWriter: async () => {
@@ -42,7 +44,7 @@ export function kafkaJsClient({ addresses, topic, acks }: Target): StreamClient 
       await consumer.run({
         // Otherwise kafkajs waits for a commit after every batch.
         autoCommit: false,
-        partitionsConsumedConcurrently: PARTITIONS,
+        partitionsConsumedConcurrently: partitions,
         eachBatch: ({ batch }) => {
           for (const { value } of batch.messages) onValue(value!);
           return Promise.resolve();

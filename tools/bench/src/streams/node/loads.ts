@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Countdown } from '../../side-by-side/countdown.ts';
 import { closedLoop, type Figures, type Meter } from '../../side-by-side/meter.ts';
 import type { Load } from '../clients.ts';
-import { PARTITIONS, type BenchRecord, type StreamClient, type Writer } from './stream-client.ts';
+import { type BenchRecord, type StreamClient, type Target, type Writer } from './stream-client.ts';
 
 type NodeLoad = (client: StreamClient, meter: Meter, seconds: number) => Promise<Figures>;
 
@@ -23,24 +23,39 @@ const BULK_CALLERS = 4;
 const CALLERS = 64;
 const SINGLE_RECORD_BYTES = 200;
 const LINGER_MS = 5;
+const KEY_COUNT = 100_000;
+/** The first record of each partition has this size, which tells it from those of the load. */
+const FIRST_RECORD_BYTES = 4;
 
-const recordOf = (sequence: number, value: Buffer): BenchRecord => ({
-  partition: sequence % PARTITIONS,
-  value,
-});
+const recordOf = ({ keys, partitions }: Target, sequence: number, value: Buffer): BenchRecord =>
+  keys ? { key: `customer-${sequence % KEY_COUNT}`, value } : { partition: sequence % partitions, value };
 
-/** Sends one byte with its number to every partition, so that the writer has all its connections. */
+/** A copy of `filler` that begins with the number. */
+function numbered(filler: Buffer, number: number): Buffer {
+  const value = Buffer.from(filler);
+  value.writeUInt32BE(number);
+  return value;
+}
+
+/** Sends its number to every partition, so that the writer has all its connections. */
 async function connectedWriter(client: StreamClient): Promise<Writer> {
   const writer = await client.openWriter();
-  await writer.send(Array.from({ length: PARTITIONS }, (_, at) => recordOf(at, Buffer.of(at))));
+  const first = (partition: number) => ({
+    partition,
+    value: numbered(Buffer.alloc(FIRST_RECORD_BYTES), partition),
+  });
+  await writer.send(Array.from({ length: client.target.partitions }, (_, at) => first(at)));
   return writer;
 }
 
 async function bulk(client: StreamClient, meter: Meter, seconds: number): Promise<Figures> {
   const writer = await connectedWriter(client);
   const value = randomBytes(RECORD_BYTES);
-  const records = Array.from({ length: RECORDS_PER_CALL }, (_, at) => recordOf(at, value));
-  const callers = Array.from({ length: BULK_CALLERS }, () => () => writer.send(records));
+  const recordsOf = (call: number) =>
+    Array.from({ length: RECORDS_PER_CALL }, (_, at) =>
+      recordOf(client.target, call * RECORDS_PER_CALL + at, value),
+    );
+  const callers = Array.from({ length: BULK_CALLERS }, () => (call: number) => writer.send(recordsOf(call)));
   const figures = await closedLoop(meter, seconds, callers, RECORDS_PER_CALL);
   await writer.close();
   // The latency of a call with many records is not comparable with the other latencies.
@@ -69,7 +84,8 @@ async function singleRecords(
   const value = randomBytes(SINGLE_RECORD_BYTES);
   const callers = Array.from(
     { length: CALLERS },
-    (_, at) => (sequence: number) => writers[at % producers]!.send([recordOf(sequence, value)]),
+    (_, at) => (sequence: number) =>
+      writers[at % producers]!.send([recordOf(client.target, sequence, value)]),
   );
   const figures = await closedLoop(meter, seconds, callers);
   await Promise.all(writers.map((writer) => writer.close()));
@@ -87,15 +103,16 @@ async function fixedRate(
   seconds: number,
 ): Promise<Figures> {
   const total = Math.ceil(1_000 * seconds * recordsPerMs);
-  const [ready, received] = [new Countdown(consumers * PARTITIONS), new Countdown(consumers * total)];
+  const { partitions } = client.target;
+  const [ready, received] = [new Countdown(consumers * partitions), new Countdown(consumers * total)];
   let startMs = 0;
   const writer = await connectedWriter(client);
   const onValue = (consumer: number, value: Uint8Array): void => {
-    if (value.length === 1) {
-      ready.arrive(consumer * PARTITIONS + value[0]!);
+    const sequence = new DataView(value.buffer, value.byteOffset).getUint32(0);
+    if (value.length === FIRST_RECORD_BYTES) {
+      ready.arrive(consumer * partitions + sequence);
       return;
     }
-    const sequence = new DataView(value.buffer, value.byteOffset).getUint32(0);
     meter.addLatency(startMs + sequence / recordsPerMs);
     received.arrive(consumer * total + sequence);
   };
@@ -104,11 +121,7 @@ async function fixedRate(
   );
   await ready.done;
   const filler = randomBytes(RECORD_BYTES);
-  const numbered = (sequence: number): BenchRecord => {
-    const value = Buffer.from(filler);
-    value.writeUInt32BE(sequence);
-    return recordOf(sequence, value);
-  };
+  const record = (sequence: number) => recordOf(client.target, sequence, numbered(filler, sequence));
   meter.start();
   startMs = performance.now();
   const sends: Promise<unknown>[] = [];
@@ -116,7 +129,7 @@ async function fixedRate(
     await Promise.all([sleep(LINGER_MS), sends.at(-client.maxPendingSends)]);
     const due = Math.min(total, Math.floor((performance.now() - startMs) * recordsPerMs));
     const length = Math.min(due - sent, RECORDS_PER_CALL);
-    sends.push(writer.send(Array.from({ length }, () => numbered(sent++))));
+    sends.push(writer.send(Array.from({ length }, () => record(sent++))));
   }
   await Promise.all([received.done, ...sends]);
   const figures = meter.stop(total);

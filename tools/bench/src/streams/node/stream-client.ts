@@ -1,18 +1,18 @@
-// What the Node loads need from a client library. The loads choose the partitions, so that all libraries
-// write the same.
-
-export const PARTITIONS = 6;
+// What the Node loads need from a client library. The loads choose the keys or the partitions, so that
+// all libraries write the same.
 
 export interface Target {
   readonly acks: 'all' | '1';
   readonly addresses: readonly string[];
   readonly topic: string;
+  readonly partitions: number;
+  readonly keys: boolean;
 }
 
-export interface BenchRecord {
-  readonly partition: number;
-  readonly value: Buffer;
-}
+export type BenchRecord = { readonly value: Buffer } & (
+  | { readonly key: string }
+  | { readonly partition: number }
+);
 
 interface Closable {
   close(): Promise<unknown>;
@@ -25,6 +25,7 @@ export interface Writer extends Closable {
 }
 
 export interface StreamClient {
+  readonly target: Target;
   /**
    * With this many unacknowledged calls of `send`, an application does better to collect records for the next
    * call.
