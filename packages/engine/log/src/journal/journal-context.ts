@@ -31,6 +31,7 @@ export interface JournalContext {
   readonly prng: Prng;
   readonly space: DiskSpace;
   readonly offline: Failure | undefined;
+  readonly isStopping: boolean;
   goOffline(cause: unknown): void;
   attempt(what: string, work: () => Promise<void>): Promise<boolean>;
   warn(message: string, cause?: unknown): void;

@@ -2,7 +2,6 @@
 // time, while the entries of all logs collect in the next. Contract: the start passes a frame only after its
 // segments are synced, and its space is reused only after the new start is durable.
 
-import { Semaphore } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import type { JournalContext } from './journal-context.ts';
 import type { JournalFile } from './journal-file.ts';
@@ -11,6 +10,8 @@ import { entryBytes, FrameBuilder, type JournalEntry, paddedBytes } from './jour
 const MAX_FRAME_BYTES = 4 * 1024 * 1024;
 /** Segments are synced this many at a time, which leaves most of a volume's operations to the frames. */
 const SYNCS_AT_ONCE = 4;
+/** The same while an operation or a shutdown waits for them. */
+const AWAITED_SYNCS_AT_ONCE = 32;
 
 /** A log that adds entries. */
 export interface JournalUser {
@@ -31,7 +32,6 @@ export class JournalRing {
   readonly #context: JournalContext;
   readonly #file: JournalFile;
   readonly #maxFrameBytes: number;
-  readonly #syncs = new Semaphore(SYNCS_AT_ONCE);
   /** The start position that is durable in the header. */
   #start: number;
   /** The end of the durable frames. */
@@ -43,6 +43,8 @@ export class JournalRing {
   #sealed: Frame;
   /** The users of the durable frames that no `#reclaim` has covered yet. */
   #unsynced = new Set<JournalUser>();
+  /** The number of `voidThrough` calls that wait. */
+  #voiding = 0;
   #writing: Promise<void> | undefined;
   #reclaiming: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -83,11 +85,13 @@ export class JournalRing {
 
   /** See `Journal.voidThrough`. */
   async voidThrough(position: number): Promise<void> {
+    this.#voiding += 1;
     while (this.#start <= position && this.#context.offline === undefined) {
       if (this.#closing !== undefined) await this.#closing;
       else if (position < this.#durableEnd) await this.reclaim();
       else await this.#writing;
     }
+    this.#voiding -= 1;
     if (this.#start <= position) throw TidemarkError.from(this.#context.offline!);
   }
 
@@ -147,7 +151,12 @@ export class JournalRing {
   }
 
   async #syncSegments(users: ReadonlySet<JournalUser>): Promise<void> {
-    await Promise.all([...users].map((user) => this.#syncs.run(() => user.syncSegments())));
+    const remaining = [...users];
+    while (remaining.length > 0) {
+      const isAwaited = this.#voiding > 0 || this.isClosed || this.#context.isStopping;
+      const next = remaining.splice(0, isAwaited ? AWAITED_SYNCS_AT_ONCE : SYNCS_AT_ONCE);
+      await Promise.all(next.map((user) => user.syncSegments()));
+    }
   }
 
   /** A copy-on-write file system needs space even to overwrite a file. The logs then sync their segments. */
