@@ -107,6 +107,15 @@ export class DiskSpace {
     this.charge(bytes);
   }
 
+  /**
+   * Counts `bytes` more for records that a log needs before it can open, or throws `NoSpareSpace`. They may
+   * make the disk full, but never exhaust it, because the node could then not start and delete data.
+   */
+  chargeRecovered(path: string, bytes: number): void {
+    if (this.#remainingBytes - bytes <= this.#floorBytes) throw new NoSpareSpace('ENOSPC', path, 'write');
+    this.charge(bytes);
+  }
+
   /** Called before a charged file is removed. */
   refund(bytes: number): void {
     this.#chargedBytes -= bytes;

@@ -11,7 +11,7 @@ import { parsePartitionName } from '../partition-name.ts';
 import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
 import type { JournalContext } from './journal-context.ts';
 import { createEmptyFile, type JournalPaths, readJournal, removeMarker } from './journal-file.ts';
-import { decodeKey, entriesOf, type JournaledLog, type JournalEntry } from './journal-format.ts';
+import { decodeKey, entriesOf, type JournaledLog, type JournalEntry, paddedBytes } from './journal-format.ts';
 
 const LOGS_AT_ONCE = 32;
 
@@ -76,6 +76,7 @@ export class JournalReplay {
     await disk.syncDirectory(folder);
     const file = await this.#read(wasInUse);
     this.#hasFoundEntries = this.#waiting.size > 0;
+    if (this.#hasFoundEntries) await this.#context.space.check();
     const semaphore = new Semaphore(LOGS_AT_ONCE);
     const logs = [...this.#waiting.values()];
     const outcomes = await Promise.allSettled(
@@ -176,7 +177,10 @@ export class JournalReplay {
       }
       const file = await disk.open(`${directory}/${segmentFileName(baseOffset, 'log')}`, 'write');
       try {
-        for (const { parts, position } of runs.filter((run) => run.baseOffset === baseOffset))
+        const own = runs.filter((run) => run.baseOffset === baseOffset);
+        const growthBytes = paddedBytes(own.at(-1)!.endPosition) - paddedBytes(await file.sizeBytes());
+        if (growthBytes > 0) space.chargeRecovered(file.path, growthBytes);
+        for (const { parts, position } of own)
           await space.withReserve(() => writeFully(file, parts, position));
         await file.sync();
       } finally {
