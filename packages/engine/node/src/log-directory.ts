@@ -128,8 +128,9 @@ export async function ensureNodeIdentity(
   if (known?.isEmptied === false) return known.meta;
   const clusterId = known?.meta.clusterId ?? initialClusterId(config);
   const made = await createMetaProperties(ports, clusterId, config.get('node.id'));
-  // Forget the partitions whose data is missing, because the cluster expects no records in a directory with a
-  // new ID.
+  // Forget the journal and the partitions whose data is missing, because the cluster expects no records in a
+  // directory with a new ID.
+  await logManager.acceptJournalLoss();
   for (const { name } of logManager.listMissingPartitions()) await logManager.deletePartition(name);
   if (known !== undefined) {
     ports.log.warn(

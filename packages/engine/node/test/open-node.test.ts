@@ -2,7 +2,8 @@
 
 import { expect } from 'chai';
 import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
-import { TidemarkError, type NodeId } from '@tidemark/core';
+import { formatLevels } from '@tidemark/controller';
+import { METADATA_VERSION_LEVEL, TidemarkError, type NodeId } from '@tidemark/core';
 import { nodeSettings, openNode, StartupError, type FatalErrorHandler, type OpenNode } from '@tidemark/node';
 import type { Codecs } from '@tidemark/record';
 import {
@@ -30,7 +31,7 @@ class Machine {
   #store = new SimKeyValueStore({ clock: this.clock });
   readonly #network = new SimNetwork({ clock: this.clock, prng: new SimPrng(2) });
 
-  start(file = ''): Promise<OpenNode> {
+  start(file = '', highestLevel = METADATA_VERSION_LEVEL): Promise<OpenNode> {
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new RangeError('not a configuration');
     // The previous process has closed the store, also if its start was rejected.
@@ -53,7 +54,8 @@ class Machine {
         onBroker: () => this.events.push('broker'),
       },
     };
-    return this.clock.settle(openNode(ports, withSmallReserve(nodeSettings(resolved.config))));
+    const settings = { ...nodeSettings(resolved.config), highestLevel };
+    return this.clock.settle(openNode(ports, withSmallReserve(settings)));
   }
 
   async stop(node: OpenNode): Promise<void> {
@@ -150,6 +152,13 @@ describe('a node', () => {
       expect((error as Error).message).to.contain('/data/node.2001 has the data of node 2001');
     }
     expect((await machine.start('host.brokers=3')).self).to.equal(1);
+  });
+
+  it('joins a cluster without journals if only the hidden marker of a journal is left in its directory', async () => {
+    const machine = new Machine();
+    await machine.clock.settle(machine.disk.open('.journal-in-use', 'create'));
+    const node = await machine.start('', formatLevels.journal - 1);
+    expect(node.metadata.image.isActive(node.self)).to.equal(true);
   });
 
   it('rejects the directory of another node and leaves it usable', async () => {
