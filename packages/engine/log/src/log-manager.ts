@@ -339,6 +339,20 @@ export class LogManager {
   }
 
   /**
+   * Lets a log that is not open end below its saved high watermark, as long as it has all records that were
+   * synced in its segments. Call this only if the cluster no longer relies on its records. Resolves with
+   * false if that changes nothing. Rejects with KAFKA_STORAGE_ERROR.
+   */
+  async acceptShortEnd(name: string): Promise<boolean> {
+    const { highWatermarks, flushedOffsets } = this.#context.checkpoints;
+    const syncedOffset = flushedOffsets.get(name) ?? 0;
+    if ((highWatermarks.get(name) ?? 0) <= syncedOffset) return false;
+    highWatermarks.set(name, syncedOffset);
+    await this.#withDiskErrors(highWatermarks.save());
+    return true;
+  }
+
+  /**
    * Writes `replication-offset-checkpoint`. Keeps the saved values of partitions that are not in the map.
    * Takes the folder offline if one of these logs appends to a file that was removed.
    */

@@ -9,6 +9,7 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import { ACCEPT_LOSS_FILE } from '@tidemark/log';
+import { SimPrng } from '@tidemark/simulation';
 import { batch, ReplicaNode, SELF } from '../../replica/test/replica-node.ts';
 
 const OTHER = 2 as BrokerId;
@@ -152,6 +153,26 @@ describe('a replica that has lost records', () => {
       expect((await node.produce('t', batch('b'))).receipt?.baseOffset).to.equal(0);
     });
   }
+
+  it('keeps its log if only the end is lost that the journal had, once another replica leads', async () => {
+    const { node, topicId } = await stopped();
+    const synced = node.disk.contents().get(SEGMENT)!;
+    await node.open();
+    await node.produce('t', batch('b'));
+    await node.clock.advance(6_000);
+    // A power failure, after which the journal cannot restore the second record.
+    const crashed = node.disk.fork('all', new SimPrng(1), { clock: node.clock });
+    await node.close();
+    node.disk = crashed;
+    node.disk.damage(SEGMENT, 'missing');
+    await put(node, SEGMENT, synced);
+    await run(node);
+    expect(endOf(node), 'the cluster counts on the lost record').to.equal(undefined);
+    node.change({ type: 'partitionChange', topicId, partition, leader: OTHER, isr: [OTHER] });
+    await node.clock.settle(node.replicas.whenHosted(topicId));
+    expect(endOf(node)).to.equal(1);
+    expect(directoriesOf(node)).to.deep.equal(['t-0']);
+  });
 
   it('opens without a restart once its files are restored', async () => {
     const { node } = await stopped();

@@ -364,9 +364,26 @@ export class HostedPartitions {
     try {
       return await logManager.openPartition(name, topic.id, topic.settings.log);
     } catch (cause) {
-      if (!isDataLossError(cause) || !(await this.#discard(topic, index, cause.detail))) throw cause;
+      if (!isDataLossError(cause)) throw cause;
+      if (await this.#acceptShortEnd(topic, index, cause.detail)) return this.#openOrReplace(topic, index);
+      if (!(await this.#discard(topic, index, cause.detail))) throw cause;
     }
     return logManager.openPartition(name, topic.id, topic.settings.log);
+  }
+
+  /**
+   * After the loss of a journal, every busy log lacks its last records, and copying all of them again would
+   * need twice the disk space. Resolves with true if the log may now open without these records.
+   */
+  async #acceptShortEnd(topic: HostedTopic, index: PartitionIndex, reason: string): Promise<boolean> {
+    const { logManager, onError } = this.#options;
+    const name = partitionName(topic.name, index);
+    const image = this.#partitionImage(topic.id, index);
+    if (image === undefined || !this.#isReplaceable(image)) return false;
+    if (!(await logManager.acceptShortEnd(name))) return false;
+    const message = `${reason} The lost records are copied from broker ${image.leader}.`;
+    onError(new TidemarkError('CORRUPT_MESSAGE', message), name);
+    return true;
   }
 
   /**
