@@ -17,4 +17,9 @@ export { type RecoveryPlan } from '@tidemark/quorum';
 export { OfflineDataDirectory, type DirectoryMetadataCopy } from './disk/offline-data-directory.ts';
 export { NodeClock } from './process/node-clock.ts';
 export { NodeDisk } from './disk/node-disk.ts';
-export { dumpSegmentFile, SEGMENT_FILE_EXTENSIONS, type SegmentDumpEntry } from './disk/segment-dump.ts';
+export {
+  directoryWithJournal,
+  dumpSegmentFile,
+  SEGMENT_FILE_EXTENSIONS,
+  type SegmentDumpEntry,
+} from './disk/segment-dump.ts';

@@ -1,6 +1,11 @@
 // Implements `tidemark log dump FILE`: prints the entries of a file from a partition's folder, one row each.
 // Damage is printed as a row and results in exit code 3, so that scripts can check files.
-import { dumpSegmentFile, SEGMENT_FILE_EXTENSIONS, type SegmentDumpEntry } from '@tidemark/broker';
+import {
+  directoryWithJournal,
+  dumpSegmentFile,
+  SEGMENT_FILE_EXTENSIONS,
+  type SegmentDumpEntry,
+} from '@tidemark/broker';
 import { extname } from 'node:path';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
@@ -144,9 +149,16 @@ export async function dumpLog(
   [path]: readonly string[],
   options: DumpOptions,
 ): Promise<ExitCode | undefined> {
-  const { stdout } = context.io;
+  const { stdout, stderr } = context.io;
   if (!SEGMENT_FILE_EXTENSIONS.some((extension) => extension === extname(path!))) {
     throw usageFailure(`${path} is not a ${SEGMENT_FILE_EXTENSIONS.join(', ')} file`);
+  }
+  const directory = await directoryWithJournal(path!);
+  if (directory !== undefined) {
+    stderr.write(
+      `warning: the journal in ${directory} is in use, so its node is running or did not shut down cleanly. ` +
+        'After a power failure, the segments may lack the last acknowledged records until the node has started again.\n',
+    );
   }
   let rows: SegmentDumpEntry[] = [];
   let isFirst = true;

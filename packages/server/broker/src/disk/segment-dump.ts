@@ -2,7 +2,13 @@
 // `.snapshot`, in Kafka's formats. Only reads the files, so it can run while the server is running. Keeps one
 // batch in memory. Reports damage as entries and continues where possible.
 import { nodeCodecs } from '@tidemark/compression';
-import { ABORTED_TRANSACTION_BYTES, decodeProducerSnapshot, readAbortedTransaction } from '@tidemark/log';
+import { DiskError } from '@tidemark/core';
+import {
+  ABORTED_TRANSACTION_BYTES,
+  decodeProducerSnapshot,
+  hasJournalEntries,
+  readAbortedTransaction,
+} from '@tidemark/log';
 import {
   BATCH_HEADER_BYTES,
   batchCrcIsValid,
@@ -14,7 +20,8 @@ import {
   type RecordHeader,
 } from '@tidemark/record';
 import { open, type FileHandle } from 'node:fs/promises';
-import { basename, extname } from 'node:path';
+import { basename, extname, resolve } from 'node:path';
+import { NodeDisk } from './node-disk.ts';
 
 export type SegmentDumpEntry =
   | {
@@ -112,6 +119,21 @@ export async function* dumpSegmentFile(
     }
   } finally {
     await file.close();
+  }
+}
+
+/**
+ * Returns the log directory of a partition's file if its journal is in use, so that the segments may lack the
+ * last records after a power failure. Returns undefined otherwise, and if that directory cannot be read.
+ */
+export async function directoryWithJournal(path: string): Promise<string | undefined> {
+  const directory = resolve(path, '..', '..');
+  try {
+    return (await hasJournalEntries(new NodeDisk(directory), '.')) ? directory : undefined;
+  } catch (error) {
+    // The file may be a copy in any folder.
+    if (error instanceof DiskError) return undefined;
+    throw error;
   }
 }
 
