@@ -15,8 +15,9 @@ const MIB = 2 ** 20;
 const SIGNAL_MS = 200;
 const METADATA = '__cluster_metadata';
 const SNAPSHOTS = 'metadata/';
-/** This file has a constant size, several times that of the logs, and would hide their growth. */
+/** These files have a constant size, several times that of the logs, and would hide their growth. */
 const RESERVE = '.reserve';
+const JOURNAL = 'journal/';
 /** The other ledgers wait for more than one request. */
 const TIMED_LEDGERS = ['records', 'kafka', 'transactions', 'jobs', 'flows', 'grpc-records', 'grpc-jobs'];
 
@@ -135,7 +136,7 @@ function diskFigures({ server }: ClusterNode): Values {
   const sizeOf = (folder: string): number =>
     kibibytes(entries.filter(({ path }) => path.includes(`/data/${folder}`)));
   return {
-    disk: kibibytes(entries) - sizeOf(METADATA) - sizeOf(SNAPSHOTS) - sizeOf(RESERVE),
+    disk: kibibytes(entries) - sizeOf(METADATA) - sizeOf(SNAPSHOTS) - sizeOf(RESERVE) - sizeOf(JOURNAL),
     snapshots: sizeOf(SNAPSHOTS),
     files: entries.length,
     ...Object.fromEntries([METADATA, ...INTERNAL_TOPICS].map((topic) => [topic, sizeOf(topic)])),
