@@ -1,22 +1,26 @@
 // `make suite NAME=upgrade`: upgrades a loaded cluster of three nodes from an earlier release to this
 // checkout, rolls it back, upgrades it again and raises `metadata.version`. Clients of both versions run
-// throughout. They must get no errors, and every acknowledged record.
+// throughout. They must get no errors, and every acknowledged record. The journal may exist only at a level
+// that the versions without a journal refuse.
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { pathToFileURL } from 'node:url';
 import { Admin } from '@tidemark/client/admin';
+import { formatLevels } from '@tidemark/controller';
 import { METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { defineScenario, option } from '@tidemark/harness';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
 import { Load, readAll, requireKept } from '../deploy/compose/load.js';
 import { pause, REPOSITORY, run, step, until } from '../deploy/compose/steps.js';
 import { FeatureLoad } from './feature-load.js';
+import { dumpSegments, hasJournal, requireNoJournalFolder, requireReplay } from './journal-checks.js';
 import { previousBuild } from './previous-build.js';
 
 const FIRST_RELEASE = '0.1.0';
 const TOPIC = 'orders';
-const PARTITIONS = 6;
-const RATE = 200;
+/** A node uses its journal only while many partitions are written. */
+const PARTITIONS = 30;
+const RATE = 300;
 /** Time in each combination of versions. Long enough for checkpoints, compaction and scheduled records. */
 const STAY_MS = 4_000;
 const STEP_MS = 120_000;
@@ -50,12 +54,18 @@ async function testUpgrade({ from }, context) {
     return features.find(({ name }) => name === 'metadata.version').level;
   }
 
+  async function untilJournalsAreUsed(signal) {
+    for (const node of nodes) await until(`node ${node.id} uses its journal`, signal, () => hasJournal(node));
+  }
+
   async function restart(node, version, stopSignal = 'SIGTERM') {
     await check(`${stopSignal} to node ${node.id}, then start ${version.name}`, async (signal) => {
+      const usesJournal = (await level()) >= formatLevels.journal;
       const begunMs = performance.now();
       const code = await (stopSignal === 'SIGTERM' ? node.stop() : node.kill());
       const stoppedMs = performance.now();
       if (stopSignal === 'SIGTERM' && code !== 0) throw new Error(`it exited with ${code}:\n${node.stderr}`);
+      node.takeLog();
       await node.start([cliOf(version.checkout)]);
       const startedMs = performance.now();
       await until('all replicas are in sync', signal, async () => {
@@ -68,6 +78,9 @@ async function testUpgrade({ from }, context) {
       await pause(STAY_MS, signal);
       const ended = nodes.find(({ isRunning }) => !isRunning);
       if (ended !== undefined) throw new Error(`node ${ended.id} has exited:\n${ended.stderr}`);
+      if (usesJournal && stopSignal === 'SIGKILL') requireReplay(node);
+      if (usesJournal) await untilJournalsAreUsed(signal);
+      else nodes.forEach(requireNoJournalFolder);
       return `stopped in ${Math.round(stoppedMs - begunMs)} ms, started in ${Math.round(startedMs - stoppedMs)} ms`;
     });
   }
@@ -121,8 +134,9 @@ async function testUpgrade({ from }, context) {
         await pause(STAY_MS, signal);
       },
     );
-    await check('the previous version refuses the data and gives the reason', async () => {
-      await second.stop();
+    await check('the nodes use their journals without a restart', untilJournalsAreUsed);
+    await check('the previous version refuses the data of a killed node and gives the reason', async () => {
+      await second.kill();
       requireMatch(await failureOf(second.start([cliOf(previous.checkout)])), /newer version/);
     });
     await restart(second, current, 'SIGKILL');
@@ -164,6 +178,14 @@ async function testUpgrade({ from }, context) {
     const others = await features.finish(signal);
     return `${load.acknowledged.size} plain records, ${others}; slowest acknowledgement ${Math.round(load.slowestMs)} ms`;
   });
+  await check(
+    'dump the segments after a clean shutdown',
+    async () => {
+      await nodes[0].stop();
+      return dumpSegments(nodes[0], TOPIC, load.acknowledged.size);
+    },
+    900_000,
+  );
   return { passed: true };
 }
 

@@ -1,7 +1,7 @@
 // Exports the reusable parts of the benchmarks. `main.ts` is the command.
 export * from './cell.ts';
 export * from './client/options.ts';
-export { KAFKA_LIBS, KAFKA_VERSION, requireKafka } from './kafka-jars.ts';
+export { KAFKA_LIBS, KAFKA_VERSION, requireKafka, runKafkaTool } from './kafka-jars.ts';
 export { spawnKafka } from './kafka-process.ts';
 export { LineProcess } from './overload/line-process.ts';
 export * from './overload/phase.ts';

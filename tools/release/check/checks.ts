@@ -166,7 +166,7 @@ export const releaseChecks = (options: KubernetesOptions = {}): Check[] => [
   ...[20, 22, 24, 26].map(testAll),
   suite('compose', { ...DOCKER, ...programs('grpcurl', 'python3') }, /\d+ of \d+ sent, no client errors/),
   suite('hosts', { ...DOCKER, ...programs('curl', 'minio') }, /\d+ orders are stored once/),
-  suite('upgrade', {}, /\d+ plain records/, /slowest acknowledgement \d+ ms/),
+  suite('upgrade', programs('java', 'mvn'), /\d+ plain records/, /slowest acknowledgement \d+ ms/),
   kubernetes(options),
   clientChecks,
   // These two suites limit pauses in real time.
