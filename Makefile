@@ -126,8 +126,10 @@ mutants: build ## Plant bugs and check that the simulation finds them
 
 # `faults` gets its own mount namespace if possible, so that it can fill a disk.
 OWN_MOUNTS = $(if $(filter-out faults,$(NAME)),,$(shell unshare -rm true 2>/dev/null && echo unshare -rm))
+# `power` needs root. In its own mount namespace, its loop devices are released even if it is killed.
+ROOT_MOUNTS = $(if $(filter power,$(NAME)),$(shell unshare -m true 2>/dev/null && echo unshare -m))
 chaos: build ## Inject faults into real servers: MINUTES=3 SEED=1, or NAME=failover
-	$(OWN_MOUNTS) $(TSX) tools/chaos/main.ts $(or $(NAME),faults) $(if $(OWN_MOUNTS),--private-mounts) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(ARGS)
+	$(OWN_MOUNTS)$(ROOT_MOUNTS) $(TSX) tools/chaos/main.ts $(or $(NAME),faults) $(if $(OWN_MOUNTS),--private-mounts) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(ARGS)
 
 bench: build ## Compare streams with Kafka and queues with BullMQ and NATS, or run one benchmark: NAME=queues
 	node tools/bench/dist/main.js $(or $(NAME),streams) $(ARGS)

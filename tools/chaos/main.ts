@@ -9,6 +9,7 @@ await runProgram({
     check: () => import('./check-scenario.ts'),
     failover: () => import('./failover-scenario.ts'),
     repair: () => import('./repair-scenario.ts'),
+    power: () => import('./power/scenario.ts'),
     soak: () => import('./soak/scenario.ts'),
     'soak-growth': () => import('./soak/judge-scenario.ts'),
     'full-load': () => import('./full-load-scenario.ts'),
