@@ -29,6 +29,20 @@ const text = (bytes: Uint8Array | undefined): string =>
 const bytesOf = (letters: string): Uint8Array => Buffer.from(letters, 'latin1');
 
 describe('SimDisk after a crash', () => {
+  it('keeps unsynced changes unsynced in a copy, whatever happens to the original', async () => {
+    const disk = new SimDisk();
+    const file = await durableFile(disk, 'old', bytesOf('synced'));
+    await file.write([bytesOf(' and more')], 6);
+    await disk.rename('old', 'new');
+    const copy = disk.copy();
+    await file.sync();
+    await disk.syncDirectory('');
+    expect(text(copy.contents().get('new'))).to.equal('synced and more');
+    expect(outcomes(copy, 'old', 'nothing', 1).map(text)).to.deep.equal(['synced']);
+    await copy.syncDirectory('');
+    expect(outcomes(copy, 'new', 'nothing', 1).map(text)).to.deep.equal(['synced']);
+  });
+
   it('loses unsynced data and unsynced names independently', async () => {
     const disk = new SimDisk();
     const named = await disk.open('named', 'create');

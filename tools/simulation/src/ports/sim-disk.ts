@@ -25,7 +25,14 @@ import { applyFileDamage, type FileDamage } from './file-damage.ts';
 import { PAGE_BYTES } from './paged-bytes.ts';
 import { DEFAULT_WALL_MS, type SimTime } from './sim-clock.ts';
 import { SimDiskFile, type DiskSteps } from './sim-disk-file.ts';
-import { applyNameChange, DirectoryNode, FileNode, type NameChange, type Inode } from './sim-inode.ts';
+import {
+  applyNameChange,
+  copyTree,
+  DirectoryNode,
+  FileNode,
+  type NameChange,
+  type Inode,
+} from './sim-inode.ts';
 import { SimPrng } from './sim-prng.ts';
 import { stateAfterCrash, type CrashMode } from './state-after-crash.ts';
 import type { Trace } from './trace.ts';
@@ -54,7 +61,7 @@ export interface SimDiskOptions {
   readonly onSyncAfterFailure?: (path: string) => void;
 }
 
-const defaultLatencyMs = (operation: DiskOperation, bytes: number, prng: SimPrng): number =>
+export const defaultLatencyMs = (operation: DiskOperation, bytes: number, prng: SimPrng): number =>
   operation === 'sync' || operation === 'syncDirectory'
     ? 0.2 + prng.below(2000) / 1000
     : 0.01 + bytes / 1e6 + prng.below(100) / 1000;
@@ -149,6 +156,15 @@ export class SimDisk implements Disk {
     disk.#names = this.#names;
     disk.#order = this.#order;
     disk.#usedBytes = this.#usedBytes;
+    return disk;
+  }
+
+  /** Like `passOn`, but this disk continues to work, and the two do not affect each other. */
+  copy(options: SimDiskOptions = {}): SimDisk {
+    const disk = this.passOn(options);
+    const { root, names } = copyTree(this.#root, this.#names);
+    disk.#root = root;
+    disk.#names = names;
     return disk;
   }
 

@@ -29,6 +29,17 @@ export class FileNode {
     return node;
   }
 
+  /** A copy without open handles. */
+  copy(): FileNode {
+    const node = new FileNode();
+    node.written = this.written.clone();
+    node.durable = this.durable.clone();
+    node.unsynced = [...this.unsynced];
+    node.linked = this.linked;
+    node.modifiedMs = this.modifiedMs;
+    return node;
+  }
+
   /** Makes all changes before `order` durable. */
   commit(order: number): void {
     const { unsynced } = this;
@@ -68,6 +79,35 @@ export interface NameChange {
     readonly name: string;
     readonly node: Inode | undefined;
   }[];
+}
+
+/** Copies both layers of a tree, and its unsynced changes. */
+export function copyTree(
+  root: DirectoryNode,
+  names: readonly NameChange[],
+): { root: DirectoryNode; names: NameChange[] } {
+  const copies = new Map<Inode, Inode>();
+  const copyOf = <T extends Inode>(node: T): T => {
+    if (!copies.has(node)) copies.set(node, node.kind === 'file' ? node.copy() : copyDirectory(node));
+    return copies.get(node) as T;
+  };
+  const copyDirectory = (directory: DirectoryNode): DirectoryNode => {
+    const copy = new DirectoryNode();
+    for (const layer of ['written', 'durable'] as const)
+      for (const [name, node] of directory[layer]) copy[layer].set(name, copyOf(node));
+    return copy;
+  };
+  return {
+    root: copyOf(root),
+    names: names.map(({ order, entries }) => ({
+      order,
+      entries: entries.map(({ directory, name, node }) => ({
+        directory: copyOf(directory),
+        name,
+        node: node && copyOf(node),
+      })),
+    })),
+  };
 }
 
 export function applyDataChange(content: PagedBytes, change: DataChange): void {
