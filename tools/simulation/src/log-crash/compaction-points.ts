@@ -2,9 +2,8 @@
 // after another fail. Every resulting state is recovered, checked, recovered again and compacted completely.
 // `compaction-model.ts` contains the rules.
 
-import { DiskError, TidemarkError, type Disk, type DiskErrorCode, type Offset } from '@tidemark/core';
+import type { Disk, DiskErrorCode, Offset } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
-import { crc32c } from '@tidemark/record';
 import { crashPointOperations } from '../ports/disk-step.ts';
 import { SimClock } from '../ports/sim-clock.ts';
 import { SimDisk } from '../ports/sim-disk.ts';
@@ -14,11 +13,13 @@ import { cleanPartViolations, compactionViolations, type CompactionExpectation }
 import {
   readCommittedRecords,
   compactedScenarioConfig,
-  CompactionScenario,
+  compactionStory,
   openCompactedLog,
   readAllRecords,
   type CompactedScenarioConfig,
 } from './compaction-scenario.ts';
+import { describeError, digestOf } from './crash-states.ts';
+import { isStorageFailure } from './fault-runs.ts';
 import { timestampViolations } from './log-checks.ts';
 
 export interface CompactionPointOptions {
@@ -58,7 +59,7 @@ export async function exploreCompactionPoints(
   const prng = new SimPrng(seed);
   const clock = new SimClock();
   const disk = new SimDisk({ clock, prng: prng.fork('disk'), shortWriteOneIn: 8 });
-  const scenario = new CompactionScenario(disguise(disk), clock, prng.fork('story'), config);
+  const scenario = compactionStory(disguise(disk), clock, prng.fork('story'), config);
   const crashes = prng.fork('crashes');
   const faults: string[] = [];
   let [boundaries, states, distinct] = [0, 0, 0];
@@ -100,7 +101,7 @@ export async function exploreCompactionPoints(
       await check();
     }
   } catch (error) {
-    faults.push(`seed ${seed}, the story itself failed: ${describe(error)}`);
+    faults.push(`seed ${seed}, the story itself failed: ${describeError(error)}`);
   }
   await check();
   return {
@@ -129,7 +130,7 @@ export async function exploreCompactionFaults(
     const prng = new SimPrng(seed);
     const clock = new SimClock();
     const disk = new SimDisk({ clock, prng: prng.fork('disk') });
-    const scenario = new CompactionScenario(disk, clock, prng.fork('story'), compactedScenarioConfig);
+    const scenario = compactionStory(disk, clock, prng.fork('story'), compactedScenarioConfig);
     let [matching, struck] = [0, ''];
     disk.observe((step, phase) => {
       if (phase !== 'before' || !crashPointOperations.has(step.operation)) return;
@@ -141,10 +142,8 @@ export async function exploreCompactionFaults(
       await clock.settle(scenario.open());
       for (let step = 0; step < steps; step++) await scenario.step();
     } catch (failed) {
-      const isStorage =
-        failed instanceof DiskError ||
-        (failed instanceof TidemarkError && failed.error === 'KAFKA_STORAGE_ERROR');
-      if (!isStorage) faults.push(`seed ${seed}, ${error} at ${struck}: ${describe(failed)}`);
+      if (!isStorageFailure(failed))
+        faults.push(`seed ${seed}, ${error} at ${struck}: ${describeError(failed)}`);
     }
     if (struck === '') break;
     runs++;
@@ -194,7 +193,7 @@ async function stateFaults(
     ];
     faults.push(...left.map((fault) => `cleaned: ${fault}`));
   } catch (error) {
-    faults.push(describe(error));
+    faults.push(describeError(error));
   }
   return faults.map((fault) => `${where}: ${fault}`);
 }
@@ -212,14 +211,4 @@ async function committedFaults(
     ...cleanPartViolations(found, log.firstDirtyOffset),
   ];
   return faults.map((fault) => `committed data: ${fault}`);
-}
-
-function digestOf(disk: SimDisk): string {
-  let digest = '';
-  for (const [path, bytes] of disk.contents()) digest += `${path} ${bytes.length} ${crc32c(bytes)}\n`;
-  return digest;
-}
-
-function describe(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

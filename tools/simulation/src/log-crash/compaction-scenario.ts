@@ -50,7 +50,7 @@ export const compactedScenarioConfig: CompactedScenarioConfig = {
 };
 
 export interface CompactedLog {
-  readonly logManager: LogManager;
+  readonly logManager: Pick<LogManager, 'checkpoint' | 'cleanNext' | 'close'>;
   readonly log: PartitionLog;
 }
 
@@ -145,13 +145,24 @@ interface ScenarioRecord extends ModelRecord {
 
 const TRANSACTIONAL_ID = 1 as ProducerId;
 
+/** A story on a log that has its folder to itself. */
+export function compactionStory(
+  disk: Disk,
+  clock: SimClock,
+  prng: SimPrng,
+  config: CompactedScenarioConfig,
+): CompactionScenario {
+  return new CompactionScenario((onOffline) => openCompactedLog(disk, clock, config, onOffline), clock, prng);
+}
+
+type OpenLog = (onOffline: (cause: unknown) => void) => Promise<CompactedLog>;
+
 export class CompactionScenario {
   readonly stepCounts = new Map<string, number>();
   offlineCause: unknown;
-  readonly #disk: Disk;
+  readonly #openLog: OpenLog;
   readonly #clock: SimClock;
   readonly #prng: SimPrng;
-  readonly #config: CompactedScenarioConfig;
   readonly #builder = new BatchBuilder({ capacityBytes: 1024 });
   #open: CompactedLog | undefined;
   #records: ScenarioRecord[] = [];
@@ -171,11 +182,10 @@ export class CompactionScenario {
   mostScans = 0;
   spilledBytes = 0;
 
-  constructor(disk: Disk, clock: SimClock, prng: SimPrng, config: CompactedScenarioConfig) {
-    this.#disk = disk;
+  constructor(openLog: OpenLog, clock: SimClock, prng: SimPrng) {
+    this.#openLog = openLog;
     this.#clock = clock;
     this.#prng = prng;
-    this.#config = config;
   }
 
   get log(): PartitionLog {
@@ -183,7 +193,7 @@ export class CompactionScenario {
   }
 
   async open(): Promise<void> {
-    this.#open = await openCompactedLog(this.#disk, this.#clock, this.#config, (cause) => {
+    this.#open = await this.#openLog((cause) => {
       this.offlineCause = cause;
     });
   }
@@ -228,13 +238,14 @@ export class CompactionScenario {
                         ? 'reopen'
                         : 'wait';
     this.stepCounts.set(step, (this.stepCounts.get(step) ?? 0) + 1);
-    await this.#runStep(step);
+    await this.run(step);
     if (this.offlineCause !== undefined) {
       throw new TidemarkError('KAFKA_STORAGE_ERROR', 'the folder is offline', { cause: this.offlineCause });
     }
   }
 
-  async #runStep(step: string): Promise<void> {
+  /** Runs one of the steps that `step` draws. */
+  async run(step: string): Promise<void> {
     const clock = this.#clock;
     switch (step) {
       case 'append':

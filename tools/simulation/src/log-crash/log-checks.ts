@@ -102,6 +102,13 @@ export async function timestampViolations(log: PartitionLog, bytes: Uint8Array):
   return faults;
 }
 
+/** Describes how a log has changed although it should not have. `what` is the reason of the comparison. */
+export function viewDifferences(before: LogView, after: LogView, what: string): string[] {
+  const range = ({ startOffset, endOffset }: LogView): string => `${startOffset}..${endOffset}`;
+  if (range(before) !== range(after)) return [`${what}: ${range(before)} became ${range(after)}`];
+  return Buffer.compare(before.bytes, after.bytes) === 0 ? [] : [`${what}: different bytes`];
+}
+
 function densityFaults(found: readonly FoundBatch[], startOffset: number, endOffset: number): string[] {
   const faults: string[] = [];
   let next = found[0]?.baseOffset ?? endOffset;

@@ -13,7 +13,7 @@ import {
   type ProducerStamp,
   type ScenarioBatch,
 } from './scenario-batches.ts';
-import type { ScenarioLog } from './scenario-log.ts';
+import type { ScenarioLogAccess } from './scenario-log.ts';
 
 export type ScenarioStep = (typeof weightedSteps)[number][0];
 
@@ -48,7 +48,7 @@ export class LogScenario {
   readonly model = new LogModel();
   /** How often each step was run. */
   readonly stepCounts = new Map<ScenarioStep, number>();
-  readonly #log: ScenarioLog;
+  readonly #log: ScenarioLogAccess;
   readonly #clock: SimClock;
   readonly #prng: SimPrng;
   readonly #batches: ScenarioBatches;
@@ -58,7 +58,7 @@ export class LogScenario {
   readonly #producers: number[] = [];
   #interrupted = false;
 
-  constructor(log: ScenarioLog, clock: SimClock, prng: SimPrng) {
+  constructor(log: ScenarioLogAccess, clock: SimClock, prng: SimPrng) {
     this.#log = log;
     this.#clock = clock;
     this.#prng = prng;
@@ -88,14 +88,25 @@ export class LogScenario {
     this.model.startMoving(log.logStartOffset);
   }
 
-  /** Starts one step and lets a little time pass. */
-  async step(): Promise<ScenarioStep> {
-    let drawn = this.#prng.below(totalWeight);
-    const step = weightedSteps.find(([, weight]) => (drawn -= weight) < 0)![0];
+  /** Starts one step, by default a random one, and lets a little time pass. */
+  async step(step = this.#draw()): Promise<ScenarioStep> {
     this.stepCounts.set(step, (this.stepCounts.get(step) ?? 0) + 1);
     await this.#begin(step);
     await this.#clock.advance(this.#prng.below(4) * 0.4);
     return step;
+  }
+
+  /**
+   * Starts an append, unless a truncation or restart is in progress. A timer may call this during any step.
+   * `quiet` reports its errors.
+   */
+  appendMeanwhile(): void {
+    if (this.#interrupted) return;
+    try {
+      this.#append([this.#batch()]);
+    } catch (error) {
+      this.#begun(Promise.reject(error instanceof Error ? error : new Error(String(error))));
+    }
   }
 
   /** Waits for all steps in progress. Throws if one failed. */
@@ -105,6 +116,11 @@ export class LogScenario {
     const outcomes = await this.#clock.settle(Promise.allSettled(underWay));
     this.listen();
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  #draw(): ScenarioStep {
+    let drawn = this.#prng.below(totalWeight);
+    return weightedSteps.find(([, weight]) => (drawn -= weight) < 0)![0];
   }
 
   async #begin(step: ScenarioStep): Promise<void> {

@@ -28,7 +28,7 @@ export const SCENARIO_JOURNAL: JournalLimits = {
   writesBeforeCreation: 0,
 };
 
-const scenarioConfig = (flushPolicy: FlushPolicy): LogConfig => ({
+export const scenarioConfig = (flushPolicy: FlushPolicy): LogConfig => ({
   ...defaultLogConfig,
   segmentBytes: 12 * 1024,
   indexIntervalBytes: 700,
@@ -38,6 +38,9 @@ const scenarioConfig = (flushPolicy: FlushPolicy): LogConfig => ({
   flushPolicy,
   ...(flushPolicy === 'os' ? { flushMessages: 25, flushMs: 5_000 } : {}),
 });
+
+/** What a story needs of its log. */
+export type ScenarioLogAccess = Omit<ScenarioLog, 'offlineCause'>;
 
 export class ScenarioLog {
   readonly flushPolicy: FlushPolicy;
