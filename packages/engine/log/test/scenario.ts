@@ -20,7 +20,7 @@ import {
   type ReadResult,
 } from '@tidemark/log';
 import { BatchBuilder, readBatchHeader, RecordCursor, type BatchHeader, type Codecs } from '@tidemark/record';
-import { SimClock, SimDisk, SimPrng } from '@tidemark/simulation';
+import { SimClock, SimDisk, SimPrng } from '@tidemark/simulation/storage';
 
 export const NAME = 'orders-0';
 export const TOPIC_ID: TopicId = topicIdFromBytes(new Uint8Array(16).fill(7));

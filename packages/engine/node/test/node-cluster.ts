@@ -30,12 +30,14 @@ interface Machine {
 
 interface ClusterOptions extends Pick<NodeSettings['replicas'], 'coordinatorLogs'> {
   readonly hasRealReserve?: boolean;
+  /** Changes the settings of a node at each start. */
+  readonly adjust?: (settings: NodeSettings) => NodeSettings;
 }
 
 export async function startCluster(
   count: number,
   settings = '',
-  { hasRealReserve = false, coordinatorLogs }: ClusterOptions = {},
+  { hasRealReserve = false, coordinatorLogs, adjust = (unchanged) => unchanged }: ClusterOptions = {},
 ) {
   const clock = new SimClock();
   const network = new SimNetwork({ clock, prng: new SimPrng(2) });
@@ -48,7 +50,7 @@ export async function startCluster(
     const file = `node.id=${id}\ncluster.id=test\ncontroller.quorum.voters=${voters}\n${settings}`;
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new RangeError('not a configuration');
-    const defaults = nodeSettings(resolved.config);
+    const defaults = adjust(nodeSettings(resolved.config));
     const limits = { ...defaults.replicas.coordinatorLogs, ...coordinatorLogs };
     const usual = { ...defaults, replicas: { ...defaults.replicas, coordinatorLogs: limits } };
     const hang = new DiskHang();

@@ -40,6 +40,14 @@ describe('broker registration', () => {
     });
   });
 
+  it('can report a lost journal only from metadata.version 5 on', () => {
+    const cluster = new TestCluster('', 1, 4);
+    cluster.must({ type: 'registerCluster', clusterId: CLUSTER_ID });
+    cluster.lostJournals.add(2);
+    expect(cluster.tryRegister(1).ok).to.equal(true);
+    expect(cluster.tryRegister(2)).to.include({ error: 'UNSUPPORTED_VERSION' });
+  });
+
   it('stores the directory id and rejects an invalid one', () => {
     const cluster = liveCluster(1);
     expect(cluster.image.broker(1)!.directoryId).to.equal(uuid(1));
@@ -106,6 +114,24 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
     cluster.register(2, '', 77);
     expect(cluster.partition('a')).to.deep.include({ isr: [1], elr: [] });
   });
+
+  for (const shutdown of ['a crash', 'a clean shutdown']) {
+    it(`removes it from ISR and ELR if it has lost its journal, even with flush.policy=ack after ${shutdown}`, () => {
+      const cluster = liveCluster(3);
+      cluster.flushPolicy = 'ack';
+      cluster.create({ name: 'a', assignments, configs: new Map([['flush.policy', 'ack']]) });
+      cluster.fence(3);
+      cluster.fence(2);
+      cluster.lostJournals.add(1).add(2);
+      const restart = (id: number) =>
+        cluster.register(id, '', 70 + id, shutdown === 'a crash' ? -1 : cluster.image.broker(id)!.epoch);
+      restart(2);
+      expect(cluster.partition('a')).to.deep.include({ isr: [1], elr: [] });
+      cluster.nowMs += SESSION_MS;
+      restart(1);
+      expect(cluster.partition('a')).to.deep.include({ isr: [], elr: [], lastKnownElr: [1] });
+    });
+  }
 
   it('uses the flush.policy of the topic before the one that the broker reported', () => {
     const cluster = liveCluster(3);

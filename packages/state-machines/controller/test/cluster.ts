@@ -66,6 +66,8 @@ export class TestCluster {
   readonly hostIds = new Map<number, string>();
   /** The memory for stored state with which brokers register. */
   stateCapacityBytes: number | undefined;
+  /** The brokers that report a lost journal when they register. */
+  readonly lostJournals = new Set<number>();
   readonly sessions = new BrokerSessions(SESSION_MS, 500);
   /** Records of the last command. */
   records: readonly MetadataRecord[] = [];
@@ -148,6 +150,7 @@ export class TestCluster {
       flushPolicy: this.flushPolicy,
       hostId: this.hostIds.get(id),
       stateCapacityBytes: this.stateCapacityBytes,
+      hasLostJournal: this.lostJournals.has(id) || undefined,
     });
   }
 
