@@ -296,6 +296,15 @@ describe('a log that uses the journal', () => {
     expect(await syncsOf(world, () => write(world, log, 'a', 'b'))).to.deep.equal(['segment', ENTRIES]);
   });
 
+  it('does not count as uncleanable if the disk fails while a swap waits for the journal', async () => {
+    const world = await openJournaled();
+    await logWithOldValues(world);
+    world.disk.inject({ error: 'EIO', operation: 'sync', path: (path) => path === ENTRIES });
+    const outcome = await world.logManager.cleanNext(10_000).catch((error: unknown) => error);
+    expect(outcome).to.include({ error: 'KAFKA_STORAGE_ERROR' });
+    expect(world.logManager.uncleanable.size).to.equal(0);
+  });
+
   it('syncs its segment before the recovery point passes a record', async () => {
     const world = await openJournaled(undefined, ALWAYS_CHECKPOINT);
     const log = await logWith(world, NAME, ['journaled']);

@@ -189,7 +189,8 @@ export class LogCompaction {
       this.#context.warn(`The disk is full. ${name} will be compacted when there is space.`, error);
       return { type: 'postponed', name };
     }
-    if (!(error instanceof TidemarkError)) throw error;
+    // If the folder is offline, the error says nothing about the contents of this log.
+    if (!(error instanceof TidemarkError) || this.#context.offline !== undefined) throw error;
     if (error.error === 'CORRUPT_MESSAGE') this.#state.isDamageSuspected = true;
     this.#uncleanable = failure(error.error, error.detail);
     this.#context.warn(`The log ${name} can no longer be compacted. ${error.detail}`, error);
