@@ -1,24 +1,11 @@
 // Mutants of the rules that random runs do not reach. Each is planted into its source file while a scripted
 // test runs, and that test must fail.
-import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import { expect } from 'chai';
+import { itCatches, type MutantsByTest } from './rule-mutant-runner.ts';
 
-const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const CONTROLLER = 'packages/state-machines/controller';
 const REPAIR = `${CONTROLLER}/src/repair`;
 
-interface RuleMutant {
-  readonly name: string;
-  readonly file: string;
-  readonly find: string;
-  readonly replace: string;
-  /** A part of the title of the test that must fail. */
-  readonly title: string;
-}
-
-const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
+const MUTANTS_BY_TEST: MutantsByTest = {
   [`${CONTROLLER}/test/replica-repair.test.ts`]: [
     {
       name: 'the repair ignores disk space',
@@ -165,28 +152,4 @@ const MUTANTS_BY_TEST: Readonly<Record<string, readonly RuleMutant[]>> = {
   ],
 };
 
-/** Returns the output of the test. `tools/build/typescript-hooks.js` plants the mutant. */
-function runWith({ file, find, replace, title }: RuleMutant, test: string): Promise<string> {
-  const args = ['node_modules/mocha/bin/mocha.js', '--reporter=dot', '--fgrep', title, test];
-  const env = {
-    ...process.env,
-    TIDEMARK_SOURCE_MUTANT: JSON.stringify({ path: ROOT + file, find, replace }),
-  };
-  return new Promise((resolve) => {
-    execFile(process.execPath, args, { cwd: ROOT, env }, (_, stdout, stderr) => resolve(stdout + stderr));
-  });
-}
-
-describe('a test fails @extended', () => {
-  for (const [test, mutants] of Object.entries(MUTANTS_BY_TEST)) {
-    for (const mutant of mutants) {
-      it(`if ${mutant.name}`, async () => {
-        const parts = readFileSync(ROOT + mutant.file, 'utf8').split(mutant.find);
-        expect(parts.length - 1, 'the number of places that the mutant changes').to.equal(1);
-        const output = await runWith(mutant, test);
-        expect(output).to.match(/\d+ failing/);
-        expect(output).not.to.match(/(Reference|Syntax)Error/);
-      });
-    }
-  }
-});
+describe('a test fails @extended', () => itCatches(MUTANTS_BY_TEST));
