@@ -30,6 +30,8 @@ export {
   type CrashPointOptions,
   type CrashPointReport,
 } from './log-crash/crash-points.ts';
+export { exploreJournalCrashes, exploreJournalFaults } from './log-crash/journal-points.ts';
+export { journalSituations } from './log-crash/journal-situations.ts';
 export { exploreFaultPoints } from './log-crash/fault-points.ts';
 export * from './cluster/checkers/client-history.ts';
 export * from './cluster/checkers/cluster-checks.ts';
