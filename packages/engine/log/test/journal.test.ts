@@ -182,6 +182,15 @@ describe('the file of the journal', () => {
     expect(await survivors(world, NAME)).to.deep.equal(['synced', 'a', 'b']);
   });
 
+  it('is not created in a folder without permission, which takes nothing offline', async () => {
+    const world = await openFolder();
+    const isInFolder = (path: string): boolean => path.startsWith('data/journal/');
+    world.disk.inject({ error: 'EACCES', operation: 'open', path: isInFolder, times: Infinity });
+    const log = await logWith(world, NAME, ['a', 'b']);
+    expect(world.warnings.join()).to.contain('The journal could not be created');
+    expect([world.offline, log.syncedOffset]).to.deep.equal([[], 3]);
+  });
+
   it('is given up if the disk becomes full during its creation, and tried again later', async () => {
     const world = await openFolder(new SimDisk({ capacityBytes: JOURNAL.capacityBytes }));
     const log = await logWith(world, NAME, ['a', 'b']);

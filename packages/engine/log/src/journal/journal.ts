@@ -2,6 +2,7 @@
 // write, and its log then syncs the segment. An entry that is not void always matches its segment, so a
 // replay can never undo a change.
 
+import { isCausedByOpenFailure } from '../disk/disk-failure.ts';
 import { ActiveLogs } from './active-logs.ts';
 import type { JournalContext, JournalLimits } from './journal-context.ts';
 import { JournalFile, type JournalPaths } from './journal-file.ts';
@@ -91,7 +92,8 @@ export class Journal {
         return;
       }
     } catch (error) {
-      context.handleDiskError(error);
+      // A missing permission in the journal's folder puts no record at risk.
+      if (!isCausedByOpenFailure(error)) context.handleDiskError(error);
       context.warn('The journal could not be created, so each partition syncs its own segment.', error);
     }
     await context.attempt('The folder of the journal', () => file.remove());
