@@ -110,7 +110,7 @@ const MUTANTS_BY_TEST: MutantsByTest = {
     {
       name: 'the size of a segment stays unsynced after a rollback',
       file: `${LOG}/src/append/journaled-writes.ts`,
-      find: 'this.#isSizeUnsynced = true;',
+      find: 'this.#cutOffset = this.#state.nextOffset;',
       replace: '',
       title: 'failed write was cut off',
     },
@@ -171,6 +171,20 @@ const MUTANTS_BY_TEST: MutantsByTest = {
       find: 'view.getUint32(0) === crc32c(bytes, CRC_BYTES, sizeBytes)',
       replace: 'true',
       title: 'before its end is damaged',
+    },
+    {
+      name: 'a replay overwrites the batches of a replaced segment',
+      file: `${JOURNAL}/journal-replay.ts`,
+      find: 'if (await wouldChangeBatches(file, own)) return false;',
+      replace: '',
+      title: 'replaced by a copy',
+    },
+    {
+      name: 'garbage counts as a replaced segment',
+      file: `${JOURNAL}/replay-conflict.ts`,
+      find: 'return isInIntactBatch(file, sizeBytes, position);',
+      replace: 'return true;',
+      title: 'left garbage',
     },
     {
       name: 'a record can pass for a frame',

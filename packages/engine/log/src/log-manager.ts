@@ -495,7 +495,11 @@ export class LogManager {
         await checkpoints.save();
       }
       if (!(await this.#replay.replay({ name, topicId }))) {
-        if (!acceptsLoss) throw dataLossError(name, 'has lost a segment for which the journal has records');
+        if (!acceptsLoss)
+          throw dataLossError(
+            name,
+            'lacks the segment that the journal has records for: it is missing or was replaced',
+          );
         await this.#replay.discard(name);
       }
       const recoveryPoint = checkpoints.recoveryPoints.get(name);

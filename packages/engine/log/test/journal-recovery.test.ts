@@ -326,6 +326,24 @@ describe('the journal keeps the entries of a log', () => {
     expect(await survivors(world, NAME)).to.deep.equal(['new']);
   });
 
+  it('out of a segment that was replaced by a copy with other records', async () => {
+    const replica = await openLogManager();
+    const copied = ['synced', 'a longer record than those of the journal', 'z'];
+    await logWith(replica, NAME, copied.slice(1));
+    const disk = await crashedDisk();
+    await overwrite(disk, SEGMENT, 0, replica.disk.contents().get(SEGMENT)!);
+    const world = await openFolder(disk);
+    expect(await errorOf(openLog(world))).to.include({ error: 'CORRUPT_MESSAGE' });
+    await overwrite(disk, `data/${NAME}/${ACCEPT_LOSS_FILE}`, 0, new Uint8Array(0));
+    expect(await valuesIn(world, NAME)).to.deep.equal(copied);
+  });
+
+  it('only until the start if a crash has left garbage in their place', async () => {
+    const disk = await crashedDisk();
+    await overwrite(disk, SEGMENT, disk.contents().get(SEGMENT)!.length, new Uint8Array(500).fill(0xab));
+    expect(await recoveredValues(disk, NAME)).to.deep.equal(ALL);
+  });
+
   it('out of a directory of another topic', async () => {
     const topicId = topicIdFromBytes(new Uint8Array(16).fill(8));
     const disk = await crashedDisk();

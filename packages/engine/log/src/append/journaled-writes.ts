@@ -25,7 +25,8 @@ export class JournaledWrites implements JournalUser {
   readonly #entries: Entry[] = [];
   #latest: Entry = { position: -1, baseOffset: 0, endOffset: 0 };
   #durablePosition = -1;
-  #isSizeUnsynced = false;
+  /** The log end after the last failed write was cut off. Only a sync beyond it makes that cut durable. */
+  #cutOffset = -1;
 
   constructor(context: LogContext, state: LogState, sync: SyncLoop, onFlushed: () => void) {
     this.key = encodeKey(state);
@@ -39,8 +40,8 @@ export class JournaledWrites implements JournalUser {
   add({ runs, snapshots, baseOffset, endOffset, sizeBytes }: WriteGroup): boolean {
     const { journal, urgentPartition } = this.#context;
     // An entry restores only bytes of an existing file, not a new name or a lower size.
-    const changesFiles = snapshots.length > 0 || !this.#sync.areNamesDurable || this.#isSizeUnsynced;
-    this.#isSizeUnsynced = false;
+    const isCutUnsynced = this.#state.syncedOffset <= this.#cutOffset;
+    const changesFiles = snapshots.length > 0 || !this.#sync.areNamesDurable || isCutUnsynced;
     if (changesFiles || this.#state.name === urgentPartition) return false;
     const { segment, position, parts } = runs[0]!;
     const added = journal.add(this, { baseOffset: segment.baseOffset, position, parts }, sizeBytes);
@@ -53,7 +54,7 @@ export class JournaledWrites implements JournalUser {
 
   /** Call this when a failed write is cut off the segment without a sync. */
   rolledBack(): void {
-    this.#isSizeUnsynced = true;
+    this.#cutOffset = this.#state.nextOffset;
   }
 
   onDurable(position: number): void {

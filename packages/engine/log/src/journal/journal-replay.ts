@@ -12,6 +12,7 @@ import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
 import type { JournalContext } from './journal-context.ts';
 import { createEmptyFile, type JournalPaths, readJournal, removeMarker } from './journal-file.ts';
 import { decodeKey, entriesOf, type JournaledLog, type JournalEntry, paddedBytes } from './journal-format.ts';
+import { wouldChangeBatches } from './replay-conflict.ts';
 
 const LOGS_AT_ONCE = 32;
 
@@ -91,7 +92,7 @@ export class JournalReplay {
 
   /**
    * Replays the entries that the log still waits for. Call this before the log is recovered. Resolves with
-   * false, and keeps the entries, if the segment that they belong to is lost.
+   * false, and keeps the entries, if the segment that they belong to is lost or was replaced.
    */
   async replay({ name, topicId }: JournaledLog): Promise<boolean> {
     const log = this.#waiting.get(name);
@@ -153,7 +154,7 @@ export class JournalReplay {
     if (isWritten || !partitions.isKnown(name)) this.#waiting.delete(name);
     else {
       this.#context.warn(
-        `The journal keeps the last records of ${name}, because its segment is missing or cannot be written. ` +
+        `The journal keeps the last records of ${name}, because its segment is missing, has other records or cannot be written. ` +
           'Until this partition is opened or deleted, the other partitions sync their own segments, which is slower.',
         cause,
       );
@@ -161,7 +162,7 @@ export class JournalReplay {
     return isWritten;
   }
 
-  /** Writes and syncs the entries. Resolves with false if a segment of them is lost. */
+  /** Writes and syncs the entries. Resolves with false if a segment of them is lost or was replaced. */
   async #write({ name, runs }: WaitingLog): Promise<boolean> {
     const { disk, space } = this.#context;
     const directory = `${this.#paths.directory}/${name}`;
@@ -178,6 +179,7 @@ export class JournalReplay {
       const file = await disk.open(`${directory}/${segmentFileName(baseOffset, 'log')}`, 'write');
       try {
         const own = runs.filter((run) => run.baseOffset === baseOffset);
+        if (await wouldChangeBatches(file, own)) return false;
         const growthBytes = paddedBytes(own.at(-1)!.endPosition) - paddedBytes(await file.sizeBytes());
         if (growthBytes > 0) space.chargeRecovered(file.path, growthBytes);
         for (const { parts, position } of own)
