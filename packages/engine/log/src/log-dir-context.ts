@@ -65,6 +65,11 @@ export interface LogDirSettings {
    * closed. Default: 2,048.
    */
   readonly maxOpenFiles?: number | undefined;
+  /**
+   * Maximum number of concurrent syncs, apart from those of the journal and of `urgentPartition`. It must be
+   * below the number of threads that serve the disk. Default: 32.
+   */
+  readonly maxSyncs?: number | undefined;
   /** The partition whose disk operations do not queue behind those of the others, or use the journal. */
   readonly urgentPartition?: string | undefined;
   /**

@@ -128,7 +128,11 @@ export class LogManager {
     let logManager: LogManager | undefined;
     const disk = new DescriptorCache(options.disk, clock, {
       maxOpenFiles,
-      urgentDirectory: urgentPartition === undefined ? undefined : `${directory}/${urgentPartition}`,
+      maxSyncs: options.maxSyncs,
+      urgentDirectories: [
+        journalPaths(directory).folder,
+        ...(urgentPartition === undefined ? [] : [`${directory}/${urgentPartition}`]),
+      ],
       onFailure: (cause) => {
         if (logManager !== undefined) logManager.#context.goOffline(cause);
       },

@@ -30,7 +30,7 @@ class Descriptors {
 const NAMES = Array.from({ length: 100 }, (_, index) => `orders-${index}`);
 
 function cacheOf(disk: Disk, onFailure: (cause: unknown) => void = () => undefined): DescriptorCache {
-  const options = { maxOpenFiles: 4, urgentDirectory: 'urgent', onFailure, onExhausted: () => undefined };
+  const options = { maxOpenFiles: 4, urgentDirectories: ['urgent'], onFailure, onExhausted: () => undefined };
   return new DescriptorCache(disk, new SimClock(), options);
 }
 
@@ -84,7 +84,11 @@ describe('a log folder in a process without free file descriptors', () => {
     const world = await openLogManager(disk, { disk: descriptors.disk });
     const logs = await Promise.all(NAMES.slice(0, 4).map((name) => openLog(world, smallSegments, name)));
     descriptors.limit = 1;
-    for (const log of logs.slice(1)) await appended(log);
+    for (const log of logs.slice(1)) {
+      await appended(log);
+      // A file keeps its descriptor while it is being synced.
+      await log.flush();
+    }
     expect(world.warnings).to.deep.equal([]);
     descriptors.limit = 0;
     const waiting = appended(logs[0]!, { text: 'late' });
@@ -128,8 +132,8 @@ describe('a descriptor cache', () => {
     const cache = cacheOf(new SimDisk());
     const ended: string[] = [];
     await Promise.all(
-      ['a', 'b', 'c', 'urgent/d'].map((path) => cache.stat(path).then(() => ended.push(path))),
+      ['a', 'urgent-0/b', 'c', 'urgent/d'].map((path) => cache.stat(path).then(() => ended.push(path))),
     );
-    expect(ended).to.deep.equal(['a', 'urgent/d', 'b', 'c']);
+    expect(ended.slice(2)).to.deep.equal(['urgent-0/b', 'c']);
   });
 });

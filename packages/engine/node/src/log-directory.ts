@@ -104,6 +104,7 @@ export function openLogManager(
     directory: ROOT,
     buffers: ports.buffers,
     maxOpenFiles: ports.maxOpenFiles,
+    maxSyncs: ports.maxSyncs,
     urgentPartition: METADATA_LOG_NAME,
     onOffline: (cause) => {
       onOffline(cause);

@@ -30,6 +30,8 @@ export interface NodePorts {
   readonly directory: string;
   /** Maximum number of file descriptors for the log directory, see `LogDirSettings`. */
   readonly maxOpenFiles?: number | undefined;
+  /** Maximum number of concurrent syncs of partitions, see `LogDirSettings`. */
+  readonly maxSyncs?: number | undefined;
   /**
    * The buffer pool that the node shares with the process's listeners. By default, the node creates its own.
    */

@@ -9,7 +9,9 @@ type OpenMode = 'read' | 'write' | 'create';
 /** What a file needs from its `DescriptorCache`. */
 export interface DescriptorSource {
   /** Runs the operation once the cache's limit of concurrent operations allows it. */
-  run<T>(file: CachedFile, operation: () => Promise<T>): Promise<T>;
+  run<T>(file: CachedFile, operation: () => Promise<T>, isSync: boolean): Promise<T>;
+  /** Calls `sync` once the cache's limit of concurrent syncs allows it. */
+  limitSync(file: CachedFile, sync: () => Promise<void>): Promise<void>;
   acquire(file: CachedFile, mode: OpenMode): Promise<DiskFile>;
   used(file: CachedFile): void;
   closed(file: CachedFile): void;
@@ -18,6 +20,8 @@ export interface DescriptorSource {
 
 export class CachedFile implements DiskFile {
   readonly path: string;
+  /** Whether the file is in an urgent directory, and so exempt from the cache's queues. */
+  readonly isUrgent: boolean;
   /**
    * Whether the descriptor must stay open. Set when the file may have been renamed or removed, so that it
    * cannot be reopened by its path.
@@ -45,8 +49,9 @@ export class CachedFile implements DiskFile {
   /** The error of a failed fsync. Later syncs throw it instead of retrying the fsync. */
   #failure: { readonly cause: unknown } | undefined;
 
-  constructor(path: string, mode: OpenMode, descriptors: DescriptorSource) {
+  constructor(path: string, mode: OpenMode, isUrgent: boolean, descriptors: DescriptorSource) {
     this.path = path;
+    this.isUrgent = isUrgent;
     this.#mode = mode;
     this.#descriptors = descriptors;
   }
@@ -87,6 +92,11 @@ export class CachedFile implements DiskFile {
     return this.#descriptor !== undefined && this.#running === 0 && !this.isPinned;
   }
 
+  /** Whether an eviction would have to sync the file. */
+  get isDirty(): boolean {
+    return this.#changes > this.#syncedChanges;
+  }
+
   /** Opens the file, which acquires its first descriptor. */
   attach(): Promise<void> {
     return this.#use(() => Promise.resolve());
@@ -118,7 +128,7 @@ export class CachedFile implements DiskFile {
   async #detach(file: DiskFile): Promise<void> {
     try {
       try {
-        if (this.#changes > this.#syncedChanges) await this.#sync(file);
+        if (this.isDirty) await this.#sync(file);
       } finally {
         await file.close();
       }
@@ -128,7 +138,11 @@ export class CachedFile implements DiskFile {
     }
   }
 
-  async #sync(file: DiskFile): Promise<void> {
+  #sync(file: DiskFile): Promise<void> {
+    return this.#descriptors.limitSync(this, () => this.#syncNow(file));
+  }
+
+  async #syncNow(file: DiskFile): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure.cause;
     const changes = this.#changes;
     try {
@@ -144,7 +158,7 @@ export class CachedFile implements DiskFile {
     if (this.#closing !== undefined) throw new DiskError('EINVAL', this.path, name);
     this.#pending += 1;
     try {
-      return await this.#descriptors.run(this, operation);
+      return await this.#descriptors.run(this, operation, name === 'sync');
     } finally {
       this.#ended();
     }

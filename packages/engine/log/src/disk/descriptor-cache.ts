@@ -1,7 +1,8 @@
 // A Disk on which any number of files can be open with a limited number of file descriptors, like
 // PostgreSQL's virtual file descriptors. Contract: a file needs a descriptor only during an operation, and
 // the least recently used one is closed to stay within the limit. Operations wait while the process has no
-// descriptors left: they never fail with EMFILE.
+// descriptors left: they never fail with EMFILE. Syncs never take all places for operations, nor all threads
+// of the disk, and operations in an urgent directory wait for no others.
 
 import { Semaphore, sleep } from '@tidemark/async';
 import {
@@ -20,11 +21,15 @@ import { CachedFile, type DescriptorSource } from './cached-file.ts';
 export interface DescriptorCacheOptions {
   /**
    * Maximum number of descriptors, at least 4. Files that are renamed or removed while they are open can
-   * exceed it.
+   * exceed it, and so can operations in urgent directories.
    */
   readonly maxOpenFiles: number;
-  /** Operations on files in this directory do not queue behind others. */
-  readonly urgentDirectory: string | undefined;
+  /** Maximum number of concurrent syncs outside of the urgent directories. Default: `MAX_SYNCS`. */
+  readonly maxSyncs?: number | undefined;
+  /**
+   * Operations in these directories do not queue behind others. Their users must run only a few at a time.
+   */
+  readonly urgentDirectories: readonly string[];
   /**
    * Called when a file could not be synced or closed during the eviction of its descriptor. Data that was
    * written to the file may be lost.
@@ -39,8 +44,9 @@ export interface DescriptorCacheOptions {
  * an urgent operation cannot overtake them.
  */
 const MAX_OPERATIONS = 64;
+const MAX_SYNCS = MAX_OPERATIONS / 2;
 /**
- * Maximum number of concurrent directory removals. Removing a large file occupies one of Node's four I/O
+ * Maximum number of concurrent directory removals. Removing a large file occupies one of Node's I/O
  * threads for a long time, and appends need the remaining threads.
  */
 const MAX_TREE_REMOVALS = 2;
@@ -58,6 +64,13 @@ export class DescriptorCache implements Disk {
    * wait for another operation's descriptor.
    */
   readonly #operations: Semaphore;
+  /** Operations that sync wait here first, so that they leave half of `#operations` to the others. */
+  readonly #syncOperations: Semaphore;
+  /**
+   * Limits the syncs themselves, which includes those of evictions. Its holders wait for nothing but the
+   * disk, so any operation may wait for it.
+   */
+  readonly #syncs: Semaphore;
   readonly #treeRemovals = new Semaphore(MAX_TREE_REMOVALS);
   /**
    * The share of `maxOpenFiles` that is available for files. The rest is reserved for directory operations,
@@ -76,19 +89,21 @@ export class DescriptorCache implements Disk {
   #reportedMs = -Infinity;
 
   constructor(disk: Disk, clock: Clock, options: DescriptorCacheOptions) {
-    const { maxOpenFiles } = options;
+    const { maxOpenFiles, maxSyncs = MAX_SYNCS } = options;
     invariant(maxOpenFiles >= 4, 'a log folder has at least 4 file descriptors', { maxOpenFiles });
     const operations = Math.min(MAX_OPERATIONS, Math.floor(maxOpenFiles / 4));
     this.#disk = disk;
     this.#clock = clock;
     this.#options = options;
     this.#operations = new Semaphore(operations);
+    this.#syncOperations = new Semaphore(Math.ceil(operations / 2));
+    this.#syncs = new Semaphore(maxSyncs);
     this.#maxFileDescriptors = maxOpenFiles - operations;
   }
 
   open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
     return this.#run(path, async () => {
-      const file = new CachedFile(path, mode, this.#descriptors);
+      const file = new CachedFile(path, mode, this.#isUrgent(path), this.#descriptors);
       const keys = this.#register(file);
       // If the file or one of its directories is being renamed or removed, the file may not be found under
       // this path again. So pin its descriptor.
@@ -115,7 +130,7 @@ export class DescriptorCache implements Disk {
       // An earlier attempt may have created the directory without syncing its name.
       if (attempts > 1) await this.#disk.syncDirectory(parentOf(path));
     };
-    return this.#run(path, () => this.#withDescriptor(make));
+    return this.#runDirectorySync(path, make);
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -143,7 +158,7 @@ export class DescriptorCache implements Disk {
   syncDirectory(path: string): Promise<void> {
     // Retrying on EMFILE is safe: that error comes from opening the directory, so a failed fsync is never
     // repeated.
-    return this.#run(path, () => this.#withDescriptor(() => this.#disk.syncDirectory(path)));
+    return this.#runDirectorySync(path, () => this.#disk.syncDirectory(path));
   }
 
   space(): Promise<FileSystemSpace | undefined> {
@@ -155,11 +170,14 @@ export class DescriptorCache implements Disk {
   }
 
   readonly #descriptors: DescriptorSource = {
-    run: (file, operation) => this.#run(file.path, operation),
+    run: (file, operation, isSync) => (file.isUrgent ? operation() : this.#enqueue(operation, isSync)),
+    limitSync: (file, sync) => (file.isUrgent ? sync() : this.#syncs.run(sync)),
     acquire: async (file, mode) => {
       this.#attached.add(file);
       try {
-        if (this.#attached.size > this.#maxFileDescriptors) await this.#evict();
+        // An urgent file does not wait for the sync of another one. The next open makes up for that.
+        while (this.#attached.size > this.#maxFileDescriptors)
+          if (!(await this.#evict({ isCleanOnly: file.isUrgent }))) break;
         return await this.#withDescriptor(() => this.#disk.open(file.path, mode));
       } catch (error) {
         this.#attached.delete(file);
@@ -173,10 +191,23 @@ export class DescriptorCache implements Disk {
     failed: (cause) => this.#options.onFailure(cause),
   };
 
+  /** Compares whole names, because a topic may be called `journal`. */
+  #isUrgent(path: string): boolean {
+    return this.#options.urgentDirectories.some((each) => path === each || path.startsWith(`${each}/`));
+  }
+
   #run<T>(path: string, operation: () => Promise<T>): Promise<T> {
-    const { urgentDirectory } = this.#options;
-    const isUrgent = urgentDirectory !== undefined && path.startsWith(urgentDirectory);
-    return this.#operations.run(operation, { isUrgent });
+    return this.#isUrgent(path) ? operation() : this.#enqueue(operation, false);
+  }
+
+  #runDirectorySync(path: string, sync: () => Promise<void>): Promise<void> {
+    if (this.#isUrgent(path)) return this.#withDescriptor(sync);
+    return this.#enqueue(() => this.#withDescriptor(() => this.#syncs.run(sync)), true);
+  }
+
+  #enqueue<T>(operation: () => Promise<T>, isSync: boolean): Promise<T> {
+    const operations = this.#operations;
+    return isSync ? this.#syncOperations.run(() => operations.run(operation)) : operations.run(operation);
   }
 
   /**
@@ -208,10 +239,10 @@ export class DescriptorCache implements Disk {
     }
   }
 
-  /** Closes the least recently used descriptor. Returns false if all are in use. */
-  async #evict(): Promise<boolean> {
+  /** Closes the least recently used descriptor. Returns false if none can be closed. */
+  async #evict({ isCleanOnly = false } = {}): Promise<boolean> {
     for (const file of this.#attached) {
-      if (!file.isEvictable) continue;
+      if (!file.isEvictable || (isCleanOnly && file.isDirty)) continue;
       this.#attached.delete(file);
       await file.evict();
       return true;

@@ -51,6 +51,7 @@ import { NodeClock } from './node-clock.ts';
 import { NodePrng } from './node-prng.ts';
 import { shareHeap } from './shared-heap.ts';
 import { ThreadBatchWorker } from './thread-batch-worker.ts';
+import { maxPartitionSyncs } from './thread-pool.ts';
 
 export interface BrokerOptions {
   readonly config: BrokerConfig;
@@ -303,6 +304,7 @@ function storagePorts({ config, diskAt, storeAt }: BrokerOptions, folder: string
     disk: diskAt?.(folder) ?? new NodeDisk(folder, (durationMs) => metrics.fsync.observe(durationMs)),
     directory: folder,
     maxOpenFiles: maxLogDescriptors(processLimits()),
+    maxSyncs: maxPartitionSyncs(process.env),
     openStore: () => storeAt?.(storePath) ?? LevelDbStore.open(storePath),
     backupCipher: backupCipherOf(config),
   };
