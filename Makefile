@@ -9,7 +9,8 @@ BIN := node_modules/.bin
 # GOGC lets the compiler, a Go program, collect garbage less often.
 TSC := GOGC=400 node node_modules/typescript-native/bin/tsc
 # Packages are already compiled in parallel. More checkers for each package would only repeat work.
-BUILD := $(TSC) -b --stopBuildOnErrors --checkers 1
+# The command is `main.js` in every version. It is a link, because Node would load a file with that name as an ES module.
+BUILD := $(TSC) -b --stopBuildOnErrors --checkers 1 && chmod +x packages/cli/dist/main.cjs && ln -sf main.cjs packages/cli/dist/main.js
 TSX := node --import=tsx --conditions=@tidemark/source
 # Only the command line sets these. Some systems have NAME in the environment.
 NAME :=
@@ -31,7 +32,6 @@ node_modules/.package-lock.json: package-lock.json .npmrc
 build: node_modules/.package-lock.json ## Compile all packages
 	$(BUILD)
 	node tools/build/bundle-console.js
-	@chmod +x packages/cli/dist/main.js
 
 format: node_modules/.package-lock.json ## Format all files, and wrap comments at the width of the code
 	$(BIN)/oxfmt .

@@ -60,6 +60,8 @@ ENV NODE_ENV=production \
 # time of day, and so stops for as long as the clock was set back.
 ENV LD_PRELOAD=libjemalloc.so.2 \
     MALLOC_CONF=narenas:1,dirty_decay_ms:1000
+# The command chooses the same size, but cannot do so if NODE_OPTIONS preloads a module, as for tracing.
+ENV UV_THREADPOOL_SIZE=16
 # `tidemark cluster init` writes this name into the compose files. The variable lacks the prefix TIDEMARK_, because it is not a setting.
 ARG IMAGE=tidemark:local
 ENV IMAGE_OF_TIDEMARK=${IMAGE}

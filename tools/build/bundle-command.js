@@ -1,6 +1,6 @@
 // Writes packages/cli/dist/bundle, a `tidemark` command for `make test`, which starts it hundreds of times.
-// Most of a start is spent on finding and compiling code, so everything behind `main.js` becomes one script
-// with a V8 code cache (`cached-command.js`).
+// Most of a start is spent on finding and compiling code, so everything behind `run-process.js` becomes one
+// script with a V8 code cache (`cached-command.js`).
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -37,18 +37,19 @@ const { metafile } = await build({
   lineLimit: 200,
   metafile: true,
 });
-// `main.js` changes V8's flags. After that, V8 rejects the code cache of Node's own modules, so they are
-// loaded first.
+// `run-process.js` changes V8's flags. After that, V8 rejects the code cache of Node's own modules, so they
+// are loaded first.
 const imported = Object.values(metafile.outputs).flatMap(({ imports }) => imports.map(({ path }) => path));
 const builtins = [...new Set(imported)].filter(isBuiltin);
 await build({
   ...COMMON,
-  entryPoints: [`${BUILT}/main.js`],
+  entryPoints: [`${BUILT}/run-process.js`],
   outdir: BUNDLE,
   format: 'esm',
   external: ['./run-command-line.js'],
   banner: { js: `for (const name of ${JSON.stringify(builtins)}) process.getBuiltinModule(name);` },
 });
+copyFileSync(`${BUILT}/main.cjs`, `${BUNDLE}/main.cjs`);
 copyFileSync(new URL('cached-command.js', import.meta.url), `${BUNDLE}/run-command-line.js`);
 /** @type {Record<string, string>} */
 const imports = {};

@@ -1,6 +1,6 @@
 // Options of knip, which finds unused files, exports and dependencies. It reads the `exports` of each
 // package, but not the Makefile. A file that is started by its path must be listed as an entry.
-const ENTRIES = ['test/**/*.test.ts', 'src/**/*main.{ts,tsx}', '**/generate{,-*}.{js,ts}'];
+const ENTRIES = ['test/**/*.test.ts', 'src/**/*main.{ts,cts,tsx}', '**/generate{,-*}.{js,ts}'];
 
 export default {
   // A package's index may export only what another package or a test uses.

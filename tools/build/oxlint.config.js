@@ -177,7 +177,7 @@ export default {
       },
     },
     {
-      files: ['**/*.{ts,tsx}'],
+      files: ['**/*.{ts,cts,tsx}'],
       rules: {
         ...strictTypeChecked,
         'typescript/switch-exhaustiveness-check': 'error',

@@ -8,7 +8,7 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { build } from 'esbuild';
+import { build, transformSync } from 'esbuild';
 import { rollup } from 'rollup';
 import { dts } from 'rollup-plugin-dts';
 import { exportedNames } from './exported-names.js';
@@ -60,7 +60,12 @@ async function bundle({ source, exports = {}, entries = {}, kind }, folder) {
     logLevel: 'warning',
     ...(isCommand
       ? // Each command loads only its own code.
-        { format: 'esm', splitting: true, chunkNames: 'chunks/[name]-[hash]' }
+        {
+          format: 'esm',
+          outExtension: { '.js': '.mjs' },
+          splitting: true,
+          chunkNames: 'chunks/[name]-[hash]',
+        }
       : {
           format: 'cjs',
           outExtension: { '.js': '.cjs' },
@@ -161,8 +166,16 @@ function libraryFields({ exports }) {
   };
 }
 
+/** Writes `main.js`, the only CommonJS module of the command. Its header gives the reason. */
+function writeMain({ source }, folder) {
+  const { code } = transformSync(readFileSync(join(root, folderOf(source), 'src/main.cts')), {
+    loader: 'ts',
+  });
+  writeFileSync(join(folder, 'main.js'), code.replace('run-process.ts', 'run-process.mjs'), { mode: 0o755 });
+}
+
 const command = {
-  type: 'module',
+  type: 'commonjs',
   bin: { tidemark: './dist/main.js' },
   exports: { './command': './dist/main.js', './package.json': './package.json' },
 };
@@ -193,7 +206,7 @@ async function pack(name, described) {
   if (kind === 'library') {
     writeEntryPoints(described, code);
     if (await declarations(described, code)) dependencies['@types/node'] = '>=20';
-  }
+  } else writeMain(described, code);
   const manifest = {
     name,
     version,

@@ -24,16 +24,16 @@ export const published = {
     description: "A partitioned, replicated log with Kafka's model and disk format: server and command line.",
     keywords: ['log', 'streaming', 'queue', 'kafka', 'raft', 'broker', 'cli'],
     entries: {
-      main: 'src/main.ts',
+      'run-process': 'src/run-process.ts',
       'batch-thread-main': '../server/broker/src/process/batch-thread-main.ts',
       'md5-thread-main': '../server/object-store/src/s3/md5-thread-main.ts',
       'proto-thread-main': '../management/console/src/payloads/proto-thread-main.ts',
     },
     kind: 'command',
     imports: {
-      '#batch-thread': './dist/batch-thread-main.js',
-      '#md5-thread': './dist/md5-thread-main.js',
-      '#proto-thread': './dist/proto-thread-main.js',
+      '#batch-thread': './dist/batch-thread-main.mjs',
+      '#md5-thread': './dist/md5-thread-main.mjs',
+      '#proto-thread': './dist/proto-thread-main.mjs',
     },
   },
   '@tidemark/client': {

@@ -106,11 +106,11 @@ export class Project {
   /** Runs kafka-client.js in a container of its own in the cluster's network. */
   async kafkaInside(args, options = {}) {
     const client = ['--network', this.network, '--entrypoint', 'node', this.#environment.TIDEMARK_IMAGE];
-    const { stdout } = await run(['docker', 'create', ...client, '/app/kafka-client.js', ...args], options);
+    const { stdout } = await run(['docker', 'create', ...client, '/app/kafka-client.mjs', ...args], options);
     const id = stdout.trim();
     try {
       // Copied instead of mounted, because the Docker engine may run on another machine.
-      await run(['docker', 'cp', KAFKA_CLIENT, `${id}:/app/`], options);
+      await run(['docker', 'cp', KAFKA_CLIENT, `${id}:/app/kafka-client.mjs`], options);
       await run(['docker', 'cp', `${root}node_modules/kafkajs`, `${id}:/app/node_modules/`], options);
       return await run(['docker', 'start', '--attach', id], options);
     } finally {

@@ -1,5 +1,4 @@
-#!/usr/bin/env node
-// The entry point of the `tidemark` command: connects the command to the streams and signals of the process.
+// Connects the `tidemark` command to the streams and signals of the process, and exits when it has ended.
 // To start quickly, each command loads its own code only when it runs.
 import { waitUntilWritten } from './command-context.ts';
 import { exitCodes } from './exit.ts';
