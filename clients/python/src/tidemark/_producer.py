@@ -37,7 +37,7 @@ BATCH_BYTES = 512 * 1024
 # Each record and header counts with this overhead, which also limits their number in a batch.
 ENTRY_BYTES = 64
 LINGER_SECONDS = 0.002
-WINDOW_BYTES = 4 * 1024 * 1024
+LONE_WRITE_BYTES = 4 * 1024 * 1024
 WINDOW_WRITES = 16
 
 
@@ -263,9 +263,9 @@ class ProducerCore:
     def _may_send(self, write: Write) -> bool:
         # The open batch keeps growing while the broker is busy. A huge record travels alone, because a
         # message above the broker's limit leaves the outcome of the other writes unknown.
-        size = write.batch.size + sum(each.batch.size for each in self._sent)
+        largest = max(each.batch.size for each in (write, *self._sent))
         limit = 2 if write is self._open else WINDOW_WRITES
-        return not self._sent or (len(self._sent) < limit and size <= WINDOW_BYTES)
+        return not self._sent or (len(self._sent) < limit and largest <= LONE_WRITE_BYTES)
 
     def _take(self) -> Write:
         write = self._queued.popleft()

@@ -52,6 +52,15 @@ export class MemoryLimit {
     return this.of(this.share.limits);
   }
 
+  /**
+   * The largest charge that fits beside the present ones. It ignores what a first or large charge may exceed.
+   */
+  get freeBytes(): number {
+    const { whole } = this.share;
+    const freeBytes = this.maxBytes - this.usedBytes;
+    return whole === undefined ? freeBytes : (freeBytes - whole[this.kind].usedBytes) / 2;
+  }
+
   /** Returns the part of `bytes` that is of this kind. */
   of(bytes: MemoryBytes): number {
     return this.kind === 'heap' ? bytes.heapBytes : bytes.bufferBytes;

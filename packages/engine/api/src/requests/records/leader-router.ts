@@ -67,6 +67,11 @@ export class LeaderRouter {
     return this.#turn;
   }
 
+  /** Whether the running or last flush has sent so much that further senders must wait for the next one. */
+  get isFlushFull(): boolean {
+    return this.#flushedRecords >= RECORDS_PER_FLUSH;
+  }
+
   get isClosed(): boolean {
     return this.#isClosed;
   }
@@ -80,7 +85,9 @@ export class LeaderRouter {
     if (this.#senders.push(sender) > 1) return;
     const { clock } = this.#context;
     const leftMs = this.#flushedMs + BUSY_INTERVAL_MS - clock.monotonicMs();
-    if (this.#writesInFlight >= BUSY_WRITES && leftMs > 0) this.#linger = clock.setTimer(leftMs, this.#flush);
+    // What a full flush has left over does not linger.
+    const isBusy = this.#writesInFlight >= BUSY_WRITES && !this.isFlushFull;
+    if (isBusy && leftMs > 0) this.#linger = clock.setTimer(leftMs, this.#flush);
     else clock.setTimer(0, this.#flush);
   }
 
@@ -144,7 +151,7 @@ export class LeaderRouter {
     this.#flushedMs = this.#context.clock.monotonicMs();
     this.#flushedRecords = 0;
     let at = 0;
-    while (at < senders.length && this.#flushedRecords < RECORDS_PER_FLUSH) senders[at++]!();
+    while (at < senders.length && !this.isFlushFull) senders[at++]!();
     if (at < senders.length) {
       // The remaining senders stay ahead of those that were scheduled meanwhile, which have set a timer.
       if (this.#senders.length === 0) this.#context.clock.setTimer(0, this.#flush);

@@ -14,6 +14,7 @@ import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { catchUp } from '../linearizable-reads.ts';
 import { judgeBatch, judgeUnsentBatch, type BatchVerdict } from './batch-verdict.ts';
+import { flightBytes, type FlightLimit } from './flight-limit.ts';
 import type { LeaderRouter } from './leader-router.ts';
 import { packRecords, type PartitionRecords } from './new-records.ts';
 import type { PendingWrite } from './pending-write.ts';
@@ -39,6 +40,8 @@ export interface PartitionWriterOptions {
    * error also fails all later writes.
    */
   readonly isShared: boolean;
+  /** The limit that the writers of one stream share. */
+  readonly flight?: FlightLimit;
   readonly onIdle?: () => void;
 }
 
@@ -131,7 +134,7 @@ export class PartitionWriter {
 
   #schedule(): void {
     this.#isActive = true;
-    this.#context.recordWriters.router.schedule(() => this.#advance());
+    (this.#options.flight ?? this.#context.recordWriters.router).schedule(() => this.#advance());
   }
 
   #advance(): void {
@@ -170,9 +173,10 @@ export class PartitionWriter {
 
   #send({ producerId, producerEpoch, nextSequence, transactionalId = '' }: PartitionProducer): void {
     const { clock, recordWriters, replicas } = this.#context;
-    const { caller, acks, topic, partition, isShared } = this.#options;
+    const { caller, acks, topic, partition, isShared, flight } = this.#options;
     const isResend = this.#doubtCount > 0;
-    if (!isResend) this.#doubtSinceMs = clock.monotonicMs();
+    const sentMs = clock.monotonicMs();
+    if (!isResend) this.#doubtSinceMs = sentMs;
     // New records never join a resent batch, so they cannot be mistaken for duplicates.
     const maxCount = Math.min(isResend ? this.#doubtCount : Infinity, this.#maxRecords);
     const { records, weight } = this.#queue.peek(
@@ -187,8 +191,11 @@ export class PartitionWriter {
     const recordCount = records.length;
     const { writeCount } = this.#queue;
     recordWriters.router.addWritesInFlight(writeCount);
+    const bytes = flightBytes(batch, weight);
+    flight?.add(bytes);
     const finish = (verdict: BatchVerdict): void => {
       recordWriters.router.addWritesInFlight(-writeCount);
+      flight?.remove(bytes, verdict.kind === 'stored' ? clock.monotonicMs() - sentMs : undefined);
       this.#flightCount = 0;
       this.#apply(verdict, recordCount);
     };

@@ -21,14 +21,9 @@ import type { RecordsContext } from './record-writers.ts';
 import { StreamProducer } from './stream-producer.ts';
 import { checkWrite, resolveWritableTopic } from './writable-topic.ts';
 import { WriteMemory } from './write-memory.ts';
+import { WriteWindow } from './write-window.ts';
 
 type Stream = MessageStream<ProduceRecordStreamRequestOutput, ProduceRecordStreamResponse>;
-
-/**
- * Flow-control window. The broker stops reading when the writes whose results the client has not yet received
- * reach this total size.
- */
-const WINDOW_BYTES = 4 * 1024 * 1024;
 
 /** The heap of a producer's session for each of its topics, and for the sequence of each partition. */
 const TOPIC_BYTES = 1024;
@@ -46,6 +41,7 @@ class ProduceRecordStream implements StreamHandler {
   readonly #context: RecordsContext;
   readonly #stream: Stream;
   readonly #call: StreamedCall;
+  readonly #window: WriteWindow;
   #state: StreamHeap | undefined;
   #producer: StreamProducer | undefined;
   /** A received write that waits for memory or metadata. The stream is paused in the meantime. */
@@ -53,7 +49,7 @@ class ProduceRecordStream implements StreamHandler {
   /** The last message waits for metadata or a producer ID. Nothing is read in the meantime. */
   #isPreparing = false;
   #isHalfClosed = false;
-  #windowBytes = 0;
+  #isWindowFull = false;
   /** The stream ends with this error when the accepted writes have their results. */
   #error: TidemarkError | undefined;
   #onClosed: (() => void) | undefined;
@@ -62,6 +58,10 @@ class ProduceRecordStream implements StreamHandler {
     this.#context = context;
     this.#stream = stream;
     this.#call = new StreamedCall(stream, 0);
+    this.#window = new WriteWindow(() => [
+      context.memory.total,
+      ...context.memoryShares.forData(stream.caller, 'write'),
+    ]);
     stream.onMessage((message) => {
       this.#attempt(() => this.#receive(message));
       this.#advance();
@@ -159,9 +159,10 @@ class ProduceRecordStream implements StreamHandler {
 
     const isBusy = this.#isPreparing || this.#held !== undefined;
     const isIdle = producer?.isIdle ?? true;
+    this.#isWindowFull = this.#window.isFull;
     if (isIdle && this.#error !== undefined) stream.fail(this.#error);
     else if (isIdle && this.#isHalfClosed && !isBusy) this.#end();
-    else if (isBusy || this.#error !== undefined || this.#windowBytes >= WINDOW_BYTES) stream.pause();
+    else if (isBusy || this.#error !== undefined || this.#isWindowFull) stream.pause();
     else stream.resume();
   }
 
@@ -169,17 +170,16 @@ class ProduceRecordStream implements StreamHandler {
     const { write, memory } = this.#held!;
     this.#producer!.add(write, memory);
     this.#held = undefined;
-    this.#windowBytes += memory.bytes;
+    this.#window.add(memory);
   }
 
   #sendResults(producer: StreamProducer): void {
     try {
       for (let next = producer.takeResult(); next !== undefined; next = producer.takeResult()) {
-        const { result, memoryBytes } = next;
+        const { result, memory } = next;
         this.#stream.send({ result }, () => {
-          const wasFull = this.#windowBytes >= WINDOW_BYTES;
-          this.#windowBytes -= memoryBytes;
-          if (wasFull) this.#advance();
+          this.#window.remove(memory);
+          if (this.#isWindowFull) this.#advance();
         });
       }
     } catch (thrown) {

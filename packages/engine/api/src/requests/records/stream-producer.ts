@@ -4,6 +4,7 @@ import { errorName, invariant, TidemarkError, type ErrorName, type Failure } fro
 import type { TopicRecordsOutput, WriteResult } from '@tidemark/messages';
 import { sealToken } from '../../public/token.ts';
 import type { ApiCall } from '../../request.ts';
+import { FlightLimit } from './flight-limit.ts';
 import type { PartitionRecords } from './new-records.ts';
 import { PartitionWriter, type PartitionWriterOptions } from './partition-writer.ts';
 import { PendingWrite } from './pending-write.ts';
@@ -47,6 +48,7 @@ export class StreamProducer {
    * holds the sequences from which new writers continue.
    */
   readonly #writers = new Map<string, PartitionWriter>();
+  readonly #flight: FlightLimit;
   #resendsLeft: number;
   #firstRecordError: TidemarkError | undefined;
   #hasNewPartitions = false;
@@ -56,6 +58,7 @@ export class StreamProducer {
     this.#call = call;
     this.#started = started;
     this.#onSettled = onSettled;
+    this.#flight = new FlightLimit(context.recordWriters.router);
     this.#resendsLeft = started.resendCount;
     if (started.resendCount === 0) started.session.notBeforeMs = context.clock.wallMs();
   }
@@ -132,7 +135,7 @@ export class StreamProducer {
   }
 
   /** Returns the result of the oldest write if it has one. Throws if that write has to be sent again. */
-  takeResult(): { readonly result: WriteResult; readonly memoryBytes: number } | undefined {
+  takeResult(): { readonly result: WriteResult; readonly memory: WriteMemory } | undefined {
     const oldest = this.#pending[0];
     if (oldest === undefined || !oldest.write.isSettled) return undefined;
     const { write, memory, topic, groups, partitionCount } = oldest;
@@ -151,7 +154,7 @@ export class StreamProducer {
     }
     if (this.isIdle) this.#writers.clear();
     memory.close();
-    return { result: { receipts, resumeToken: this.token() }, memoryBytes: memory.bytes };
+    return { result: { receipts, resumeToken: this.token() }, memory };
   }
 
   /** Drops the records that have not been sent to their leader. */
@@ -198,6 +201,7 @@ export class StreamProducer {
       partition,
       producer,
       isShared: false,
+      flight: this.#flight,
     });
     if (nextSequence === REFUSED) writer.stop(NOT_ATTEMPTED);
     this.#writers.set(key, writer);

@@ -1,6 +1,6 @@
 // The memory of the records of one request, from their arrival until each of them has an outcome.
 
-import type { MemoryAccount } from '@tidemark/async';
+import type { MemoryAccount, MemoryBytes } from '@tidemark/async';
 import { BufferLease, occupiedBytesOf, type TidemarkError } from '@tidemark/core';
 import type { NewRecordOutput } from '@tidemark/messages';
 import type { ChargedCall } from '../../memory/memory-shares.ts';
@@ -23,9 +23,9 @@ function findMessageView(records: readonly NewRecordOutput[]): Uint8Array | unde
   return undefined;
 }
 
-export class WriteMemory {
-  /** The size of the request for flow control. */
-  readonly bytes: number;
+export class WriteMemory implements MemoryBytes {
+  readonly heapBytes: number;
+  readonly bufferBytes: number;
   /**
    * Undefined if memory was free. Otherwise resolves with true when it is, or with false if the call ends
    * first.
@@ -33,8 +33,6 @@ export class WriteMemory {
   readonly granted: Promise<boolean> | undefined;
   readonly #callMemory: MemoryAccount;
   readonly #account: MemoryAccount;
-  readonly #heapBytes: number;
-  readonly #bufferBytes: number;
   /** Keeps the pooled buffer that holds the records from being reused. */
   readonly #lease = new BufferLease();
   #state: 'waiting' | 'granted' | 'released' = 'granted';
@@ -58,14 +56,13 @@ export class WriteMemory {
     }
     const view = findMessageView(records);
     const messageBytes = Math.max(packedBytes, view ? occupiedBytesOf(view) : 0);
-    this.#heapBytes = REQUEST_BYTES + items * ITEM_BYTES;
-    this.#bufferBytes = packedBytes + (source === 'stream' ? messageBytes : 0);
-    this.bytes = this.#heapBytes + messageBytes;
+    this.heapBytes = REQUEST_BYTES + items * ITEM_BYTES;
+    this.bufferBytes = packedBytes + (source === 'stream' ? messageBytes : 0);
     this.#callMemory = call.memory;
-    this.#account = memoryShares.openData(call, 'write', this.#heapBytes, this.#bufferBytes);
+    this.#account = memoryShares.openData(call, 'write', this.heapBytes, this.bufferBytes);
     call.memory.hold();
     if (view !== undefined) this.#lease.retain(view);
-    if (!this.#account.tryCharge(this.#heapBytes, this.#bufferBytes)) this.granted = this.#wait();
+    if (!this.#account.tryCharge(this.heapBytes, this.bufferBytes)) this.granted = this.#wait();
   }
 
   get isWaiting(): boolean {
@@ -74,7 +71,7 @@ export class WriteMemory {
 
   /** Returns the THROTTLING_QUOTA_EXCEEDED for a caller that cannot wait any longer. */
   shortageError(): TidemarkError {
-    return this.#account.shortageError(this.#heapBytes, this.#bufferBytes);
+    return this.#account.shortageError(this.heapBytes, this.bufferBytes);
   }
 
   /**
@@ -84,7 +81,7 @@ export class WriteMemory {
   release(): void {
     if (this.#state === 'released') return;
     if (this.#state === 'waiting') this.#account.close();
-    else this.#account.release(0, this.#bufferBytes);
+    else this.#account.release(0, this.bufferBytes);
     this.#state = 'released';
     this.#lease.release();
     this.#callMemory.unhold();
@@ -97,7 +94,7 @@ export class WriteMemory {
 
   async #wait(): Promise<boolean> {
     this.#state = 'waiting';
-    const isGranted = (await this.#account.wait(this.#heapBytes, this.#bufferBytes)) && this.isWaiting;
+    const isGranted = (await this.#account.wait(this.heapBytes, this.bufferBytes)) && this.isWaiting;
     if (isGranted) this.#state = 'granted';
     return isGranted;
   }
