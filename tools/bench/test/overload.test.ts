@@ -1,6 +1,6 @@
-// The table and the plot of the overload benchmark.
+// The search for the capacity, and the table and the plot of the overload benchmark.
 import { expect } from 'chai';
-import { overloadPlotScript, renderOverload, type Curve } from '../src/index.ts';
+import { findCapacity, overloadPlotScript, renderOverload, type Curve, type Tally } from '../src/index.ts';
 
 const curve = (load: string, system: string, succeeded: readonly number[]): Curve => ({
   load,
@@ -35,5 +35,41 @@ describe('the results of the overload benchmark', () => {
     expect(script).to.include('$data0 << END\n0 0\n990 990\n1980 900\nEND');
     const panels = script.split('\n').filter((line) => line.startsWith('plot '));
     expect(panels.map((line) => line.match(/\$data\d/g))).to.deep.equal([['$data0', '$data2'], ['$data1']]);
+  });
+});
+
+describe('the search for the capacity', () => {
+  const tally = (succeeded: number, offered: number, seconds: number): Tally => ({
+    offered: offered * seconds,
+    succeeded: succeeded * seconds,
+    perSecond: Array.from({ length: seconds }, () => succeeded),
+    failures: {},
+    cpuSeconds: 0,
+  });
+
+  /** The callers in a loop reach 1,000 calls per second. */
+  async function search(successesAt: (offered: number) => number, maxOffered = Infinity) {
+    let totalSeconds = 0;
+    const capacity = await findCapacity(tally(1_000, 1_000, 10), (phase) => {
+      const offered = Math.min(maxOffered, 'rate' in phase ? phase.rate : NaN);
+      totalSeconds += phase.seconds;
+      return Promise.resolve(tally(successesAt(offered), offered, phase.seconds));
+    });
+    return { ...capacity, totalSeconds };
+  }
+
+  it('finds thirty times the rate of the callers in a loop within half a minute', async () => {
+    const { rate, isGeneratorLimit, totalSeconds } = await search((offered) => Math.min(offered, 30_000));
+    expect([rate, isGeneratorLimit]).to.deep.equal([30_000, false]);
+    expect(totalSeconds).to.be.at.most(30);
+  });
+
+  it('is not misled by a cluster that collapses above its capacity', async () => {
+    const { rate } = await search((offered) => (offered <= 3_500 ? offered : 100));
+    expect(rate).to.be.within(3_500 / 1.2, 3_500);
+  });
+
+  it('says so if the generator reaches its limit before the cluster', async () => {
+    expect(await search((offered) => offered, 5_000)).to.include({ rate: 5_000, isGeneratorLimit: true });
   });
 });

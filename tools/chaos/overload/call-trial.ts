@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import {
   atRate,
   count,
+  findCapacity,
   inLoop,
   offeredRate,
   successRate,
@@ -29,6 +30,7 @@ const MIB = 2 ** 20;
 
 export const HEADERS = [
   'LOAD',
+  'CAPACITY',
   'FACTOR',
   'OFFERED/S',
   'OK/S',
@@ -44,7 +46,6 @@ export interface CallOptions {
   readonly factors: readonly number[];
   readonly seconds: number;
   readonly warm: number;
-  readonly capacitySeconds: number;
   readonly connections: number;
 }
 
@@ -64,7 +65,8 @@ export async function runCalls(
   options: CallOptions,
   report: Report,
 ): Promise<void> {
-  await trial.createTopics([HEAVY_TOPIC, LIGHT_TOPIC], PARTITIONS);
+  await trial.createTopics([HEAVY_TOPIC], CALL_LOADS[load].partitions ?? PARTITIONS);
+  await trial.createTopics([LIGHT_TOPIC], PARTITIONS);
   const streams: HeldStreams = trial.startGo([`-hold=${HELD_STREAMS}`, `-topic=${LIGHT_TOPIC}`], true);
   const light = LIGHT_CALLS.map((calls): Generator =>
     trial.startGo([`-calls=${calls}`, `-topic=${LIGHT_TOPIC}`, '-connections=1'], true),
@@ -84,19 +86,22 @@ export async function runCalls(
     return measurement;
   };
 
-  await measure('warm-up', inLoop(options.warm));
-  const usual = await measure('capacity', inLoop(options.capacitySeconds));
-  // No call with a wrong password succeeds, so the capacity for those is the rate of the responses.
-  const capacity = load === 'wrong-logins' ? offeredRate(usual.tally) : successRate(usual.tally);
-  if (capacity === 0) throw new Error('no call of the callers in a loop has succeeded');
-  report.rows.push([load, 'loop', ...cells(usual, capacity)]);
+  const step = async (phase: Phase): Promise<Tally> => (await measure('search', phase)).tally;
+
+  const warmUp = await measure('warm-up', inLoop(options.warm));
+  // No call with a wrong password succeeds, so the rate of the responses stands in for the capacity.
+  const { rate: capacity, isGeneratorLimit } =
+    load === 'wrong-logins'
+      ? { rate: offeredRate(warmUp.tally), isGeneratorLimit: false }
+      : await findCapacity(warmUp.tally, step);
+  if (isGeneratorLimit) report.notes.push(`${load}: the generator has limited the capacity, not the nodes`);
   for (const factor of options.factors) {
     const before = await trial.leadership();
     const measurement = await measure(`${factor} times`, atRate(factor * capacity, options.seconds));
     const after = await trial.leadership();
     const outcome = { ...measurement, ...CALL_LOADS[load], capacity, factor, before, after };
     const [prefix, note] = [`${load} at ${factor} times`, shortfall(outcome)];
-    report.rows.push([load, String(factor), ...cells(measurement, capacity)]);
+    report.rows.push([load, count(capacity), String(factor), ...cells(measurement, capacity)]);
     report.missed.push(...missedUnderOverload(outcome).map((text) => `${prefix}: ${text}`));
     if (note !== undefined) report.notes.push(`${prefix}: ${note}`);
   }

@@ -7,9 +7,14 @@ interface CallLoad {
   readonly hasTargets: boolean;
   /** The load connects to a listener with TLS and passwords. */
   readonly isSecure?: boolean;
+  /** The nodes have the slow disk of the harness. They are then processes, even with `--containers`. */
+  readonly hasSlowDisk?: boolean;
+  /** The partitions of the load's topic, if it needs more than the usual few. */
+  readonly partitions?: number;
 }
 
 const GO_WRITES: CallLoad = { generator: 'go', hasTargets: true };
+const KEYED_WRITES: CallLoad = { ...GO_WRITES, hasSlowDisk: true, partitions: 200 };
 const NODE_WRITES: CallLoad = { generator: 'node', hasTargets: true };
 const HARMLESS: CallLoad = { generator: 'go', hasTargets: false };
 const HARMLESS_SECURE: CallLoad = { ...HARMLESS, isSecure: true };
@@ -17,6 +22,7 @@ const HARMLESS_SECURE: CallLoad = { ...HARMLESS, isSecure: true };
 export const CALL_LOADS = {
   produce: GO_WRITES,
   'produce-ids': GO_WRITES,
+  'produce-keys': KEYED_WRITES,
   jobs: GO_WRITES,
   transactions: GO_WRITES,
   'new-transactions': GO_WRITES,

@@ -1,6 +1,8 @@
 // The nodes as processes of this machine. They get the heap and the settings that a container would give
 // them, but nothing enforces its limits.
+import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
+import { createSlowDisk } from '@tidemark/harness';
 import { freePorts, LocalCluster } from '@tidemark/launcher';
 import { processOptions } from '../../../test/integration/start-server.ts';
 import { COMPOSE_NODE } from '../compose-node.ts';
@@ -17,6 +19,8 @@ export interface ProcessOptions extends DeploymentOptions {
   readonly node: string | undefined;
   /** The folder in which each node leaves a CPU profile. */
   readonly profiles: string | undefined;
+  /** Each sync takes as long as on a cloud volume. */
+  readonly hasSlowDisk?: boolean;
 }
 
 export async function startProcesses(options: ProcessOptions): Promise<Deployment> {
@@ -26,8 +30,10 @@ export async function startProcesses(options: ProcessOptions): Promise<Deploymen
   const ports = NODE_IDS.map(() => Object.fromEntries(names.map((name) => [name, free.pop()!])));
   const addresses = (name: string): readonly string[] => ports.map((each) => `127.0.0.1:${each[name]}`);
   const profiling = profiles === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(profiles)}`];
+  const nodeOptions = [...COMPOSE_NODE.nodeOptions, ...profiling];
+  const environment = options.hasSlowDisk === true ? withSlowDisk() : COMPOSE_NODE.environment;
   const cluster = await LocalCluster.start({
-    ...processOptions({ ...COMPOSE_NODE, nodeOptions: [...COMPOSE_NODE.nodeOptions, ...profiling] }),
+    ...processOptions({ ...COMPOSE_NODE, nodeOptions, environment }),
     // The nodes have another working directory.
     execPath: node?.includes('/') === true ? resolve(node) : node,
     listeners: ['CLIENT', 'PEER', 'KAFKA', 'HTTP'],
@@ -67,4 +73,10 @@ export async function startProcesses(options: ProcessOptions): Promise<Deploymen
       await cluster.dispose();
     },
   };
+}
+
+/** Adds the slow disk to the environment of the image, which preloads an allocator. */
+function withSlowDisk(): Readonly<Record<string, string>> {
+  const [image, disk] = [COMPOSE_NODE.environment, createSlowDisk(tmpdir()).environment];
+  return { ...image, ...disk, LD_PRELOAD: `${image.LD_PRELOAD} ${disk['LD_PRELOAD']}` };
 }

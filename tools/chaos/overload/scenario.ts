@@ -20,10 +20,9 @@ import { Trial } from './trial.ts';
 
 const OPTIONS = {
   loads: option.choice(LOADS, 'loads').list().default(LOADS),
-  factors: option.decimal('offered rates, as multiples of the capacity').list().default([2, 5]),
-  seconds: option.positive('duration of each rate').default(60),
+  factors: option.decimal('offered rates, as multiples of the capacity').list().default([1, 2, 5]),
+  seconds: option.positive('duration of each rate').default(30),
   warm: option.positive('seconds of the warm-up').default(25),
-  capacitySeconds: option.positive('duration of the measurement of the capacity').default(10),
   connections: option
     .positive('number of gRPC connections or Kafka producers that share the calls')
     .default(64),
@@ -35,7 +34,7 @@ const OPTIONS = {
 };
 
 export const scenario = defineScenario({
-  summary: 'Offer 2 and 5 times the capacity; calls must succeed, and other clients must not suffer',
+  summary: 'Offer 1, 2 and 5 times the capacity; calls must succeed, and other clients must not suffer',
   options: OPTIONS,
   run,
 });
@@ -50,11 +49,11 @@ async function run(options: OptionValues<typeof OPTIONS>, { defer }: RunContext)
 
   const report: Report = { rows: [], missed: [], notes: [] };
   for (const load of options.loads) {
-    const isSecure = load !== 'restart' && CALL_LOADS[load].isSecure === true;
+    const { isSecure = false, hasSlowDisk = false } = load === 'restart' ? {} : CALL_LOADS[load];
     const keyStore = isSecure ? await createCertificate() : undefined;
-    const deployment = await (containers
+    const deployment = await (containers && !hasSlowDisk
       ? startContainers({ settings, keyStore }, defer)
-      : startProcesses({ settings, keyStore, node, profiles }));
+      : startProcesses({ settings, keyStore, node, profiles, hasSlowDisk }));
     const trial = new Trial(deployment);
     defer(() => trial.close());
     try {
@@ -74,5 +73,5 @@ async function run(options: OptionValues<typeof OPTIONS>, { defer }: RunContext)
   if (missed.length > 0) return { passed: false, detail: `missed targets: ${missed.length}` };
   return notes.length === 0
     ? { passed: true }
-    : { passed: true, detail: `but measurements with a lower rate than planned: ${notes.length}` };
+    : { passed: true, detail: `but measurements that the generator has limited: ${notes.length}` };
 }

@@ -17,7 +17,7 @@ export interface Leadership {
 }
 
 export interface OverloadOutcome {
-  /** Successes per second of callers in a loop. */
+  /** Successes per second; see `findCapacity`. */
   readonly capacity: number;
   readonly factor: number;
   readonly hasTargets: boolean;

@@ -29,12 +29,14 @@ const (
 var payload = random(smallBytes)
 
 func callsOf(kind string) startCall {
-	produce := produceRecords("")
+	produce := produceRecords(nil, "")
 	switch kind {
 	case "produce":
 		return repeated(produce)
 	case "produce-ids":
-		return onChannels(func(int) request { return produceRecords(rand.Text()) })
+		return onChannels(func(int) request { return produceRecords(nil, rand.Text()) })
+	case "produce-keys":
+		return onChannels(func(int) request { return produceRecords([]byte(rand.Text()), "") })
 	case "jobs":
 		return repeated(addJobs())
 	case "transactions":
@@ -145,8 +147,8 @@ func itemFailure(item *pb.ItemError) string {
 	return succeeded
 }
 
-func produceRecords(id string) request {
-	body := frameMessage(&pb.ProduceRecordsRequest{Topic: *topic, Records: []*pb.NewRecord{{Value: payload, Id: id}}})
+func produceRecords(key []byte, id string) request {
+	body := frameMessage(&pb.ProduceRecordsRequest{Topic: *topic, Records: []*pb.NewRecord{{Key: key, Value: payload, Id: id}}})
 	return request{path: pb.RecordService_ProduceRecords_FullMethodName, body: body, failureIn: func(bytes []byte) string {
 		var response pb.ProduceRecordsResponse
 		must(proto.Unmarshal(bytes, &response))

@@ -2,7 +2,7 @@
 // `-calls`, and one with the Node client in the chaos tests.
 import type { LineProcess } from './line-process.ts';
 
-/** The capacity of a cluster is the rate that this many callers reach in a loop. */
+/** This many callers in a loop warm a cluster up. The search for its capacity begins above their rate. */
 const CALLERS = 64;
 const DEADLINE_MS = 2_000;
 

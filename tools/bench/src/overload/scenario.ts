@@ -18,6 +18,7 @@ import { count } from '../report.ts';
 import { LOAD_PROGRAM, requireLoadProgram, runLoadProgram } from '../streams/load-program.ts';
 import type { MeasuredSystem } from '../system.ts';
 import { startTidemark } from '../tidemark-system.ts';
+import { findCapacity } from './capacity.ts';
 import { overloadPlotScript, renderOverload, type Curve, type Point } from './figures.ts';
 import { LineProcess } from './line-process.ts';
 import { atRate, inLoop, offeredRate, successRate, type Generator } from './phase.ts';
@@ -32,7 +33,7 @@ const OPTIONS = {
   loads: option.choice(LOADS, 'loads').list().default(LOADS),
   systems: option.choice(SYSTEMS, 'systems').list().default(SYSTEMS),
   factors: option.decimal('offered rates, as multiples of the capacity').list().default([0.5, 1, 2, 5, 10]),
-  seconds: option.positive('duration of each rate, and of the measurement of the capacity').default(20),
+  seconds: option.positive('duration of each rate').default(20),
   warm: option.positive('seconds for which each load warms up Kafka').default(120),
   warmTidemark: option.positive('seconds for which each load warms up Tidemark').default(30),
   node: option.text('path', "the Node binary of Tidemark's brokers"),
@@ -116,10 +117,10 @@ async function measure(
   try {
     const warmUp = await generator.request(inLoop(warmSeconds));
     progress(`  successes in each second of the warm-up: ${warmUp.perSecond.join(' ')}`);
-    const usual = await generator.request(inLoop(seconds));
-    const capacity = successRate(usual);
-    if (capacity === 0) throw new Error(`no call has succeeded: ${JSON.stringify(usual.failures)}`);
-    progress(`  capacity: ${count(capacity)}`);
+    const { rate: capacity, isGeneratorLimit } = await findCapacity(warmUp, (phase) =>
+      generator.request(phase),
+    );
+    progress(`  capacity: ${count(capacity)}${isGeneratorLimit ? ', limited by the generator' : ''}`);
     const points: Point[] = [];
     for (const factor of factors) {
       const cpuBefore = cpuSeconds();
