@@ -161,7 +161,7 @@ describe('a listener whose node is busy', () => {
     await until(() => scheduler.waitingCount === 18);
     while (!loop.isIdle) await turn();
     await Promise.all(sent);
-    expect(seen.slice(0, 5)).to.deep.equal(['first', 'waiting', 'commit', 'other', 'waiting']);
+    expect(seen.slice(0, 5)).to.deep.equal(['first', 'commit', 'waiting', 'other', 'waiting']);
   });
 
   it('counts the wait against the deadline, and starts no call that has lost half of it or was cancelled', async () => {

@@ -184,9 +184,10 @@ export class CallGate {
         headers[TIMEOUT] = `${Math.max(0, Math.floor(timeoutMs - waitedMs))}m`;
       const onEnd = limits?.start(flow, timeoutMs);
       if (onEnd !== undefined) stream.on('close', () => onEnd(stream.sentTrailers?.['grpc-status'] === 0));
+      this.#held.onStarted(waitedMs);
       build(turns);
     };
-    if (priority === 'urgent') this.#held.onUrgent(stream.session!);
+    this.#held.onArrived(stream.session!, priority === 'urgent');
     const isStale = timeoutMs < Infinity && priority !== 'urgent' && this.#held.sendsBacklog(stream.session!);
     if (isStale || limits?.isFull(flow) === true) this.scheduler.refuse(flow, { refuse });
     else this.admit(flow, priority, { timeoutMs, start, refuse });
