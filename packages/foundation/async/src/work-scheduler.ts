@@ -24,6 +24,18 @@ export const BUSY_TURN_MS = 10;
 /** A node is busy after this many turns in a row have run out of time. */
 const BUSY_TURNS = 3;
 
+/**
+ * Most of a write's cost comes after its start, with the disk, the replication and the response. A node that
+ * started more writes in every turn would have all these stages in every turn, and on a slow machine the
+ * dozen turns of a light client's write would then take a second. So if the rest of a full turn takes longer
+ * than this, the node catches up: the owners with the longest queues start no new work in the next turn.
+ */
+export const CATCH_UP_MS = 20;
+/** Long turns can have other causes, so at most this many turns in a row are spent on catching up. */
+export const MAX_CATCH_UP_TURNS = 3;
+/** An owner with less new work in the queue is never left out of a turn. */
+const MIN_PAUSED_QUEUE = 4;
+
 /** A turn that goes on is reported at this interval. */
 export const LONG_TURN_MS = 150;
 
@@ -51,6 +63,11 @@ const GROUPS = { urgent: 'urgent', begun: 'calls', new: 'calls', opening: 'openi
 const groupOf = (owner: string, priority: Priority) => (owner === '' ? 'shared' : GROUPS[priority]);
 const QUANTUM_MS = { urgent: 1, calls: 1, shared: 1, opening: 1 / 8, begun: 4, new: 1 / 2 } as const;
 const OWNER_QUANTUM_MS = 1;
+/**
+ * An owner that has been idle may use this much at once. On a slow machine, one call takes several quanta,
+ * and a round takes a whole turn. A light owner would otherwise wait for several turns after each step.
+ */
+const OWNER_SAVED_MS = 8;
 const LANE_QUANTUM_MS = 0.25;
 /** For how long a lane that has got its turn may go on with further work, which it then owes. */
 const RUN_MS = 2;
@@ -132,6 +149,12 @@ export class WorkScheduler {
   #responseCount = 0;
   /** How many turns in a row have run out of time before this one. */
   #fullTurns = 0;
+  /** When the latest turn stopped starting work. */
+  #stoppedMs = 0;
+  /** How many turns in a row have caught up, including this one. */
+  #catchUpTurns = 0;
+  /** The queues that are left out of those turns. */
+  #paused: readonly FairQueue<Work>[] = [];
   /** How many more pieces of waiting work this turn may start. Work that they add waits for the next turn. */
   #stepsLeft = 0;
   /** The lane whose work is running, which includes its microtasks. */
@@ -209,7 +232,7 @@ export class WorkScheduler {
     this.#waitingCounts[priority] += 1;
     this.#waiting
       .branch(group, QUANTUM_MS[group])
-      .branch(owner, OWNER_QUANTUM_MS)
+      .branch(owner, OWNER_QUANTUM_MS, OWNER_SAVED_MS)
       .branch(priority, QUANTUM_MS[priority])
       .branch(lane, LANE_QUANTUM_MS)
       .push({ owner, priority, sinceMs: this.#now(), start });
@@ -288,8 +311,10 @@ export class WorkScheduler {
   #hasTime(nowMs: number): boolean {
     this.#turnStartMs ??= nowMs;
     this.#requestTurn();
-    this.#isOutOfTime = nowMs - this.#turnStartMs >= this.#turnMs;
-    return !this.#isOutOfTime;
+    const isOutOfTime = nowMs - this.#turnStartMs >= this.#turnMs;
+    if (isOutOfTime && !this.#isOutOfTime) this.#stoppedMs = nowMs;
+    this.#isOutOfTime = isOutOfTime;
+    return !isOutOfTime;
   }
 
   #requestTurn(): void {
@@ -299,7 +324,8 @@ export class WorkScheduler {
   }
 
   readonly #beginTurn = (): void => {
-    this.#fullTurns = this.#isOutOfTime ? this.#fullTurns + 1 : 0;
+    if (this.#catchUpTurns === 0) this.#fullTurns = this.#isOutOfTime ? this.#fullTurns + 1 : 0;
+    this.#planCatchUp();
     this.#isOutOfTime = false;
     this.#responseCount = 0;
     this.#turnStartMs = undefined;
@@ -311,12 +337,35 @@ export class WorkScheduler {
     else this.#waiting.clear();
   };
 
+  /** Decides whether this turn catches up. A turn that does so never waits, so the node loses no time. */
+  #planCatchUp(): void {
+    const isBehind = this.#fullTurns > 0 && this.#clock.monotonicMs() - this.#stoppedMs > CATCH_UP_MS;
+    if (!isBehind || this.#catchUpTurns === MAX_CATCH_UP_TURNS) this.#pause([]);
+    else if (this.#catchUpTurns === 0) this.#pause(this.#longestQueues());
+    this.#catchUpTurns = this.#paused.length === 0 ? 0 : this.#catchUpTurns + 1;
+  }
+
+  /** Returns the new work of the owners that have at least an equal part of it. */
+  #longestQueues(): readonly FairQueue<Work>[] {
+    const owners = [...(this.#waiting.find(GROUPS.new)?.branches ?? [])];
+    const queues = owners.flatMap((owner) => owner.find('new') ?? []);
+    const minLength = Math.max(MIN_PAUSED_QUEUE, this.#waitingCounts.new / queues.length);
+    return queues.filter(({ length }) => length >= minLength);
+  }
+
+  #pause(queues: readonly FairQueue<Work>[]): void {
+    for (const queue of this.#paused) queue.setPaused(false);
+    for (const queue of queues) queue.setPaused(true);
+    this.#paused = queues;
+  }
+
   /** Charges the work that has run, with its microtasks, and starts the next. */
   readonly #step = (): void => {
     const nowMs = this.#now();
     const cpuMs = this.#loop.cpuMs?.() ?? nowMs;
     this.#finishRunning(nowMs, cpuMs);
-    if (!this.#hasTime(nowMs) || this.#stepsLeft === 0) {
+    if (!this.#hasTime(nowMs) || this.#stepsLeft === 0 || this.#waiting.readyLength === 0) {
+      this.#stoppedMs = nowMs;
       this.#loop.nextTurn(this.#beginTurn);
       return;
     }

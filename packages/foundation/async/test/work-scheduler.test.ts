@@ -3,7 +3,9 @@
 import { expect } from 'chai';
 import {
   BUSY_TURN_MS,
+  CATCH_UP_MS,
   LONG_TURN_MS,
+  MAX_CATCH_UP_TURNS,
   MAX_QUEUE_MS,
   TURN_MS,
   WorkScheduler,
@@ -165,6 +167,30 @@ describe('the work scheduler', () => {
     expect(count(started, 'light') * 0.5).to.be.closeTo((10_000 - FREE_MS) / 2, 100);
   });
 
+  it('starts the steps of a light call one after the other, although each takes several quanta', () => {
+    for (let lane = 0; lane < 50; lane++) keepBusy(flow('heavy', lane), 'new', 1);
+    for (let at = 0; at < 5; at++) turn();
+    scheduler.enqueue(LIGHT, 'new', () => {
+      work('headers', 4)();
+      scheduler.enqueue(LIGHT, 'new', work('request', 4));
+    });
+    while (!started.includes('request')) turn();
+    expect(started[started.indexOf('headers') + 1]).to.equal('request');
+  });
+
+  it('gives no more time to an owner that sends one request at a time', () => {
+    for (let at = 0; at < 2_000; at++) scheduler.enqueue(HEAVY, 'new', work('heavy', 1));
+    const send = (): void =>
+      scheduler.enqueue(LIGHT, 'new', () => {
+        work('light', 4)();
+        // The next request arrives when the owner's place in the round has passed.
+        scheduler.enqueue(flow(''), 'begun', send);
+      });
+    send();
+    while (nowMs < 2_000) turn();
+    expect(count(started, 'light') * 4).to.be.at.most(count(started, 'heavy') + 20);
+  });
+
   it('gives the connections of one owner equal time', () => {
     for (let at = 0; at < 1_000; at++) scheduler.enqueue(flow('all', 1), 'new', work('heavy', 1));
     scheduler.enqueue(flow('all', 2), 'new', work('light', 1));
@@ -268,6 +294,62 @@ describe('the work scheduler', () => {
     }
     expect(Math.max(...waits)).to.be.below(50);
     expect(count(started, 'opening') * 20).to.be.within(10_000 / 9 - 50, 10_000 / 9 + FREE_MS / 2);
+  });
+
+  describe('if most of the cost of a write comes after its start', () => {
+    const STAGES = 4;
+    const STAGE_MS = 3;
+    const LIGHT_TURNS = 12;
+
+    /** A write takes 1 ms to start, and `STAGE_MS` in each of the next turns, outside the scheduler. */
+    function run(durationMs: number) {
+      const [stages, lightMs]: [number[], number[]] = [Array.from({ length: STAGES }, () => 0), []];
+      for (let lane = 0; lane < 64; lane++) keepBusy(flow('heavy', lane), 'new', 1);
+      while (nowMs < durationMs) {
+        const arrivedMs = nowMs;
+        let turnsLeft = Infinity;
+        scheduler.enqueue(LIGHT, 'new', () => (turnsLeft = LIGHT_TURNS));
+        for (; turnsLeft > 0; turnsLeft--) {
+          const before = started.length;
+          turn();
+          stages.unshift(started.length - before);
+          stages.pop();
+          for (const writes of stages) nowMs += writes * STAGE_MS;
+        }
+        lightMs.push(nowMs - arrivedMs);
+      }
+      return { lightMs, busyMs: started.length * (1 + STAGES * STAGE_MS) };
+    }
+
+    it('finishes the many turns of a light write within a second, and loses no time', () => {
+      const { lightMs, busyMs } = run(20_000);
+      expect(Math.max(...lightMs.slice(1))).to.be.below(600);
+      expect(busyMs).to.be.at.least(nowMs);
+    });
+
+    it('leaves out only the new work of the longest queues, and only for a few turns in a row', () => {
+      for (let at = 0; at < 1_000; at++) scheduler.enqueue(HEAVY, 'new', work('heavy', 1));
+      turn();
+      for (let at = 0; at < MAX_CATCH_UP_TURNS; at++) {
+        started = [];
+        for (const priority of ['urgent', 'begun'] as const)
+          scheduler.enqueue(HEAVY, priority, work(priority, 1));
+        for (let each = 0; each < 5; each++) scheduler.enqueue(LIGHT, 'new', work('light', 1));
+        nowMs += CATCH_UP_MS + 1;
+        turn();
+        expect([count(started, 'heavy'), started.length]).to.deep.equal([0, 7]);
+      }
+      nowMs += CATCH_UP_MS + 1;
+      turn();
+      expect(count(started, 'heavy')).to.equal(TURN_MS);
+    });
+
+    it('starts the work of the longest queue again after one short turn', () => {
+      for (let at = 0; at < 1_000; at++) scheduler.enqueue(HEAVY, 'new', work('heavy', 1));
+      turn();
+      nowMs += CATCH_UP_MS + 1;
+      expect([turn(), turn()]).to.deep.equal([0, TURN_MS]);
+    });
   });
 
   it('counts prepaid time against the turn', () => {
