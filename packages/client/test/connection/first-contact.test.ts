@@ -1,6 +1,7 @@
 // Clients that have never reached a broker, and clients that have.
+import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
-import { createServer, type AddressInfo, type Server } from 'node:net';
+import { createConnection, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { expect } from 'chai';
 import { BrokersUnreachable, connect, Consumer, Producer, type ClientOptions } from '@tidemark/client';
 import { Admin } from '@tidemark/client/admin';
@@ -21,9 +22,18 @@ describe('a client that cannot reach any broker', () => {
   let absent: string;
   const cleanUp: (() => unknown)[] = [];
 
+  // The local port of a connection refuses others. Unlike a port that was freed, no other test can get it.
+  const server = createServer();
+  let socket: Socket;
   before(async () => {
-    const server = createServer();
-    absent = await listen(server);
+    await listen(server);
+    const { port } = server.address() as AddressInfo;
+    socket = createConnection({ host: '127.0.0.1', port, localAddress: '127.0.0.1' });
+    await once(socket, 'connect');
+    absent = `127.0.0.1:${socket.localPort}`;
+  });
+  after(async () => {
+    socket.end();
     await new Promise((resolve) => server.close(resolve));
   });
   afterEach(async () => {
