@@ -71,7 +71,7 @@ describe('a format of a higher level', () => {
 
   it('is rejected as a field only if the command has it', () => {
     const cluster = TestCluster.withBrokers(1);
-    add(register, 'fieldFormats', { hostId: format });
+    add(register.fieldFormats!, 'hostId', format);
     cluster.hostIds.set(3, 'a');
     expect(cluster.tryRegister(2).ok).to.equal(true);
     expect(cluster.tryRegister(3)).to.include({ error: 'UNSUPPORTED_VERSION' });

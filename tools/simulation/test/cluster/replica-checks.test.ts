@@ -14,6 +14,7 @@ interface Replica {
     readonly logStartOffset?: number;
     readonly logEndOffset?: number;
     readonly flushedOffset: number;
+    readonly syncedOffset?: number;
     readonly isQuiet: boolean;
   };
 }
@@ -64,7 +65,7 @@ function watched() {
       isLeader: false,
       leaderEpoch: 3,
       ...replica,
-      localLog: { config: DEFAULT_CONFIG, ...(replica.localLog ?? log) },
+      localLog: { config: DEFAULT_CONFIG, syncedOffset: 0, ...(replica.localLog ?? log) },
     });
   };
   return {
