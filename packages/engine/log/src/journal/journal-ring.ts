@@ -8,6 +8,8 @@ import type { JournalFile } from './journal-file.ts';
 import { entryBytes, FrameBuilder, type JournalEntry, paddedBytes } from './journal-format.ts';
 
 const MAX_FRAME_BYTES = 4 * 1024 * 1024;
+/** The memory of a journal in bytes: one frame is filled while another is written. */
+export const JOURNAL_BUFFER_BYTES = 2 * MAX_FRAME_BYTES;
 /** Segments are synced this many at a time, which leaves most of a volume's operations to the frames. */
 const SYNCS_AT_ONCE = 4;
 /** The same while an operation or a shutdown waits for them. */

@@ -48,7 +48,7 @@ const buffers = {
   },
   'fetch.max.bytes': { smallMib: 8, minMib: 4 },
   'client.buffer.max.bytes': {
-    smallMib: 200,
+    smallMib: 192,
     minMib: 64,
     // The largest request must fit into the share of appends, which is a quarter.
     holds: (config) => 4 * config.get('socket.request.max.bytes'),
