@@ -45,7 +45,7 @@ export class ClockJumpTrial extends ClockTrial {
     }
 
     this.#isAccepted = true;
-    await this.#restart(this.#pick([[], this.#anyHost()]), () =>
+    await this.#restart(this.#withoutNeededVoters(this.#pick([[], this.#anyHost()])), () =>
       this.until('the acceptance of the time', () => this.#accept()),
     );
     await this.#restart(this.#pick([[], this.#controller(), hosts]));
@@ -63,6 +63,12 @@ export class ClockJumpTrial extends ClockTrial {
 
   #anyHost(): readonly SimHost[] {
     return [this.#pick(this.hosts)];
+  }
+
+  /** The faults of a run can leave fewer than three voters, and each of these is needed for a controller. */
+  #withoutNeededVoters(hosts: readonly SimHost[]): readonly SimHost[] {
+    const voters = this.#controller()[0]?.node?.serving?.node.metadata.quorum.voters ?? [];
+    return voters.length >= 3 ? hosts : hosts.filter(({ id }) => voters.every(({ nodeId }) => nodeId !== id));
   }
 
   #controller(): readonly SimHost[] {
