@@ -4,6 +4,8 @@ import { connect, type Queue } from '@tidemark/client';
 import { ClientFixture } from '@tidemark/simulation/fixtures';
 
 const JOBS = 1_000;
+/** The times of a round trip are those of nodes that can run two syncs at a time. */
+const TWO_SYNCS = { maxOpenFiles: 16 };
 
 function queueOf(fixture: ClientFixture, name: string): Queue<number> {
   const { brokers, clock, random, transport } = fixture.process(name).options;
@@ -38,7 +40,7 @@ describe('a worker of a queue', () => {
       await fixture.until(() => startsMs.length === JOBS);
       // The work takes 1 s. With a round trip between two jobs of a slot, all of them take 2.4 s.
       expect(startsMs.at(-1)! - startsMs[0]!).to.be.below(2_000);
-    }));
+    }, TWO_SYNCS));
 
   it('leaves the jobs behind a long one to others, without using their attempts @extended', () =>
     ClientFixture.run(async (fixture) => {
