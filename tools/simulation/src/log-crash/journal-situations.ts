@@ -1,4 +1,4 @@
-// The situations that a story of the journal must reach to be worth its time. The story reports those that it
+// The situations that a story of the journal must reach to be worth its time. The story reports which ones it
 // brings about itself. The others are recognized here, from the disk.
 
 import type { SimDisk } from '../ports/sim-disk.ts';

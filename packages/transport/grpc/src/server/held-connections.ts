@@ -54,7 +54,7 @@ export interface HeldSession {
 class Episode {
   readonly arrivals = new Map<HeldSession, number>();
   readonly refused = new Set<HeldSession>();
-  /** The calls that have arrived, less those that have started. */
+  /** The number of calls that have arrived, less the number that have started. */
   surplus = 0;
   /** The time that refusals have taken beyond `REFUSAL_PART`. */
   excessMs = 0;
