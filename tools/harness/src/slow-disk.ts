@@ -18,7 +18,7 @@ export const CLOUD_DISK: SlowDiskOptions = { syncDelayMs: 2, syncsPerSecond: 3_0
 export interface SlowDisk {
   /** A process gets the disk if it is started with these variables. Its children inherit the disk. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Has a file for each process, named after its ID, with its count as a native 64-bit integer. */
+  /** Each process counts its syncs here, as a native 64-bit integer in a file named after its ID. */
   readonly countsFolder: string;
   /**
    * The syncs that the process has begun, without those of its children. The count remains after the process

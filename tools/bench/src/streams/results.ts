@@ -10,7 +10,7 @@ export interface Figures {
   /** Only for loads that measure latency. */
   readonly p50Ms?: number | undefined;
   readonly p99Ms?: number | undefined;
-  /** Of the broker with the most. Only the Go clients report it, and only on the cloud disk. */
+  /** The syncs of the busiest broker. Only the Go clients report them, and only on the cloud disk. */
   readonly syncsPerSecond?: number | undefined;
   /**
    * The block device wrote this many bytes for each record and broker, with the file system's own writes and

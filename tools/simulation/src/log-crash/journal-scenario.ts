@@ -290,7 +290,7 @@ export class JournalScenario {
     member.state = 'open';
   }
 
-  /** Its checkpoint also rolls the log, and leaves the entries of the journal in place. */
+  /** A checkpoint of the compacted log also rolls it, and leaves the entries of the journal in place. */
   async #openCompacted() {
     const log = await this.#compactedLog.open();
     const logManager = {

@@ -110,7 +110,7 @@ export class JournalRing {
   }
 
   async #writeFrame(): Promise<void> {
-    // Include the other entries of this turn of the event loop.
+    // Let `add` return the position of this frame first, and include the entries that follow at once.
     await Promise.resolve();
     const [frame, position] = [this.#open, this.#openPosition];
     [this.#open, this.#sealed] = [this.#sealed, frame];
