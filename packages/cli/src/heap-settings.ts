@@ -26,6 +26,16 @@ export function tuneHeap(isServer: boolean): void {
     limitYoungGeneration();
   if (isServer) collectBuffersEarly(SERVER_GROWTH_PERCENT);
   if (isServer) compileOnlyHotCode();
+  if (isServer) allocateOnlyYoung();
+}
+
+/**
+ * If most objects from one line of code survive a collection, as they do in a burst, V8 allocates all later
+ * ones in the old generation. There they outlive their call, and keep all its other objects alive until the
+ * next full collection. With unary gRPC calls, eight times as many bytes were promoted.
+ */
+function allocateOnlyYoung(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring');
 }
 
 /**
