@@ -8,6 +8,52 @@ const NODE = 'packages/engine/node/src';
 const CONTROLLER = 'packages/state-machines/controller';
 
 const MUTANTS_BY_TEST: MutantsByTest = {
+  [`${LOG}/test/journal-buffers.test.ts`]: [
+    {
+      name: 'a sync leaves out the buffered bytes',
+      file: `${LOG}/src/disk/buffered-file.ts`,
+      find: 'this.flush().then(() => this.#file.sync())',
+      replace: 'this.#file.sync()',
+      title: 'lets go of them',
+    },
+    {
+      name: 'a read leaves out the buffered bytes',
+      file: `${LOG}/src/disk/buffered-file.ts`,
+      find: 'this.#readWith(buffered, into, position);',
+      replace: 'this.#file.read(into, position);',
+      title: 'can be read at once',
+    },
+    {
+      name: 'a failed write takes the buffered bytes with it',
+      file: `${LOG}/src/disk/buffered-file.ts`,
+      find: 'if (sizeBytes <= position) this.#discard();',
+      replace: 'if (sizeBytes >= 0) this.#discard();',
+      title: 'no room for the next block',
+    },
+    {
+      name: 'flush.policy=os acknowledges buffered bytes',
+      file: `${LOG}/src/append/log-writer.ts`,
+      find: ' || this.journaled.hasVolatileWrites',
+      replace: '',
+      title: 'change to flush.policy=os',
+    },
+    {
+      name: 'flush.policy=os buffers its writes',
+      file: `${LOG}/src/append/journaled-writes.ts`,
+      find: "this.#state.config.flushPolicy === 'ack' && ",
+      replace: '',
+      title: 'change to flush.policy=os',
+    },
+  ],
+  [`${LOG}/test/buffered-file.test.ts`]: [
+    {
+      name: 'a flush drops the bytes that were buffered meanwhile',
+      file: `${LOG}/src/disk/buffered-file.ts`,
+      find: 'if (added === 0) this.#discard();',
+      replace: 'if (added >= 0) this.#discard();',
+      title: 'bytes of all appends',
+    },
+  ],
   [`${LOG}/test/journal.test.ts`]: [
     {
       name: 'a frame is not synced',

@@ -20,6 +20,7 @@ export {
 export type { SpaceLevel, SpaceStatus } from './disk/disk-space.ts';
 export type { JournalLimits } from './journal/journal-context.ts';
 export { hasJournalEntries } from './journal/journal-file.ts';
+export { WRITE_BUFFER_BYTES } from './disk/write-buffers.ts';
 export { JOURNAL_BUFFER_BYTES } from './journal/journal-ring.ts';
 export { LogManager, type LogManagerOptions } from './log-manager.ts';
 export type { HostedPartition } from './partition-directories.ts';

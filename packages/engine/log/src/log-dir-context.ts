@@ -18,6 +18,7 @@ import { isDiskFull, storageError } from './disk/disk-failure.ts';
 import { DiskSpace, NoSpareSpace } from './disk/disk-space.ts';
 import type { LogDirCheckpoints, OffsetCheckpoint } from './disk/log-dir-checkpoints.ts';
 import { OpenFiles } from './disk/open-files.ts';
+import { WriteBuffers } from './disk/write-buffers.ts';
 import { SegmentIndexCache } from './index/segment-index-cache.ts';
 import { defaultJournalLimits, type JournalLimits } from './journal/journal-context.ts';
 import { journalPaths } from './journal/journal-file.ts';
@@ -162,7 +163,7 @@ export class LogDirContext implements LogContext {
       journalPaths(settings.directory),
       settings.journal ?? defaultJournalLimits,
     );
-    this.files = new OpenFiles(disk, MAX_IDLE_FILES);
+    this.files = new OpenFiles(disk, MAX_IDLE_FILES, new WriteBuffers(this));
     this.buffers = settings.buffers ?? new BufferPool();
     this.tailBudget = new TailCacheBudget(settings.tailBytes ?? 16 * MIB, this.buffers);
     this.limits = {

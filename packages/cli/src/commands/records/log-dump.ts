@@ -157,7 +157,7 @@ export async function dumpLog(
   if (directory !== undefined) {
     stderr.write(
       `warning: the journal in ${directory} is in use, so its node is running or did not shut down cleanly. ` +
-        'After a power failure, the segments may lack the last acknowledged records until the node has started again.\n',
+        'The segments may lack the records of the last seconds. After a crash, start the node to restore them.\n',
     );
   }
   let rows: SegmentDumpEntry[] = [];

@@ -78,8 +78,8 @@ export interface AppendInfo {
   /** True if an earlier append had the same sequences. The offsets are those of that append. */
   readonly duplicate: boolean;
   /**
-   * Resolves after the write to the page cache. Rejects with KAFKA_STORAGE_ERROR if it failed; nothing was
-   * appended then.
+   * Resolves when the batches can be read, and the caller may reuse its bytes. Rejects with
+   * KAFKA_STORAGE_ERROR if it failed; nothing was appended then.
    */
   readonly written: Promise<void>;
 }

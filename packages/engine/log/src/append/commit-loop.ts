@@ -14,7 +14,9 @@ import type { AppendAdmission } from './admission.ts';
 import type { CommitQueue, WriteGroup } from './commit-queue.ts';
 
 export interface CommitEvents {
-  /** Called when a group is in the page cache, while its bytes are still valid. */
+  /** Returns true if the group was put into the buffer of its segment's file, which replaces the write. */
+  buffer(group: WriteGroup): boolean;
+  /** Called when a group is in that buffer or in the page cache, while its bytes are still valid. */
   persist(group: WriteGroup): void;
   /** Called after `persist`, when the group has left the queue. */
   onWritten(): void;
@@ -65,6 +67,10 @@ export class CommitLoop {
     await Promise.resolve();
     for (let group = this.#queue.take(); group !== undefined; group = this.#queue.take()) {
       if (isOffline(this.#context)) break;
+      if (this.#events.buffer(group)) {
+        this.#written(group);
+        continue;
+      }
       try {
         for (const { segment, parts, position } of group.runs) {
           // An open file needs no await.

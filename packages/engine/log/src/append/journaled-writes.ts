@@ -27,6 +27,8 @@ export class JournaledWrites implements JournalUser {
   #durablePosition = -1;
   /** The log end after the last failed write was cut off. Only a sync beyond it makes that cut durable. */
   #cutOffset = -1;
+  /** The end of the last group that `buffer` has accepted. */
+  #bufferedOffset = -1;
 
   constructor(context: LogContext, state: LogState, sync: SyncLoop, onFlushed: () => void) {
     this.key = encodeKey(state);
@@ -34,6 +36,24 @@ export class JournaledWrites implements JournalUser {
     this.#state = state;
     this.#sync = sync;
     this.#onFlushed = onFlushed;
+  }
+
+  /** Whether a crash of the process, and not only of its machine, could lose written records. */
+  get hasVolatileWrites(): boolean {
+    return this.#state.flushedOffset < this.#bufferedOffset;
+  }
+
+  /**
+   * Keeps a small group in the buffer of its segment's file, if the journal has taken the previous one and
+   * will probably make this one durable too. Returns false if the caller must write the group.
+   */
+  buffer({ runs, snapshots, baseOffset, endOffset }: WriteGroup): boolean {
+    const isJournaled = this.#state.config.flushPolicy === 'ack' && this.#latest.endOffset === baseOffset;
+    if (!isJournaled || snapshots.length > 0 || this.#context.space.level !== 'free') return false;
+    const { segment, position, parts } = runs[0]!;
+    if (segment.file?.file.buffer(parts, position) !== true) return false;
+    this.#bufferedOffset = endOffset;
+    return true;
   }
 
   /** Offers a group that was just written. Returns false if the caller must sync the segments instead. */
@@ -55,6 +75,7 @@ export class JournaledWrites implements JournalUser {
   /** Call this when a failed write is cut off the segment without a sync. */
   rolledBack(): void {
     this.#cutOffset = this.#state.nextOffset;
+    this.#bufferedOffset = Math.min(this.#bufferedOffset, this.#cutOffset);
   }
 
   onDurable(position: number): void {

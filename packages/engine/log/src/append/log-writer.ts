@@ -46,6 +46,7 @@ export class LogWriter {
     this.sync = new SyncLoop(context, state, () => this.#synced());
     this.journaled = new JournaledWrites(context, state, this.sync, () => this.#advance());
     this.#commit = new CommitLoop(context, state, this.queue, this.admission, {
+      buffer: (group) => this.journaled.buffer(group),
       persist: (group) => this.#persist(group),
       onWritten: () => this.#written(),
       onRolledBack: (offset, error) => this.#rolledBack(offset, error),
@@ -168,7 +169,9 @@ export class LogWriter {
     this.journaled.advance();
     const { config, flushedOffset, writtenOffset, nextOffset } = this.#state;
     invariant(flushedOffset <= writtenOffset && writtenOffset <= nextOffset, 'flushed <= written <= next');
-    const end = config.flushPolicy === 'ack' ? flushedOffset : writtenOffset;
+    // After a change to `os`, the last writes under `ack` may not have reached the operating system yet.
+    const awaitsFlush = config.flushPolicy === 'ack' || this.journaled.hasVolatileWrites;
+    const end = awaitsFlush ? flushedOffset : writtenOffset;
     if (end <= this.#acknowledgeable) return;
     this.#acknowledgeable = end;
     for (const listener of this.#listeners) listener(end as Offset);

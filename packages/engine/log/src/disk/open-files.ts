@@ -1,18 +1,19 @@
 // Open file handles of one log folder, shared by readers and writers of the same path. Contract: a handle in
 // use is never closed. Of the unused ones, the most recently used stay open, up to the given limit.
 
-import { invariant, type Disk, type DiskFile } from '@tidemark/core';
+import { invariant, type Disk } from '@tidemark/core';
+import { type BufferBudget, BufferedFile } from './buffered-file.ts';
 
 interface Entry {
   readonly path: string;
-  readonly opening: Promise<DiskFile>;
+  readonly opening: Promise<BufferedFile>;
   holders: number;
   /** Close the file at the last release instead of keeping it open. */
   closeOnRelease: boolean;
 }
 
 export interface FileLease {
-  readonly file: DiskFile;
+  readonly file: BufferedFile;
   /** Must be called exactly once. */
   release(): Promise<void>;
 }
@@ -20,19 +21,22 @@ export interface FileLease {
 export class OpenFiles {
   readonly #disk: Disk;
   readonly #maxIdle: number;
+  readonly #buffers: BufferBudget;
   readonly #entries = new Map<string, Entry>();
   /** The open files that no caller is using, least recently used first. */
   readonly #idle = new Set<Entry>();
 
-  constructor(disk: Disk, maxIdle: number) {
+  constructor(disk: Disk, maxIdle: number, buffers: BufferBudget) {
     this.#disk = disk;
     this.#maxIdle = maxIdle;
+    this.#buffers = buffers;
   }
 
   async hold(path: string, mode: 'write' | 'create' = 'write'): Promise<FileLease> {
     let entry = this.#entries.get(path);
     if (entry === undefined) {
-      entry = { path, opening: this.#disk.open(path, mode), holders: 0, closeOnRelease: false };
+      const opening = this.#disk.open(path, mode).then((file) => new BufferedFile(file, this.#buffers));
+      entry = { path, opening, holders: 0, closeOnRelease: false };
       this.#entries.set(path, entry);
     }
     entry.holders += 1;

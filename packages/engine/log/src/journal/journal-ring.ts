@@ -7,7 +7,7 @@ import type { JournalContext } from './journal-context.ts';
 import type { JournalFile } from './journal-file.ts';
 import { entryBytes, FrameBuilder, type JournalEntry, paddedBytes } from './journal-format.ts';
 
-const MAX_FRAME_BYTES = 4 * 1024 * 1024;
+const MAX_FRAME_BYTES = 3 * 1024 * 1024;
 /** The memory of a journal in bytes: one frame is filled while another is written. */
 export const JOURNAL_BUFFER_BYTES = 2 * MAX_FRAME_BYTES;
 /** Segments are synced this many at a time, which leaves most of a volume's operations to the frames. */

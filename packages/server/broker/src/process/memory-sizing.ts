@@ -4,7 +4,7 @@
 import type { Logger } from 'pino';
 import type { BrokerConfig } from '@tidemark/config';
 import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
-import { JOURNAL_BUFFER_BYTES } from '@tidemark/log';
+import { JOURNAL_BUFFER_BYTES, WRITE_BUFFER_BYTES } from '@tidemark/log';
 import { bufferSizes, nodeSettings } from '@tidemark/node';
 import { defaultPeerRequestLimits } from '@tidemark/quorum';
 import { HTTP_LISTENER_BYTES } from '../listeners/http-listener.ts';
@@ -29,7 +29,7 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     'the heap (--max-old-space-size)': heapBytes,
     'the tails of logs': sizes.tailBytes,
     'buffers kept for reuse': MAX_IDLE_BUFFER_BYTES,
-    'the journal': JOURNAL_BUFFER_BYTES,
+    'the journal': JOURNAL_BUFFER_BYTES + WRITE_BUFFER_BYTES,
     'record.ids.max.bytes': config.get('record.ids.max.bytes'),
     'offset and time indexes': sizes.indexCacheBytes,
     'search indexes': sizes.searchIndexCacheBytes,
