@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { topicIdFromBytes } from '@tidemark/core';
 import { ACCEPT_LOSS_FILE, defaultLogConfig, hasJournalEntries } from '@tidemark/log';
 import { BatchBuilder, crc32c } from '@tidemark/record';
-import { fileDamages, type SimDisk } from '@tidemark/simulation/storage';
+import { fileDamages, type SimDisk, SimPrng } from '@tidemark/simulation/storage';
 import {
   BLOCK_BYTES,
   crashesDuring,
@@ -27,6 +27,7 @@ import { append, at, NAME, openLog, openLogManager, valuesOf, type World } from 
 
 const ALL = ['synced', 'a', 'b', 'c'];
 const BYSTANDER = 'bystander-0';
+const MARKER = 'data/active-journal';
 const SEGMENT = `data/${NAME}/${FIRST_SEGMENT}`;
 
 /**
@@ -84,6 +85,12 @@ describe('a crash does not count as the loss of the journal', () => {
     expect(hasJournal(world)).to.equal(true);
   });
 
+  it('at any step of moving its start', async () => {
+    const { disk, logManager } = await busyFolder();
+    for (const crashed of await crashesDuring(disk, 'power failure', () => logManager.checkpoint()))
+      expect(await recoveredValues(crashed, NAME)).to.deep.equal(ALL);
+  });
+
   it('at any step of a shutdown', async () => {
     const { disk, logManager } = await busyFolder();
     for (const crashed of await crashesDuring(disk, 'power failure', () => logManager.close()))
@@ -94,6 +101,14 @@ describe('a crash does not count as the loss of the journal', () => {
     const disk = await crashedDisk();
     for (const crashed of await crashesDuring(disk, 'power failure', () => openFolder(disk)))
       expect(await recoveredValues(crashed, NAME)).to.deep.equal(ALL);
+  });
+
+  it('at any step of the start after a process was killed during a shutdown', async () => {
+    const { disk, logManager } = await busyFolder();
+    for (const killed of await crashesDuring(disk, 'kill', () => logManager.close())) {
+      for (const crashed of await crashesDuring(killed, 'power failure', () => openFolder(killed)))
+        expect((await openFolder(crashed)).logManager.hasLostJournal).to.equal(false);
+    }
   });
 
   it('if its last frame is torn', async () => {
@@ -182,6 +197,42 @@ describe('the journal counts as lost', () => {
     });
   }
 
+  for (const damage of fileDamages) {
+    it(`if its marker is ${damage}, and the file is set aside`, async () => {
+      const disk = await crashedDisk();
+      disk.damage(MARKER, damage);
+      await expectLoss(powerFailure(await expectLoss(disk, 'may be an older file')), 'is missing');
+      expect(disk.contents().has(`${ENTRIES}.damaged`)).to.equal(true);
+    });
+  }
+
+  const laterDisks: Record<string, (world: World) => Promise<SimDisk>> = {
+    'in the same run': async (world) => {
+      await (await openLog(world)).truncateTo(at(1));
+      return powerFailure(world);
+    },
+    'after a clean shutdown': async (world) => {
+      await (await openLog(world)).truncateTo(at(1));
+      await world.logManager.close();
+      return powerFailure(world);
+    },
+    'in a later run': async (world) => {
+      const later = await openFolder(powerFailure(world), { prng: new SimPrng(99) });
+      await (await openLog(later)).truncateTo(at(1));
+      await needJournal(later);
+      return powerFailure(later);
+    },
+  };
+  for (const [when, truncate] of Object.entries(laterDisks)) {
+    it(`if an older copy is put back ${when}, which restores no truncated records`, async () => {
+      const world = await busyFolder();
+      const older = world.disk.contents().get(ENTRIES)!.slice();
+      const disk = await truncate(world);
+      await overwrite(disk, ENTRIES, 0, older);
+      expect(await valuesIn(await expectLoss(disk, 'older file'), NAME)).to.deep.equal(['synced']);
+    });
+  }
+
   it('if its folder is missing', async () => {
     const disk = await crashedDisk();
     await disk.removeTree('data/journal');
@@ -224,7 +275,7 @@ describe('the journal counts as lost', () => {
     const disk = await crashedDisk();
     disk.damage(SEGMENT, 'missing');
     const kept = powerFailure(await openFolder(disk));
-    kept.damage(`${ENTRIES}.kept`, 'missing');
+    kept.damage(ENTRIES, 'missing');
     await expectLoss(kept, 'is missing');
   });
 });

@@ -7,7 +7,7 @@ import { BatchBuilder } from '@tidemark/record';
 import { noClients, startCluster } from './node-cluster.ts';
 
 const ENTRIES = 'journal/entries';
-const MARKER = '.journal-in-use';
+const MARKER = 'active-journal';
 const TIMEOUT_MS = 5_000;
 const journal = { capacityBytes: 256 * 1024, maxEntryBytes: 4096, fewLogs: 0, writesBeforeCreation: 0 };
 

@@ -154,9 +154,9 @@ describe('a node', () => {
     expect((await machine.start('host.brokers=3')).self).to.equal(1);
   });
 
-  it('joins a cluster without journals if only the hidden marker of a journal is left in its directory', async () => {
+  it('joins a cluster without journals if only the marker of a journal is left in its directory', async () => {
     const machine = new Machine();
-    await machine.clock.settle(machine.disk.open('.journal-in-use', 'create'));
+    await machine.clock.settle(machine.disk.open('active-journal', 'create'));
     const node = await machine.start('', formatLevels.journal - 1);
     expect(node.metadata.image.isActive(node.self)).to.equal(true);
   });

@@ -1,8 +1,8 @@
-// Creates, writes, reads and removes the journal's file. Contract: the marker in the log folder exists only
-// while the file does. So a marker without the file means that the file was lost.
+// Creates, writes, reads and removes the journal's file. Contract: the file has its name only while the
+// marker names it, and otherwise its temporary name. So a crash never leaves only the marker or only the
+// file.
 
 import { type Disk, type DiskFile, TidemarkError } from '@tidemark/core';
-import { removeIfExists } from '../disk/atomic-file.ts';
 import { readFully, writeFully } from '../disk/write-fully.ts';
 import type { JournalContext } from './journal-context.ts';
 import {
@@ -15,6 +15,7 @@ import {
   paddedBytes,
   RING_POSITION,
 } from './journal-format.ts';
+import { type JournalMarker, MARKER_FILE, writeMarker } from './journal-marker.ts';
 
 /** The journal's folder in a log folder. */
 const JOURNAL_FOLDER = 'journal';
@@ -26,13 +27,11 @@ export function journalPaths(directory: string) {
   return {
     directory,
     folder,
-    marker: `${directory}/.journal-in-use`,
+    marker: `${directory}/${MARKER_FILE}`,
     entries: `${folder}/entries`,
-    /** The file while it is being filled. */
-    incomplete: `${folder}/entries.tmp`,
-    /** The file of an earlier run, while some logs still wait for their entries. */
-    kept: `${folder}/entries.kept`,
-    /** A damaged file, which is never read again. */
+    /** The file while it is being created or removed. It has no entries that count. */
+    temporary: `${folder}/entries.tmp`,
+    /** A damaged or outdated file, which is never read again. */
     damaged: `${folder}/entries.damaged`,
   } as const;
 }
@@ -44,18 +43,24 @@ export type JournalPaths = ReturnType<typeof journalPaths>;
  * journal when it starts. False after a clean shutdown.
  */
 export async function hasJournalEntries(disk: Disk, directory: string): Promise<boolean> {
-  const { entries, kept } = journalPaths(directory);
-  return (await disk.stat(entries)) !== undefined || (await disk.stat(kept)) !== undefined;
+  return (await disk.stat(journalPaths(directory).entries)) !== undefined;
 }
 
-export async function createEmptyFile(disk: Disk, path: string): Promise<void> {
-  await (await disk.open(path, 'create')).close();
-}
-
-export async function removeMarker(disk: Disk, { marker, directory }: JournalPaths): Promise<void> {
-  if ((await disk.stat(marker)) === undefined) return;
-  await disk.removeFile(marker);
-  await disk.syncDirectory(directory);
+/** Durably voids all entries, and removes the file and its marker, as far as they exist. */
+export async function removeJournal({ disk }: JournalContext, paths: JournalPaths): Promise<void> {
+  const { directory, folder, marker, temporary, entries } = paths;
+  const exists = async (path: string): Promise<boolean> => (await disk.stat(path)) !== undefined;
+  if (await exists(entries)) await disk.rename(entries, temporary);
+  // A killed process may have renamed the file without this sync.
+  if (await exists(folder)) await disk.syncDirectory(folder);
+  for (const [path, parent] of [
+    [marker, directory],
+    [temporary, folder],
+  ] as const) {
+    if (!(await exists(path))) continue;
+    await disk.removeFile(path);
+    await disk.syncDirectory(parent);
+  }
 }
 
 /** All methods reject with the error of the disk, or with KAFKA_STORAGE_ERROR if the folder is offline. */
@@ -80,24 +85,23 @@ export class JournalFile {
    */
   async create(start: number, isWanted: () => boolean): Promise<boolean> {
     const { disk, space } = this.#context;
-    const { directory, folder, incomplete, entries, marker } = this.#paths;
+    const { folder, temporary, entries } = this.#paths;
     const sizeBytes = RING_POSITION + this.capacityBytes;
     await disk.makeDirectory(folder);
-    this.#file = await disk.open(incomplete, 'create');
+    this.#file = await disk.open(temporary, 'create');
     const zeros = new Uint8Array(Math.min(FILL_BYTES, sizeBytes));
     for (let at = 0; at < sizeBytes; at += zeros.length) {
       if (!isWanted()) return false;
       const piece = zeros.subarray(0, sizeBytes - at);
-      space.chargeSpare(incomplete, at, piece.length);
+      space.chargeSpare(temporary, at, piece.length);
       await this.#write(piece, at);
       await this.#sync();
     }
+    await disk.syncDirectory(folder);
     await this.saveStart(start);
     await this.close();
-    await disk.rename(incomplete, entries);
+    await disk.rename(temporary, entries);
     await disk.syncDirectory(folder);
-    await createEmptyFile(disk, marker);
-    await disk.syncDirectory(directory);
     this.#file = await disk.open(entries, 'write');
     return true;
   }
@@ -113,6 +117,7 @@ export class JournalFile {
 
   /**
    * Durably voids the entries below `start`. The copies are synced in turn, so one of them is always whole.
+   * The marker follows them, so it is ahead only of an older copy of the file.
    */
   async saveStart(start: number): Promise<void> {
     const header = encodeHeader({ id: this.id, capacityBytes: this.capacityBytes, start });
@@ -120,18 +125,15 @@ export class JournalFile {
       await this.#write(header, position);
       await this.#sync();
     }
+    this.#assertOnline();
+    await writeMarker(this.#context.disk, this.#paths.directory, { id: this.id, start });
   }
 
-  /** Durably voids all entries. This also works on a full disk. */
+  /** See `removeJournal`. */
   async remove(): Promise<void> {
-    const { disk } = this.#context;
-    const { folder, incomplete, entries } = this.#paths;
     await this.close();
     this.#assertOnline();
-    await removeMarker(disk, this.#paths);
-    if ((await disk.stat(folder)) === undefined) return;
-    for (const path of [incomplete, entries]) await removeIfExists(disk, path);
-    await disk.syncDirectory(folder);
+    await removeJournal(this.#context, this.#paths);
   }
 
   async close(): Promise<void> {
@@ -162,13 +164,17 @@ export interface JournalContents {
   readonly damage: string | undefined;
 }
 
-/** Reads the whole file into memory. Rejects with the error of the disk. */
-export async function readJournal(disk: Disk, path: string): Promise<JournalContents> {
+/**
+ * Reads the whole file into memory, if it is the one that `marker` names. Rejects with the error of the disk.
+ */
+export async function readJournal(disk: Disk, path: string, marker: JournalMarker): Promise<JournalContents> {
   const file = await disk.open(path, 'read');
   try {
     const header = await readHeader(file);
     if (header === undefined) return { frames: [], damage: 'has no valid header' };
-    const { capacityBytes, start } = header;
+    const { id, capacityBytes, start } = header;
+    if (id !== marker.id || start < marker.start)
+      return { frames: [], damage: 'was replaced by an older file' };
     const [sizeBytes, expectedBytes] = [await file.sizeBytes(), RING_POSITION + capacityBytes];
     if (sizeBytes !== expectedBytes)
       return { frames: [], damage: `has ${sizeBytes} bytes instead of ${expectedBytes}` };

@@ -1,17 +1,17 @@
 // Copies the entries that a crash has left in the journal back into their segments. Contract: it creates no
 // segment or directory, and a log is opened only after its entries are synced in its segments and durably
-// gone. Entries that cannot be written yet are kept, with an empty file that has the name of their log.
+// gone. Entries that cannot be written yet are kept, and the marker lists their logs.
 
 import { Mutex, Semaphore } from '@tidemark/async';
 import { DiskError, type TopicId } from '@tidemark/core';
 import { removeIfExists } from '../disk/atomic-file.ts';
 import { classifyDiskError } from '../disk/disk-failure.ts';
 import { writeFully } from '../disk/write-fully.ts';
-import { parsePartitionName } from '../partition-name.ts';
 import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
 import type { JournalContext } from './journal-context.ts';
-import { createEmptyFile, type JournalPaths, readJournal, removeMarker } from './journal-file.ts';
+import { type JournalPaths, readJournal, removeJournal } from './journal-file.ts';
 import { decodeKey, entriesOf, type JournaledLog, type JournalEntry, paddedBytes } from './journal-format.ts';
+import { type JournalMarker, MARKER_FILE, readMarker, writeMarker } from './journal-marker.ts';
 import { wouldChangeBatches } from './replay-conflict.ts';
 
 const LOGS_AT_ONCE = 32;
@@ -42,6 +42,8 @@ export class JournalReplay {
   readonly #mutex = new Mutex();
   /** The logs that have not got their entries yet, by name. */
   readonly #waiting = new Map<string, WaitingLog>();
+  /** The marker of the file that has their entries. */
+  #marker: JournalMarker | undefined;
   #isLost = false;
   #hasFoundEntries = false;
 
@@ -50,7 +52,10 @@ export class JournalReplay {
     this.#paths = paths;
   }
 
-  /** The journal was missing or damaged, so any log may lack records that were acknowledged as durable. */
+  /**
+   * The journal was missing, damaged or outdated, so any log may lack records that were acknowledged as
+   * durable.
+   */
   get isLost(): boolean {
     return this.#isLost;
   }
@@ -66,16 +71,7 @@ export class JournalReplay {
 
   /** Replays the entries of all logs that can be written. Call this once, before any log is opened. */
   async run(partitions: KnownPartitions): Promise<void> {
-    const { disk } = this.#context;
-    const { folder, marker } = this.#paths;
-    const wasInUse = (await disk.stat(marker)) !== undefined;
-    if ((await disk.stat(folder)) === undefined) {
-      if (wasInUse) this.#lost('is missing');
-      return;
-    }
-    // A killed process may have removed files without this sync, and a power failure could bring them back.
-    await disk.syncDirectory(folder);
-    const file = await this.#read(wasInUse);
+    await this.#read();
     this.#hasFoundEntries = this.#waiting.size > 0;
     if (this.#hasFoundEntries) await this.#context.space.check();
     const semaphore = new Semaphore(LOGS_AT_ONCE);
@@ -87,7 +83,7 @@ export class JournalReplay {
     const restored = outcomes.filter((outcome) => outcome.status === 'fulfilled' && outcome.value).length;
     if (restored > 0)
       this.#context.warn(`The last records of ${restored} partitions were restored from the journal.`);
-    await this.#retire(file);
+    await this.#keepOnly([...this.#waiting.keys()]);
   }
 
   /**
@@ -104,40 +100,37 @@ export class JournalReplay {
   /** Durably drops the entries that the log waits for, if there are any. */
   async discard(name: string): Promise<void> {
     if (!this.#waiting.has(name)) return;
-    const { disk } = this.#context;
-    const { folder, kept } = this.#paths;
     await this.#mutex.run(async () => {
-      await removeIfExists(disk, `${folder}/${name}`);
-      await disk.syncDirectory(folder);
-      if (this.#waiting.size === 1 && this.#waiting.has(name)) {
-        await removeIfExists(disk, kept);
-        await disk.syncDirectory(folder);
-      }
+      await this.#keepOnly([...this.#waiting.keys()].filter((other) => other !== name));
       this.#waiting.delete(name);
     });
   }
 
   /** Forgets the loss. Until then, every later start finds it again. */
   async acceptLoss(): Promise<void> {
-    if (this.#isLost) await removeMarker(this.#context.disk, this.#paths);
-    this.#isLost = false;
+    if (!this.#isLost) return;
+    await this.#mutex.run(async () => {
+      if (this.#waiting.size === 0) await removeJournal(this.#context, this.#paths);
+      this.#isLost = false;
+    });
   }
 
-  /** Fills `#waiting`, and returns the path of the journal's file if there is one. */
-  async #read(wasInUse: boolean): Promise<string | undefined> {
+  /** Fills `#waiting` from the file that the marker names. */
+  async #read(): Promise<void> {
     const { disk } = this.#context;
-    const { entries, kept } = this.#paths;
-    const named = new Set(await this.#listWaiting());
-    const isFirstReplay = (await disk.stat(entries)) !== undefined;
-    const path = isFirstReplay ? entries : kept;
-    const exists = isFirstReplay || (await disk.stat(kept)) !== undefined;
-    if ((wasInUse && !isFirstReplay) || (named.size > 0 && !exists)) this.#lost('is missing');
-    if (!exists) return undefined;
-    const { frames, damage } = await readJournal(disk, path);
-    if (damage !== undefined) this.#lost(damage);
-    for (const log of logsOf(frames))
-      if (isFirstReplay || named.has(log.name)) this.#waiting.set(log.name, log);
-    return path;
+    const { directory, entries, temporary } = this.#paths;
+    const marker = await readMarker(disk, directory);
+    if ((await disk.stat(entries)) === undefined) {
+      if (marker !== 'missing' && (await disk.stat(temporary)) === undefined) this.#lost('is missing');
+    } else if (typeof marker === 'string') {
+      this.#lost(`may be an older file (${MARKER_FILE} is ${marker})`);
+    } else {
+      this.#marker = marker;
+      const { frames, damage } = await readJournal(disk, entries, marker);
+      if (damage !== undefined) this.#lost(damage);
+      for (const log of logsOf(frames))
+        if (marker.logs?.includes(log.name) ?? true) this.#waiting.set(log.name, log);
+    }
   }
 
   /** Resolves with whether the entries were written. */
@@ -192,28 +185,26 @@ export class JournalReplay {
     return true;
   }
 
-  /** Leaves only the entries of the waiting logs, and the marker only if the journal was lost. */
-  async #retire(file: string | undefined): Promise<void> {
-    const { disk } = this.#context;
-    const { directory, folder, marker, incomplete, kept, damaged } = this.#paths;
-    if (this.#isLost) {
-      await createEmptyFile(disk, marker);
-      await disk.syncDirectory(directory);
-    } else await removeMarker(disk, this.#paths);
-    await removeIfExists(disk, incomplete);
-    for (const name of await this.#listWaiting())
-      if (!this.#waiting.has(name)) await disk.removeFile(`${folder}/${name}`);
-    for (const name of this.#waiting.keys()) await createEmptyFile(disk, `${folder}/${name}`);
-    if (file === undefined) return;
-    await disk.syncDirectory(folder);
-    const target = this.#waiting.size > 0 ? kept : this.#isLost ? damaged : undefined;
-    await (target === undefined ? disk.removeFile(file) : disk.rename(file, target));
-    await disk.syncDirectory(folder);
+  /** Durably voids the entries of all other logs. */
+  async #keepOnly(logs: readonly string[]): Promise<void> {
+    const { disk, space } = this.#context;
+    if (logs.length > 0)
+      await space.withReserve(() => writeMarker(disk, this.#paths.directory, { ...this.#marker!, logs }));
+    else if (this.#isLost) await this.#setAside();
+    else await removeJournal(this.#context, this.#paths);
   }
 
-  async #listWaiting(): Promise<string[]> {
-    const names = (await this.#context.disk.list(this.#paths.folder)).map(({ name }) => name);
-    return names.filter((name) => parsePartitionName(name) !== undefined);
+  /** Leaves a marker without a file, so that the next start finds the loss again. */
+  async #setAside(): Promise<void> {
+    const { disk } = this.#context;
+    const { directory, folder, marker, temporary, entries, damaged } = this.#paths;
+    if ((await disk.stat(entries)) === undefined) return;
+    await (await disk.open(marker, 'create')).close();
+    await disk.syncDirectory(directory);
+    await removeIfExists(disk, temporary);
+    await disk.syncDirectory(folder);
+    await disk.rename(entries, damaged);
+    await disk.syncDirectory(folder);
   }
 
   #lost(what: string): void {

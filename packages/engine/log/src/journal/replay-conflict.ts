@@ -1,5 +1,5 @@
 // Finds out whether a segment is still the file that the journal's entries were written to. An operator may
-// have replaced it with a copy from another replica, or put back an older journal.
+// have replaced it with a copy from another replica.
 
 import type { DiskFile } from '@tidemark/core';
 import { crc32c, crc32cOfParts } from '@tidemark/record';
