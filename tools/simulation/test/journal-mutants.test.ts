@@ -326,15 +326,15 @@ const MUTANTS_BY_TEST: MutantsByTest = {
     {
       name: 'a replay ignores the topic ID',
       file: `${JOURNAL}/journal-replay.ts`,
-      find: 'partitions.topicIdOf(name) === topicId',
-      replace: 'partitions.topicIdOf(name) !== undefined',
+      find: 'foundTopicId === topicId',
+      replace: 'foundTopicId !== undefined',
       title: 'directory of another topic',
     },
     {
       name: 'the entries of a log that cannot be written are dropped',
       file: `${JOURNAL}/journal-replay.ts`,
-      find: 'isWritten || !partitions.isKnown(name)',
-      replace: 'true',
+      find: 'if (isWritten)',
+      replace: 'if (true)',
       title: 'directory is missing',
     },
     {

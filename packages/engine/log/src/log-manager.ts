@@ -39,8 +39,8 @@ import { recoverLog } from './recovery/recovery.ts';
 import { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 
 /**
- * Number of logs that are opened or closed concurrently. Each has a few open files and a buffer of up to 1
- * MiB.
+ * Number of logs that are replayed, opened or closed concurrently. Each has a few open files and a buffer of
+ * up to 1 MiB.
  */
 const LOGS_AT_ONCE = 32;
 const DEFAULT_MAX_OPEN_FILES = 2_048;
@@ -161,7 +161,7 @@ export class LogManager {
       await logManager.#directories.load();
       for (const { name } of logManager.listPartitions()) logManager.#untouched.add(name);
       checkpoints.noteUnknown(logManager.#untouched);
-      await logManager.#replay.run(logManager.#directories);
+      await logManager.#replay.run(logManager.#directories, logManager.#semaphore);
       await logManager.checkSpace();
       if (logManager.offline !== undefined) throw TidemarkError.from(logManager.offline);
       return logManager;

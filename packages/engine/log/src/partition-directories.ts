@@ -103,12 +103,6 @@ export class PartitionDirectories {
     return this.#found.has(name);
   }
 
-  /** Whether the partition has a directory, or is missing. */
-  isKnown(name: string): boolean {
-    const { topicIds, recoveryPoints } = this.#checkpoints;
-    return this.has(name) || (topicIds.get(name) ?? recoveryPoints.get(name)) !== undefined;
-  }
-
   topicIdOf(name: string): TopicId | undefined {
     return this.#found.has(name)
       ? (this.#found.get(name) ?? this.#checkpoints.topicIds.get(name))

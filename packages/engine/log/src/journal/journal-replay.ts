@@ -2,19 +2,18 @@
 // segment or directory, and a log is opened only after its entries are synced in its segments and durably
 // gone. Entries that cannot be written yet are kept, and the marker lists their logs.
 
-import { Mutex, Semaphore } from '@tidemark/async';
+import { Mutex, type Semaphore } from '@tidemark/async';
 import { DiskError, type TopicId } from '@tidemark/core';
 import { removeIfExists } from '../disk/atomic-file.ts';
 import { classifyDiskError } from '../disk/disk-failure.ts';
 import { writeFully } from '../disk/write-fully.ts';
+import type { PartitionDirectories } from '../partition-directories.ts';
 import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
 import type { JournalContext } from './journal-context.ts';
 import { type JournalPaths, readJournal, removeJournal } from './journal-file.ts';
 import { decodeKey, entriesOf, type JournaledLog, type JournalEntry, paddedBytes } from './journal-format.ts';
 import { type JournalMarker, MARKER_FILE, readMarker, writeMarker } from './journal-marker.ts';
 import { wouldChangeBatches } from './replay-conflict.ts';
-
-const LOGS_AT_ONCE = 32;
 
 /** Consecutive bytes of one segment. */
 interface SegmentRun extends JournalEntry {
@@ -25,14 +24,6 @@ interface SegmentRun extends JournalEntry {
 interface WaitingLog extends JournaledLog {
   /** Oldest first. */
   readonly runs: SegmentRun[];
-}
-
-/** The partitions of the log folder. */
-export interface KnownPartitions {
-  /** Whether the partition has a directory, or has lost it. */
-  isKnown(name: string): boolean;
-  /** The topic ID of the partition's directory; undefined if there is none. */
-  topicIdOf(name: string): TopicId | undefined;
 }
 
 /** All methods reject with the error of the disk. */
@@ -70,14 +61,16 @@ export class JournalReplay {
   }
 
   /** Replays the entries of all logs that can be written. Call this once, before any log is opened. */
-  async run(partitions: KnownPartitions): Promise<void> {
+  async run(directories: PartitionDirectories, semaphore: Semaphore): Promise<void> {
     await this.#read();
     this.#hasFoundEntries = this.#waiting.size > 0;
     if (this.#hasFoundEntries) await this.#context.space.check();
-    const semaphore = new Semaphore(LOGS_AT_ONCE);
+    // The other logs were deleted.
+    const known = new Set([...directories.existing(), ...directories.missing()].map(({ name }) => name));
+    for (const name of this.#waiting.keys()) if (!known.has(name)) this.#waiting.delete(name);
     const logs = [...this.#waiting.values()];
     const outcomes = await Promise.allSettled(
-      logs.map((log) => semaphore.run(() => this.#tryReplay(log, partitions))),
+      logs.map((log) => semaphore.run(() => this.#tryReplay(log, directories.topicIdOf(log.name)))),
     );
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
     const restored = outcomes.filter((outcome) => outcome.status === 'fulfilled' && outcome.value).length;
@@ -133,18 +126,18 @@ export class JournalReplay {
     }
   }
 
-  /** Resolves with whether the entries were written. */
-  async #tryReplay(log: WaitingLog, partitions: KnownPartitions): Promise<boolean> {
+  /** Resolves with whether the entries were written. `foundTopicId` is that of the log's directory. */
+  async #tryReplay(log: WaitingLog, foundTopicId: TopicId | undefined): Promise<boolean> {
     const { name, topicId } = log;
     let isWritten = false;
     let cause: unknown;
     try {
-      if (partitions.topicIdOf(name) === topicId) isWritten = await this.#write(log);
+      if (foundTopicId === topicId) isWritten = await this.#write(log);
     } catch (error) {
       if (!(error instanceof DiskError) || classifyDiskError(error) === 'failed') throw error;
       cause = error;
     }
-    if (isWritten || !partitions.isKnown(name)) this.#waiting.delete(name);
+    if (isWritten) this.#waiting.delete(name);
     else {
       this.#context.warn(
         `The journal keeps the last records of ${name}, because its segment is missing, has other records or cannot be written. ` +
