@@ -1,9 +1,10 @@
-// A replay of the journal on a disk that another program has filled while the node was down.
+// The journal on a disk that another program has filled.
 
 import { expect } from 'chai';
 import { isCausedByFullDisk } from '@tidemark/log';
 import { SimClock, SimDisk, SimPrng } from '@tidemark/simulation';
-import { appended, openLog, openLogManager } from './scenario.ts';
+import { hasJournal, logWith, openJournaled, survivors, write } from './journal-scenario.ts';
+import { appended, NAME, openLog, openLogManager } from './scenario.ts';
 
 const reserveBytes = 64 * 1024;
 const journal = { capacityBytes: 256 * 1024, maxEntryBytes: 4096, fewLogs: 0, writesBeforeCreation: 0 };
@@ -40,5 +41,18 @@ describe('a replay of the journal on a full disk', () => {
     disk.capacityBytes = Infinity;
     await world.logManager.checkSpace();
     expect((await openLog(world)).logEndOffset).to.equal(25);
+  });
+});
+
+describe('a journal that a full disk cannot overwrite', () => {
+  it('is removed with the space of the reserve', async () => {
+    const world = await openJournaled(undefined, { reserveBytes });
+    const log = await logWith(world, NAME, ['a']);
+    const path = (each: string): boolean => each.includes('journal');
+    for (const operation of ['write', 'rename', 'remove'] as const)
+      world.disk.inject({ error: 'ENOSPC', operation, path });
+    await write(world, log, 'b');
+    expect([world.offline, hasJournal(world)]).to.deep.equal([[], false]);
+    expect(await survivors(world, NAME)).to.deep.equal(['synced', 'a', 'b']);
   });
 });

@@ -46,11 +46,14 @@ export async function hasJournalEntries(disk: Disk, directory: string): Promise<
   return (await disk.stat(journalPaths(directory).entries)) !== undefined;
 }
 
-/** Durably voids all entries, and removes the file and its marker, as far as they exist. */
-export async function removeJournal({ disk }: JournalContext, paths: JournalPaths): Promise<void> {
+/**
+ * Durably voids all entries, and removes the file and its marker, as far as they exist. A copy-on-write file
+ * system needs space even for that, so it may use the reserve.
+ */
+export async function removeJournal({ disk, space }: JournalContext, paths: JournalPaths): Promise<void> {
   const { directory, folder, marker, temporary, entries } = paths;
   const exists = async (path: string): Promise<boolean> => (await disk.stat(path)) !== undefined;
-  if (await exists(entries)) await disk.rename(entries, temporary);
+  if (await exists(entries)) await space.withReserve(() => disk.rename(entries, temporary));
   // A killed process may have renamed the file without this sync.
   if (await exists(folder)) await disk.syncDirectory(folder);
   for (const [path, parent] of [
@@ -58,7 +61,7 @@ export async function removeJournal({ disk }: JournalContext, paths: JournalPath
     [temporary, folder],
   ] as const) {
     if (!(await exists(path))) continue;
-    await disk.removeFile(path);
+    await space.withReserve(() => disk.removeFile(path));
     await disk.syncDirectory(parent);
   }
 }
