@@ -161,8 +161,9 @@ export class LogManager {
       await logManager.#directories.load();
       for (const { name } of logManager.listPartitions()) logManager.#untouched.add(name);
       checkpoints.noteUnknown(logManager.#untouched);
-      await logManager.#replay.run(logManager.#directories, logManager.#semaphore);
       await logManager.checkSpace();
+      if (logManager.offline === undefined)
+        await logManager.#replay.run(logManager.#directories, logManager.#semaphore);
       if (logManager.offline !== undefined) throw TidemarkError.from(logManager.offline);
       return logManager;
     } catch (error) {
@@ -514,6 +515,7 @@ export class LogManager {
         directory,
         config,
         files,
+        syncedPaths: this.#replay.takeSynced(name),
         isClean: wasClean && this.#untouched.has(name) && hasCheckpoint,
         recoveryPoint: recoveryPoint ?? 0,
         flushedOffset: flushedOffset ?? 0,

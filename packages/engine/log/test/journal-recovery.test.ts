@@ -161,6 +161,26 @@ describe('a crash does not count as the loss of the journal', () => {
   });
 });
 
+describe('a start after a crash', () => {
+  it('syncs a restored segment only once', async () => {
+    const disk = await crashedDisk();
+    let syncs = 0;
+    disk.observe(({ operation, path }, phase) => {
+      if (phase === 'after' && operation === 'sync' && path === SEGMENT) syncs++;
+    });
+    expect(await recoveredValues(disk, NAME)).to.deep.equal(ALL);
+    expect(syncs).to.equal(1);
+  });
+
+  it('syncs a restored segment again if it cuts off a torn write', async () => {
+    const disk = await crashedDisk();
+    await overwrite(disk, SEGMENT, 1_000, new Uint8Array(10).fill(0xab));
+    const world = await openFolder(disk);
+    const { sizeBytes } = await openLog(world);
+    expect(powerFailure(world).contents().get(SEGMENT)).to.have.length(sizeBytes);
+  });
+});
+
 describe('the entries of the journal do not come back', () => {
   it('after a replay', async () => {
     await expectTruncationToLast(await crashedDisk());

@@ -35,6 +35,8 @@ export class JournalReplay {
   readonly #waiting = new Map<string, WaitingLog>();
   /** The marker of the file that has their entries. */
   #marker: JournalMarker | undefined;
+  /** The paths of the segments that were synced here, until their log is recovered. */
+  readonly #synced = new Map<string, readonly string[]>();
   #isLost = false;
   #hasFoundEntries = false;
 
@@ -64,7 +66,6 @@ export class JournalReplay {
   async run(directories: PartitionDirectories, semaphore: Semaphore): Promise<void> {
     await this.#read();
     this.#hasFoundEntries = this.#waiting.size > 0;
-    if (this.#hasFoundEntries) await this.#context.space.check();
     // The other logs were deleted.
     const known = new Set([...directories.existing(), ...directories.missing()].map(({ name }) => name));
     for (const name of this.#waiting.keys()) if (!known.has(name)) this.#waiting.delete(name);
@@ -88,6 +89,16 @@ export class JournalReplay {
     if (log?.topicId === topicId && !(await this.#write(log))) return false;
     await this.discard(name);
     return true;
+  }
+
+  /**
+   * Returns the paths of the log's segments that the replay has synced. Later calls return none, because an
+   * operator may replace the files after a failed recovery.
+   */
+  takeSynced(name: string): readonly string[] {
+    const paths = this.#synced.get(name) ?? [];
+    this.#synced.delete(name);
+    return paths;
   }
 
   /** Durably drops the entries that the log waits for, if there are any. */
@@ -156,6 +167,7 @@ export class JournalReplay {
       const file = parseSegmentFile(entry.name);
       return file?.kind === 'log' ? [file.baseOffset] : [];
     });
+    const synced: string[] = [];
     for (const baseOffset of new Set(runs.map((run) => run.baseOffset))) {
       if (!bases.includes(baseOffset)) {
         // Retention does not void entries, but it removes a segment only if a later one exists.
@@ -171,10 +183,12 @@ export class JournalReplay {
         for (const { parts, position } of own)
           await space.withReserve(() => writeFully(file, parts, position));
         await file.sync();
+        synced.push(file.path);
       } finally {
         await file.close();
       }
     }
+    this.#synced.set(name, synced);
     return true;
   }
 

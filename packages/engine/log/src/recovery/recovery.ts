@@ -52,6 +52,8 @@ export interface RecoveryOptions {
   readonly config: LogConfig;
   /** The files in the directory, sorted by name. */
   readonly files: readonly string[];
+  /** The paths of the segments that this process has synced already. */
+  readonly syncedPaths: readonly string[];
   /**
    * The folder was closed cleanly, so everything is synced, and the recovery point is in the last segment.
    */
@@ -456,6 +458,7 @@ class Recovery {
   async #settle(index: number): Promise<void> {
     const { disk, files } = this.#context;
     for (const segment of this.#segments.slice(index, this.#segments.count)) {
+      if (this.#options.syncedPaths.includes(segment.path) && !this.#torn.has(segment)) continue;
       const held = await files.hold(segment.path);
       try {
         // Truncate only if necessary, because it changes the modification time of the file.
