@@ -23,11 +23,13 @@ import {
   valuesIn,
   write,
 } from './journal-scenario.ts';
-import { append, at, NAME, openLog, openLogManager, valuesOf, type World } from './scenario.ts';
+import { append, appended, at, NAME, openLog, openLogManager, valuesOf, type World } from './scenario.ts';
 
 const ALL = ['synced', 'a', 'b', 'c'];
 const BYSTANDER = 'bystander-0';
 const MARKER = 'data/active-journal';
+const MIB = 1024 * 1024;
+const LARGE_JOURNAL = { ...JOURNAL, capacityBytes: 16 * MIB, maxEntryBytes: 2 * MIB };
 const SEGMENT = `data/${NAME}/${FIRST_SEGMENT}`;
 
 /**
@@ -179,6 +181,15 @@ describe('a start after a crash', () => {
     const { sizeBytes } = await openLog(world);
     expect(powerFailure(world).contents().get(SEGMENT)).to.have.length(sizeBytes);
   });
+
+  it('does not read all of a journal that is nearly empty', async () => {
+    const world = await openJournaled(undefined, { journal: LARGE_JOURNAL });
+    await logWith(world, NAME, ALL.slice(1));
+    const disk = powerFailure(world);
+    // Two reads are for the header and the first frames, and three search for later ones.
+    disk.inject({ error: 'EIO', operation: 'read', path: (path) => path === ENTRIES, skip: 5 });
+    expect(await recoveredValues(disk, NAME)).to.deep.equal(ALL);
+  });
 });
 
 describe('the entries of the journal do not come back', () => {
@@ -271,6 +282,28 @@ describe('the journal counts as lost', () => {
     const world = await expectLoss(disk, 'has 4096 damaged bytes before its end');
     expect(await valuesIn(world, NAME)).to.deep.equal(['synced', 'a']);
     expect(await valuesIn(world, BYSTANDER)).to.deep.equal(['synced', 'journaled']);
+  });
+
+  it('if its damage is longer than a frame can be', async () => {
+    const world = await openJournaled(undefined, { journal: LARGE_JOURNAL });
+    const log = await logWith(world, NAME);
+    for (let count = 0; count < 7; count++) await appended(log, { valueBytes: MIB - BLOCK_BYTES });
+    await idle(world);
+    const disk = powerFailure(world);
+    await overwrite(disk, ENTRIES, RING_POSITION, new Uint8Array(5 * MIB));
+    await expectLoss(disk, 'damaged bytes before its end');
+  });
+
+  it('if the disk has dropped a write, which leaves a frame of the previous lap', async () => {
+    const world = await openJournaled();
+    const before = world.disk
+      .contents()
+      .get(ENTRIES)!
+      .slice(0, RING_POSITION + BLOCK_BYTES);
+    await logWith(world, NAME, ALL.slice(1));
+    const disk = powerFailure(world);
+    await overwrite(disk, ENTRIES, 0, before);
+    await expectLoss(disk, 'has 4096 damaged bytes before its end');
   });
 
   for (const damage of ['missing', 'zeroed'] as const) {

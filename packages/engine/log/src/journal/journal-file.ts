@@ -1,21 +1,17 @@
-// Creates, writes, reads and removes the journal's file. Contract: the file has its name only while the
-// marker names it, and otherwise its temporary name. So a crash never leaves only the marker or only the
-// file.
+// Creates, writes and removes the journal's file. Contract: the file has its name only while the marker names
+// it, and otherwise its temporary name. So a crash never leaves only the marker or only the file.
 
 import { type Disk, type DiskFile, TidemarkError } from '@tidemark/core';
-import { readFully, writeFully } from '../disk/write-fully.ts';
+import { writeFully } from '../disk/write-fully.ts';
 import type { JournalContext } from './journal-context.ts';
 import {
   BLOCK_BYTES,
-  decodeHeader,
   encodeHeader,
-  frameAt,
+  FrameBuilder,
   HEADER_POSITIONS,
-  type JournalHeader,
-  paddedBytes,
   RING_POSITION,
 } from './journal-format.ts';
-import { type JournalMarker, MARKER_FILE, writeMarker } from './journal-marker.ts';
+import { MARKER_FILE, writeMarker } from './journal-marker.ts';
 
 /** The journal's folder in a log folder. */
 const JOURNAL_FOLDER = 'journal';
@@ -89,15 +85,19 @@ export class JournalFile {
   async create(start: number, isWanted: () => boolean): Promise<boolean> {
     const { disk, space } = this.#context;
     const { folder, temporary, entries } = this.#paths;
-    const sizeBytes = RING_POSITION + this.capacityBytes;
+    const { capacityBytes } = this;
     await disk.makeDirectory(folder);
     this.#file = await disk.open(temporary, 'create');
-    const zeros = new Uint8Array(Math.min(FILL_BYTES, sizeBytes));
-    for (let at = 0; at < sizeBytes; at += zeros.length) {
+    const filling = new Uint8Array(Math.min(FILL_BYTES, capacityBytes));
+    for (let at = 0; at < capacityBytes; at += filling.length) {
       if (!isWanted()) return false;
-      const piece = zeros.subarray(0, sizeBytes - at);
+      const piece = filling.subarray(0, capacityBytes - at);
+      // An empty frame of the lap before `start` shows a replay that it need not read any further.
+      const position =
+        start - capacityBytes + ((at + capacityBytes - (start % capacityBytes)) % capacityBytes);
+      piece.set(new FrameBuilder(BLOCK_BYTES).finish(this.id, position));
       space.chargeSpare(temporary, at, piece.length);
-      await this.#write(piece, at);
+      await this.#write(piece, RING_POSITION + at);
       await this.#sync();
     }
     await disk.syncDirectory(folder);
@@ -158,66 +158,4 @@ export class JournalFile {
   #assertOnline(): void {
     if (this.#context.offline !== undefined) throw TidemarkError.from(this.#context.offline);
   }
-}
-
-export interface JournalContents {
-  /** The valid frames, oldest first. */
-  readonly frames: readonly Uint8Array[];
-  /** What is wrong with the file, as in "has no valid header". A torn last frame is not damage. */
-  readonly damage: string | undefined;
-}
-
-/**
- * Reads the whole file into memory, if it is the one that `marker` names. Rejects with the error of the disk.
- */
-export async function readJournal(disk: Disk, path: string, marker: JournalMarker): Promise<JournalContents> {
-  const file = await disk.open(path, 'read');
-  try {
-    const header = await readHeader(file);
-    if (header === undefined) return { frames: [], damage: 'has no valid header' };
-    const { id, capacityBytes, start } = header;
-    if (id !== marker.id || start < marker.start)
-      return { frames: [], damage: 'was replaced by an older file' };
-    const [sizeBytes, expectedBytes] = [await file.sizeBytes(), RING_POSITION + capacityBytes];
-    if (sizeBytes !== expectedBytes)
-      return { frames: [], damage: `has ${sizeBytes} bytes instead of ${expectedBytes}` };
-    const ring = new Uint8Array(capacityBytes);
-    const untilWrap = capacityBytes - (start % capacityBytes);
-    await readFully(file, ring.subarray(0, untilWrap), expectedBytes - untilWrap);
-    await readFully(file, ring.subarray(untilWrap), RING_POSITION);
-    return findFrames(ring, header);
-  } finally {
-    await file.close();
-  }
-}
-
-/** The copies differ only after a crash in `saveStart`, when both are correct. */
-async function readHeader(file: DiskFile): Promise<JournalHeader | undefined> {
-  for (const position of HEADER_POSITIONS) {
-    const block = new Uint8Array(BLOCK_BYTES);
-    await readFully(file, block, position);
-    const header = decodeHeader(block);
-    if (header !== undefined) return header;
-  }
-  return undefined;
-}
-
-/**
- * `ring` begins at the start position. A frame is written only when the one before it is durable, so a valid
- * frame after a gap proves that the gap had been synced.
- */
-function findFrames(ring: Uint8Array, { id, start }: JournalHeader): JournalContents {
-  const frames: Uint8Array[] = [];
-  let damage: string | undefined;
-  for (let at = 0, end = 0; at < ring.length;) {
-    const frame = frameAt(ring.subarray(at), id, start + at);
-    if (frame === undefined) {
-      at += BLOCK_BYTES;
-      continue;
-    }
-    if (at > end) damage ??= `has ${at - end} damaged bytes before its end`;
-    frames.push(frame);
-    at = end = at + paddedBytes(frame.length);
-  }
-  return { frames, damage };
 }

@@ -119,17 +119,23 @@ export class FrameBuilder {
     this.sizeBytes = FRAME_HEADER_BYTES;
     this.#view.setUint32(4, sizeBytes);
     this.#view.setBigUint64(8, id);
-    this.#view.setBigUint64(16, BigInt(position));
+    this.#view.setBigInt64(16, BigInt(position));
     this.#view.setUint32(0, crc32c(this.#bytes, CRC_BYTES, sizeBytes));
     return this.#bytes.subarray(0, paddedBytes(sizeBytes)).fill(0, sizeBytes);
   }
 }
 
+/** The size that the block's frame claims to have, or 0 if no frame of this journal begins there. */
+export function claimedFrameBytes(block: Uint8Array, id: bigint): number {
+  const view = viewOf(block);
+  return view.getBigUint64(8) === id ? view.getUint32(4) : 0;
+}
+
 /** Returns the frame at the beginning of `bytes` without its padding, if it is whole and belongs there. */
 export function frameAt(bytes: Uint8Array, id: bigint, position: number): Uint8Array | undefined {
   const view = viewOf(bytes);
-  if (view.getBigUint64(8) !== id || Number(view.getBigUint64(16)) !== position) return undefined;
-  const sizeBytes = view.getUint32(4);
+  if (Number(view.getBigInt64(16)) !== position) return undefined;
+  const sizeBytes = claimedFrameBytes(bytes, id);
   if (sizeBytes < FRAME_HEADER_BYTES || sizeBytes > bytes.length) return undefined;
   return view.getUint32(0) === crc32c(bytes, CRC_BYTES, sizeBytes) ? bytes.subarray(0, sizeBytes) : undefined;
 }

@@ -10,9 +10,10 @@ import { writeFully } from '../disk/write-fully.ts';
 import type { PartitionDirectories } from '../partition-directories.ts';
 import { parseSegmentFile, segmentFileName } from '../segment/segment-files.ts';
 import type { JournalContext } from './journal-context.ts';
-import { type JournalPaths, readJournal, removeJournal } from './journal-file.ts';
+import { type JournalPaths, removeJournal } from './journal-file.ts';
 import { decodeKey, entriesOf, type JournaledLog, type JournalEntry, paddedBytes } from './journal-format.ts';
 import { type JournalMarker, MARKER_FILE, readMarker, writeMarker } from './journal-marker.ts';
+import { readJournal } from './journal-reader.ts';
 import { wouldChangeBatches } from './replay-conflict.ts';
 
 /** Consecutive bytes of one segment. */
