@@ -34,6 +34,7 @@ import { ClockExchange } from './clock/clock-exchange.ts';
 import { ClusterClock } from './clock/cluster-clock.ts';
 import { JumpStore } from './clock/jump-store.ts';
 import { DiskHealth } from './disk-health.ts';
+import { LostJournal } from './disk/lost-journal.ts';
 import { SpaceMonitor } from './disk/space-monitor.ts';
 import { openFeatures, type FeatureServices } from './features/broker-features.ts';
 import type { Feature } from './features/feature.ts';
@@ -50,6 +51,7 @@ export interface BrokerServices extends FeatureServices {
   readonly producerIds: ProducerIdManager;
   readonly internalProducer: InternalProducer;
   readonly recordSearch: RecordSearch;
+  readonly lostJournal: LostJournal;
 }
 
 /** The parts that only nodes with the broker role have. */
@@ -162,7 +164,7 @@ async function start(
   parts.lifecycle = lifecycle;
   observer.onStage?.('waiting to be registered with the controller');
   const epoch = await waitForRegistration(lifecycle);
-  await logManager.acceptJournalLoss();
+  const lostJournal = await LostJournal.open(ports, logManager, metadata.image, self);
   await clocks.synchronize();
   const replicas = createReplicaManager(ports, settings, { self, metadata, logManager, lifecycle, epoch });
   parts.replicas = replicas;
@@ -191,6 +193,7 @@ async function start(
       producerIds,
       internalProducer,
       recordSearch,
+      lostJournal,
       lifecycle,
       epoch,
     },

@@ -1,13 +1,22 @@
 // Collects the reports of all nodes. A survey ends within the timeout of its request, and does not wait for
 // a node that is known to be dead.
 
+import { withTimeout } from '@tidemark/async';
 import { NO_LEADER } from '@tidemark/controller';
 import { isFailure, type BrokerId, type NodeId } from '@tidemark/core';
 import { brokerCalls, callPeer } from '@tidemark/replica';
-import type { NodeContext } from '../node-context.ts';
-import { PING, REPORT, RETIRED_LOGS, type ReportRequest } from './health-calls.ts';
+import { isBrokerContext, type NodeContext } from '../node-context.ts';
+import {
+  LOST_JOURNALS,
+  PING,
+  REPORT,
+  RETIRED_LOGS,
+  type FindingsCall,
+  type ReportRequest,
+} from './health-calls.ts';
+import { MAX_NAMED } from './health-reason.ts';
 import { inspectNode } from './inspect-node.ts';
-import type { ClusterSurvey, RetiredLogReport } from './node-report.ts';
+import type { ClusterSurvey, LostJournalReport, RetiredLogReport } from './node-report.ts';
 import { settingsOfFirstRelease } from './shared-settings.ts';
 
 /**
@@ -52,6 +61,7 @@ export function serveSurveys(context: NodeContext): void {
     timeoutMs: MAX_WAIT_MS,
     handle: () => Promise.resolve(ownRetiredLogs(context)),
   });
+  brokerCalls(calls, { ...LOST_JOURNALS, timeoutMs: MAX_WAIT_MS, handle: () => ownLostJournal(context) });
 }
 
 function ownRetiredLogs({ self, metadata: { image }, replicas }: NodeContext): readonly RetiredLogReport[] {
@@ -63,20 +73,39 @@ function ownRetiredLogs({ self, metadata: { image }, replicas }: NodeContext): r
     .map(({ topicId, partition, logEndOffset }) => ({ brokerId: self, topicId, partition, logEndOffset }));
 }
 
-/** This is a call of its own, because the format of a node's report is fixed. */
-async function collectRetiredLogs(
+async function ownLostJournal(context: NodeContext): Promise<readonly LostJournalReport[]> {
+  const names = isBrokerContext(context) ? await context.lostJournal.partitions() : [];
+  if (names.length === 0) return [];
+  return [{ brokerId: context.self, count: names.length, first: names.slice(0, MAX_NAMED) }];
+}
+
+/** Collects findings that need a call of their own, because the format of a node's report is fixed. */
+async function collect<Finding>(
   context: NodeContext,
   { running, waitMs }: ReportRequest,
-): Promise<readonly RetiredLogReport[]> {
-  const { self, metadata } = context;
-  if (metadata.image.index.leaderless.size === 0) return [];
-  const call = { ...RETIRED_LOGS, timeoutMs: waitMs };
+  call: FindingsCall<Finding>,
+  own: (context: NodeContext) => readonly Finding[] | Promise<readonly Finding[]>,
+): Promise<readonly Finding[]> {
+  const { self, clock, metadata } = context;
   const responses = await Promise.all(
-    running.map(async (id) =>
-      id === self ? ownRetiredLogs(context) : callPeer(metadata.peerRequests, call, id as BrokerId, {}),
-    ),
+    running.map(async (id) => {
+      if (id === self)
+        return withTimeout(
+          clock,
+          waitMs,
+          () => own(context),
+          () => [],
+        );
+      const response = await callPeer(
+        metadata.peerRequests,
+        { ...call, timeoutMs: waitMs },
+        id as BrokerId,
+        {},
+      );
+      return isFailure(response) ? [] : response;
+    }),
   );
-  return responses.flatMap((logs) => (isFailure(logs) ? [] : logs));
+  return responses.flat();
 }
 
 function reportRequest({ self, metadata }: NodeContext, timeoutMs: number): ReportRequest {
@@ -106,6 +135,11 @@ export async function surveyCluster(context: NodeContext, timeoutMs: number): Pr
       return isFailure(report) ? [] : [report];
     }),
   );
-  const [reports, retiredLogs] = await Promise.all([reporting, collectRetiredLogs(context, request)]);
-  return { reports: reports.flat(), retiredLogs };
+  const { image } = metadata;
+  const [reports, retiredLogs, lostJournals] = await Promise.all([
+    reporting,
+    image.index.leaderless.size > 0 ? collect(context, request, RETIRED_LOGS, ownRetiredLogs) : [],
+    image.allows('journal') ? collect(context, request, LOST_JOURNALS, ownLostJournal) : [],
+  ]);
+  return { reports: reports.flat(), retiredLogs, lostJournals };
 }

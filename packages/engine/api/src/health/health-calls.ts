@@ -1,11 +1,11 @@
 // The RPCs between nodes that check the health of the cluster. Nodes send them on demand, not periodically.
 
-import { listOf, struct, type CodecValue } from '@tidemark/codec';
+import { listOf, struct, type CodecValue, type FieldCodec } from '@tidemark/codec';
 import { isFailure, type BrokerId } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { callPeer } from '@tidemark/replica';
 import type { NodeContext } from '../node-context.ts';
-import { nodeReportCodec, retiredLogCodec, wholeNumber } from './node-report.ts';
+import { lostJournalCodec, nodeReportCodec, retiredLogCodec, wholeNumber } from './node-report.ts';
 
 const reportRequestCodec = struct({
   running: listOf(wholeNumber),
@@ -23,11 +23,16 @@ export const REPORT = {
   request: reportRequestCodec,
   response: () => nodeReportCodec,
 };
-export const RETIRED_LOGS = {
-  kind: requestKinds.retiredLogs,
+
+const findingsCall = <Finding>(kind: number, codec: FieldCodec<Finding>) => ({
+  kind,
   request: emptyCodec,
-  response: () => listOf(retiredLogCodec),
-};
+  response: () => listOf(codec),
+});
+export type FindingsCall<Finding> = ReturnType<typeof findingsCall<Finding>>;
+
+export const RETIRED_LOGS = findingsCall(requestKinds.retiredLogs, retiredLogCodec);
+export const LOST_JOURNALS = findingsCall(requestKinds.lostJournals, lostJournalCodec);
 export const PING = { kind: requestKinds.healthPing, request: emptyCodec, response: () => emptyCodec };
 
 /**

@@ -17,6 +17,7 @@ export type HealthProblem =
   | 'no-controller'
   | 'retired-copies'
   | 'lost-partitions'
+  | 'lost-journals'
   | 'offline-partitions'
   | 'unopened-replicas'
   | 'damaged-replicas'

@@ -99,10 +99,15 @@ export const retiredLogCodec = struct({
 });
 export type RetiredLogReport = CodecValue<typeof retiredLogCodec>;
 
+/** The partitions of a broker that may lack records since it lost its journal. Only the first are named. */
+export const lostJournalCodec = struct({ brokerId: wholeNumber, count: wholeNumber, first: listOf(text) });
+export type LostJournalReport = CodecValue<typeof lostJournalCodec>;
+
 export interface ClusterSurvey {
   /** The nodes' reports, sorted by node ID. A node that is still starting sends no report. */
   readonly reports: readonly NodeReport[];
   readonly retiredLogs: readonly RetiredLogReport[];
+  readonly lostJournals: readonly LostJournalReport[];
 }
 
 /**

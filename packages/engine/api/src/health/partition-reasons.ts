@@ -2,8 +2,9 @@
 
 import { hasLostLastCopy, NO_LEADER, type MetadataImage, type ReportedReplica } from '@tidemark/controller';
 import { partitionName } from '@tidemark/core';
+import { LOST_JOURNAL_FILE } from '@tidemark/node';
 import { counted, listed, MAX_NAMED, named, type HealthInputs, type HealthReason } from './health-reason.ts';
-import type { RetiredLogReport } from './node-report.ts';
+import type { LostJournalReport, RetiredLogReport } from './node-report.ts';
 import type { PartitionHealth, UnhealthyPartitionCount } from './partition-health.ts';
 
 /**
@@ -11,7 +12,7 @@ import type { PartitionHealth, UnhealthyPartitionCount } from './partition-healt
  * unavailable nodes is left out, because `unavailableNodeReasons` already reports it.
  */
 export function partitionReasons(
-  { image, unopened = [], damaged = [], retiredLogs = [] }: HealthInputs,
+  { image, unopened = [], damaged = [], retiredLogs = [], lostJournals = [] }: HealthInputs,
   { offline, lost, lostBrokerIds, underMinIsr, lagging, laggingBrokerIds }: PartitionHealth,
 ): HealthReason[] {
   const reasons = [
@@ -48,6 +49,7 @@ export function partitionReasons(
       command: 'tidemark partition accept-loss --dry-run',
     });
   }
+  reasons.push(...lostJournals.map(lostJournalReason));
   if (offline.count > lost.count)
     add(
       offline,
@@ -77,6 +79,16 @@ export function partitionReasons(
     `with a replica that is out of sync on ${listed('broker', laggingBrokerIds)}`,
   );
   return reasons;
+}
+
+function lostJournalReason({ brokerId, count, first }: LostJournalReport): HealthReason {
+  return {
+    severity: 'critical',
+    what: 'lost-journals',
+    detail: `${counted(count, 'partition')} may lack the records that were acknowledged last before broker ${brokerId} crashed, because its journal is lost: ${named(first, count)}`,
+    remedy: `let the applications send these records again, and then delete the file ${LOST_JOURNAL_FILE} in the broker's log directory, which lists the partitions (docs/operations/disk-failures.md)`,
+    command: '',
+  };
 }
 
 /** Comes before the reasons that suggest giving records up. */

@@ -76,6 +76,7 @@ export const requestKinds = {
   healthPing: 89,
   retiredLogs: 150,
   recordChecks: 151,
+  lostJournals: 152,
   jobEvents: 95,
   jobEventCheckpoints: 96,
   flowChildren: 97,
