@@ -1,5 +1,5 @@
 // Controllers that lose their disk, or return after the log entries that they need were deleted.
-import { readdir, stat } from 'node:fs/promises';
+import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { adminService } from '@tidemark/grpc';
@@ -81,6 +81,24 @@ describe('a controller that lost its disk @extended', () => {
     await eventually('a leader', async () => (await leader()) === node.id || undefined);
     await eventually('a warning', () => cluster.stderr.includes('an unclean election') || undefined);
     await admin.topics.delete('single');
+  });
+
+  it('reports the partitions that a lost journal may have cost records, until their list is deleted', async () => {
+    const admin = cluster.admin();
+    const node = cluster.nodes[2]!;
+    const { dataDirectory } = node.server;
+    await admin.topics.create({ name: 'lonely', assignments: [[node.id]] });
+    await node.server.kill();
+    // A marker without the file is what a crash and the removal of the file leave.
+    await writeFile(join(dataDirectory, 'active-journal'), '');
+    await node.start();
+    const findings = async () =>
+      (await admin.cluster.health()).reasons.filter(({ what }) => what === 'lost-journals');
+    const { detail } = await eventually('a finding', async () => (await findings())[0]);
+    expect(detail).to.match(/^1 partition may lack .* broker 3 .*: lonely-0$/);
+    expect(cluster.stderr).to.match(/journal is lost.*lonely-0|lonely-0.*journal is lost/);
+    await rm(join(dataDirectory, 'lost-journal'));
+    expect(await findings()).to.deep.equal([]);
   });
 });
 
