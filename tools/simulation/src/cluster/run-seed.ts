@@ -27,6 +27,7 @@ import {
   reachabilityFaults,
   type ReachabilityFault,
 } from './faults/reachability-trial.ts';
+import { withLostJournals } from './faults/lost-journals.ts';
 import { RepairTrial } from './faults/repair-trial.ts';
 import { runSlowLinkTrial } from './faults/slow-link-trial.ts';
 import { WrongClockTrial } from './faults/wrong-clock-trial.ts';
@@ -497,5 +498,6 @@ export function scenarioForSeed(
     own.fork('loads'),
     untieredProfile(profile) === 'clients' && clients === 'never' ? 'always' : clients,
   );
-  return { schedule, loads: withProfile(loads, profile, own.fork('profile')) };
+  const ofProfile = withProfile(loads, profile, own.fork('profile'));
+  return { schedule: withLostJournals(schedule, own.fork('lost journals')), loads: ofProfile };
 }

@@ -10,6 +10,10 @@ export interface RunStats {
   faults: number;
   /** Processes that started on the disk of an earlier one, or on its replacement. */
   restarts: number;
+  /** The part of `restarts` that found a journal. */
+  replays: number;
+  /** Journals that were removed or damaged. */
+  lostJournals: number;
   /** Messages between nodes. */
   messages: number;
   /** The part of `messages` that probes for reachability. */
@@ -21,6 +25,8 @@ export const emptyRunStats = (): RunStats => ({
   batches: 0,
   faults: 0,
   restarts: 0,
+  replays: 0,
+  lostJournals: 0,
   messages: 0,
   probes: 0,
 });
@@ -35,6 +41,7 @@ export function formatRunStats(work: Readonly<RunStats>, processorMs: number): s
   const probes = Math.round((100 * work.probes) / Math.max(1, work.messages));
   return (
     `per CPU minute: ${rate(work.records)} records in ${rate(work.batches)} batches, ${rate(work.faults)} faults, ` +
-    `${rate(work.restarts)} restarts; ${probes} % of the messages between nodes were probes`
+    `${rate(work.restarts)} restarts (${rate(work.replays)} with a journal), ${rate(work.lostJournals)} lost journals; ` +
+    `${probes} % of the messages between nodes were probes`
   );
 }

@@ -38,4 +38,12 @@ export const fileMutants: readonly Mutant[] = [
     expected: ['flushed-without-sync'],
     profile: 'records',
   },
+  {
+    name: 'a broker that has lost its journal stays eligible',
+    file: 'controller/dist/commands/register-broker.js',
+    find: 'if (hasLostJournal === true)',
+    replace: 'if (false)',
+    expected: ['in-sync-behind', 'high-watermark-cut'],
+    profile: 'records',
+  },
 ];

@@ -97,6 +97,11 @@ export type Fault = Timed &
         readonly isClean: boolean;
         readonly mode: ProcessEndMode;
       }
+    | {
+        /** As soon as the cluster can spare a journal, the power fails and that journal is damaged. */
+        readonly type: 'lost-journal';
+        readonly victims: 'itself' | 'all';
+      }
     | { readonly type: 'disk-full'; readonly bytes: number }
     | { readonly type: 'short-writes'; readonly oneIn: number }
     | { readonly type: 'slow-disk'; readonly factor: number }

@@ -1,8 +1,8 @@
 // The nemesis injects the faults of a schedule into a simulated cluster and ends all of them in the healing
-// phase. It never destroys data that the cluster must keep. At most one disk is lost at a time, and only if
-// every partition on it has another in-sync replica (see `#mayWipe`). A lost disk counts against the quorum
-// until its vote has moved or was removed. A power failure may hit all nodes, because acknowledged data is
-// synced.
+// phase. It never destroys data that the cluster must keep. At most one disk or journal is lost at a time,
+// and only if every partition on it has another in-sync replica (see `#mayWipe`). A lost disk counts against
+// the quorum until its vote has moved or was removed. A power failure may hit all nodes, because acknowledged
+// data is synced.
 
 import { isInternalTopic, OFFSETS_TOPIC, type NodeId } from '@tidemark/core';
 import type { ReplicaKey } from '@tidemark/raft';
@@ -19,6 +19,7 @@ import { shuffle } from '../shuffle.ts';
 import { DiskReplacements } from './disk-replacements.ts';
 import type { Fault, FaultSchedule, FaultTargets } from './faults.ts';
 import { beginLongOutage } from './long-outage.ts';
+import { LostJournals } from './lost-journals.ts';
 import { partitionNetwork } from './network-partition.ts';
 import { TargetedFaults } from './targeted-faults.ts';
 import { VoterChanges } from './voter-changes.ts';
@@ -31,6 +32,7 @@ export class Nemesis {
   readonly #world: SimWorld;
   readonly #voters: VoterChanges;
   readonly #disks: DiskReplacements;
+  readonly #journals: LostJournals;
   readonly #targetedFaults: TargetedFaults;
   #isHealing = false;
   #usualNetwork = noNetworkFaults;
@@ -39,6 +41,7 @@ export class Nemesis {
     this.#world = world;
     this.#voters = new VoterChanges(world);
     this.#disks = new DiskReplacements(world, this.#voters, (host) => this.#mayWipe(host));
+    this.#journals = new LostJournals(world, (host) => this.#mayWipe(host));
     this.#targetedFaults = new TargetedFaults(world);
   }
 
@@ -61,6 +64,7 @@ export class Nemesis {
     this.#isHealing = true;
     this.#voters.stop();
     this.#disks.stop();
+    this.#journals.stop();
     this.#targetedFaults.end();
     this.#world.network.heal();
     for (const host of this.#world.hosts) {
@@ -80,7 +84,7 @@ export class Nemesis {
   }
 
   #strike(fault: Fault, prng: SimPrng): (() => void) | undefined {
-    const { clock, network, hosts } = this.#world;
+    const { clock, network } = this.#world;
     clock.trace.note('nemesis', fault.type);
     switch (fault.type) {
       case 'partition':
@@ -104,6 +108,9 @@ export class Nemesis {
       }
       case 'damaged-files':
         return this.#damageFiles(fault, prng);
+      case 'lost-journal':
+        this.#journals.strike(fault, prng);
+        return undefined;
       case 'crash-after-send':
         return this.#targetedFaults.crashAfterSend(fault);
       case 'pause': {
@@ -177,12 +184,8 @@ export class Nemesis {
         void this.#voters.change(prng.fork('one'), fault.first);
         void this.#voters.change(prng.fork('other'), 'add');
         return undefined;
-      case 'wipe': {
-        const host = hosts[prng.below(hosts.length)]!;
-        if (!this.#mayWipe(host)) return undefined;
-        this.#disks.wipe(host, prng);
-        return () => this.#restart([host]);
-      }
+      case 'wipe':
+        return this.#wipe(this.#any(prng), prng);
       case 'replace-disks':
         this.#disks.inTurn(prng);
         return undefined;
@@ -207,6 +210,12 @@ export class Nemesis {
     else host.end(mode);
     host.damagedFiles.plan(kind, prng);
     return () => this.#startOnceStopped(host);
+  }
+
+  #wipe(host: SimHost, prng: SimPrng): (() => void) | undefined {
+    if (!this.#mayWipe(host)) return undefined;
+    this.#disks.wipe(host, prng);
+    return () => this.#restart([host]);
   }
 
   #hangDisks({ victims, scope, moreMs }: Extract<Fault, { type: 'hang-disk' }>, prng: SimPrng): () => void {
@@ -313,10 +322,11 @@ export class Nemesis {
    *
    * The broker that lost its disk loses its eligibility when it registers with its new directory id. Until
    * then the controller may still elect it as leader, although its process does not count before it has
-   * registered. No second disk may therefore be lost until the image contains that registration.
+   * registered. No second disk may therefore be lost until the image contains that registration. The same
+   * holds for a lost journal.
    */
   #mayWipe(host: SimHost): boolean {
-    return this.#voters.maySpare(host) && this.#isSpare(host);
+    return this.#voters.maySpare(host) && this.#journals.areReported && this.#isSpare(host);
   }
 
   /**

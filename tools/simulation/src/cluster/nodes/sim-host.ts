@@ -14,6 +14,7 @@ import {
 import { decodeMessage, type RaftObserver, type ReplicaKey } from '@tidemark/raft';
 import { DiskHang } from '../../ports/disk-hang.ts';
 import type { DiskOperation, InjectedFault } from '../../ports/disk-step.ts';
+import type { FileDamage } from '../../ports/file-damage.ts';
 import { NodeSimClock } from '../../ports/node-sim-clock.ts';
 import { SimDisk, type SimDiskOptions } from '../../ports/sim-disk.ts';
 import { SimKeyValueStore, type SimKeyValueStoreOptions } from '../../ports/sim-key-value.ts';
@@ -57,6 +58,8 @@ interface Incarnation {
   hasHungWhileStopping: boolean;
   node: SimulatedNode | undefined;
 }
+
+export const JOURNAL_PATH = 'journal/entries';
 
 /** Downtime of a process that has ended itself, in milliseconds. */
 const RESTART_MS = 100;
@@ -111,6 +114,16 @@ export class SimHost {
     return [...this.#disk.contents().keys()];
   }
 
+  get hasJournal(): boolean {
+    return this.fileSizes('journal', 'entries').writtenBytes > 0;
+  }
+
+  /** Damages a file while no process runs. */
+  damage(path: string, damage: FileDamage): void {
+    this.#world.clock.trace.note('damage', this.id, path, damage);
+    this.#disk.damage(path, damage);
+  }
+
   /** See `SimDisk.observe`. Ends with the next power failure. */
   observeDisk(observer: Parameters<SimDisk['observe']>[0]): void {
     this.#disk.observe(observer);
@@ -155,6 +168,7 @@ export class SimHost {
     const { clock: worldClock, network, factory, violations } = this.#world;
     const number = ++this.#incarnations;
     if (number > 1) this.#world.work.restarts++;
+    if (this.hasJournal) this.#world.work.replays++;
     worldClock.trace.note('start', this.id, number);
     const key = this.key;
     const prng = this.#prng.fork(`incarnation ${number}`);
