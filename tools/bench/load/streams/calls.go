@@ -8,9 +8,9 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"log"
-	"math"
 	"net"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -22,8 +22,8 @@ const (
 	dialTimeout    = 5 * time.Second
 	recordsPerRead = 100
 	// Each of these producers has its own connections to all brokers.
-	maxKafkaTransactions = 512
-	endTimeout           = 30 * time.Second
+	kafkaProducers = 512
+	endTimeout     = 30 * time.Second
 )
 
 var payload = random(smallBytes)
@@ -174,11 +174,34 @@ func commitTransaction(id string, number int64) request {
 	})}
 }
 
+// Lends transactional IDs. The one that came back last is used first.
+type idPool struct {
+	lock sync.Mutex
+	free []string
+}
+
+func (p *idPool) take() (id string) {
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	last := len(p.free) - 1
+	if last < 0 {
+		return rand.Text()
+	}
+	id, p.free = p.free[last], p.free[:last]
+	return id
+}
+
+func (p *idPool) giveBack(id string) {
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	p.free = append(p.free, id)
+}
+
 // A transactional ID makes one call at a time, so there are as many IDs as there were calls at once.
 func transactions() startCall {
-	channels, ids := openChannels(), pool[string]{create: rand.Text, limit: math.MaxInt}
+	channels, ids := openChannels(), idPool{}
 	return func(number int, deadline time.Time, done func(string)) {
-		id, _ := ids.take()
+		id := ids.take()
 		// The time is a sequence number that also rises from one phase to the next.
 		channels[number%len(channels)].start(commitTransaction(id, deadline.UnixMicro()), deadline, func(failure string) {
 			ids.giveBack(id)
@@ -202,12 +225,19 @@ func kafkaProduce() startCall {
 	}
 }
 
+// The producers take turns, so that all of them connect and get their IDs during the warm-up. That costs
+// several times as much as a transaction, and would otherwise happen during the first overload.
 func kafkaTransactions() startCall {
 	create := func() *kgo.Client { return connect(kgo.TransactionalID(rand.Text())) }
-	producers := pool[*kgo.Client]{create: create, limit: maxKafkaTransactions}
+	producers := make(chan *kgo.Client, kafkaProducers)
+	for range kafkaProducers {
+		producers <- create()
+	}
 	return func(_ int, deadline time.Time, done func(string)) {
-		producer, isAvailable := producers.take()
-		if !isAvailable {
+		var producer *kgo.Client
+		select {
+		case producer = <-producers:
+		default:
 			done("all producers of the client are busy")
 			return
 		}
@@ -217,7 +247,7 @@ func kafkaTransactions() startCall {
 				producer.Close()
 				producer = create()
 			}
-			producers.giveBack(producer)
+			producers <- producer
 			done(outcome)
 		}()
 	}

@@ -170,32 +170,3 @@ func outcomeOf(err error) string {
 	}
 	return succeeded
 }
-
-// Lends items that serve one call at a time. The one that came back last is used first.
-type pool[Item any] struct {
-	create  func() Item
-	limit   int
-	lock    sync.Mutex
-	free    []Item
-	created int
-}
-
-func (p *pool[Item]) take() (item Item, isAvailable bool) {
-	p.lock.Lock()
-	defer p.lock.Unlock()
-	if last := len(p.free) - 1; last >= 0 {
-		item, p.free = p.free[last], p.free[:last]
-		return item, true
-	}
-	if p.created == p.limit {
-		return item, false
-	}
-	p.created++
-	return p.create(), true
-}
-
-func (p *pool[Item]) giveBack(item Item) {
-	p.lock.Lock()
-	defer p.lock.Unlock()
-	p.free = append(p.free, item)
-}
