@@ -225,9 +225,10 @@ export class WorkScheduler {
   /**
    * Calls `start` when it is the turn of `flow`, but never during this call. `start` must not throw, and must
    * check itself whether the work is still wanted. The work is never refused, so the caller must limit it,
-   * for example by not reading from the client meanwhile.
+   * for example by not reading from the client meanwhile. `waitedMs` is the time for which the work has
+   * already waited elsewhere.
    */
-  enqueue({ owner, lane }: Flow, priority: Priority, start: (waitedMs: number) => void): void {
+  enqueue({ owner, lane }: Flow, priority: Priority, start: (waitedMs: number) => void, waitedMs = 0): void {
     const group = groupOf(owner, priority);
     this.#waitingCounts[priority] += 1;
     this.#waiting
@@ -235,7 +236,7 @@ export class WorkScheduler {
       .branch(owner, OWNER_QUANTUM_MS, OWNER_SAVED_MS)
       .branch(priority, QUANTUM_MS[priority])
       .branch(lane, LANE_QUANTUM_MS)
-      .push({ owner, priority, sinceMs: this.#now(), start });
+      .push({ owner, priority, sinceMs: this.#now() - waitedMs, start });
     this.#requestTurn();
   }
 

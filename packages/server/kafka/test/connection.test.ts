@@ -4,12 +4,14 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
+import { ManualClock } from '../../../foundation/async/test/manual-clock.ts';
 import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { SocketStream } from '../src/server/socket-stream.ts';
+import { TransactionLimits } from '../src/server/transaction-limits.ts';
 import { framed } from './raw-client.ts';
 
 describe('a Kafka connection', () => {
@@ -32,6 +34,7 @@ describe('a Kafka connection', () => {
       heapBytes: 0,
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
+      transactionLimits: new TransactionLimits(new ManualClock()),
       onDenied: () => undefined,
       onMalformed: (cause) => closed.push(cause),
       onFatal: (cause) => closed.push(String(cause)),

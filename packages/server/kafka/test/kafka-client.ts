@@ -13,6 +13,7 @@ import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import { FrameDecoder } from '../src/server/frame-decoder.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { SocketStream } from '../src/server/socket-stream.ts';
+import { TransactionLimits } from '../src/server/transaction-limits.ts';
 import type { Api } from '../src/wire/api.ts';
 import { responseHeader, responseHeaderVersion } from '../src/wire/header.ts';
 import { encoded } from './raw-client.ts';
@@ -63,7 +64,11 @@ export class KafkaClient {
     });
   }
 
-  static async connect(context: BrokerContext, caller: Caller = ANONYMOUS_CALLER): Promise<KafkaClient> {
+  static async connect(
+    context: BrokerContext,
+    caller: Caller = ANONYMOUS_CALLER,
+    transactionLimits = new TransactionLimits(context.clock),
+  ): Promise<KafkaClient> {
     const server = createServer();
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -87,6 +92,7 @@ export class KafkaClient {
       received: new TestMemory(MAX_BYTES),
       fetchSessions: new FetchSessionCache(1),
       shareSessions: new ShareSessionCache(),
+      transactionLimits,
     });
     return client;
   }

@@ -2,13 +2,15 @@
 
 import { mock } from 'node:test';
 import { expect } from 'chai';
-import type { BrokerContext } from '@tidemark/api';
+import { ANONYMOUS_CALLER, ownerOf, type BrokerContext } from '@tidemark/api';
 import { TURN_MS, WorkScheduler } from '@tidemark/async';
 import type { Clock } from '@tidemark/core';
+import { ManualClock } from '../../../foundation/async/test/manual-clock.ts';
 import { ManualLoop } from '../../../foundation/async/test/manual-loop.ts';
 import { until } from '../../../../test/eventually.ts';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as apis from '../src/generated/apis.ts';
+import { MAX_COUNTED_MS, MIN_LIMIT, TransactionLimits } from '../src/server/transaction-limits.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
 
 interface Throttled {
@@ -83,5 +85,41 @@ describe('a Kafka client of an overloaded node', () => {
     member.close();
     await until(() => enqueue.mock.callCount() > 0);
     expect(enqueue.mock.calls[0]!.arguments[1]).to.equal('urgent');
+  });
+
+  it('waits with a transactional write while its owner is at the limit, and then gets a throttle time', async () => {
+    const clock = new ManualClock();
+    const limits = new TransactionLimits(clock);
+    const producer = await KafkaClient.connect({ ...context, scheduler }, ANONYMOUS_CALLER, limits);
+    const write = () =>
+      producer.send(apis.produce, 12, {
+        transactionalId: 'payments',
+        acks: -1,
+        timeoutMs: 1_000,
+        topicData: [],
+      });
+    const startOther = () => limits.start(ownerOf(ANONYMOUS_CALLER), () => undefined);
+    await write();
+    // The event loop is late during one request, and later ones fill the lowered limit.
+    startOther();
+    clock.stall(MAX_COUNTED_MS);
+    const others = Array.from({ length: MIN_LIMIT }, startOther);
+    await clock.advance(0);
+    await describeCluster(producer);
+
+    const start = mock.method(limits, 'start');
+    let response: Throttled | undefined;
+    void write().then((each) => (response = each));
+    await until(() => start.mock.callCount() > 0);
+    clock.stall(1_500);
+    expect(scheduler.waitingCount).to.equal(0);
+    others[0]!();
+    await until(() => {
+      for (const step of loop.callbacks()) step();
+      return response !== undefined;
+    });
+    producer.close();
+    expect(response!.throttleTimeMs).to.equal(1_500);
+    expect(startOther(), 'the place of the finished write').to.not.equal(undefined);
   });
 });

@@ -15,6 +15,7 @@ import type { OutgoingMessage } from '../src/server/byte-stream.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
+import { TransactionLimits } from '../src/server/transaction-limits.ts';
 import type { ResponseOf } from '../src/wire/api.ts';
 import { responseHeader } from '../src/wire/header.ts';
 import { startWithContext } from './kafka-client.ts';
@@ -69,6 +70,7 @@ describe('the memory of waiting Kafka requests', () => {
       heapBytes: 1024 ** 3,
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
+      transactionLimits: new TransactionLimits(context.clock),
       onDenied: ignore,
       onMalformed: fail,
       onFatal: fail,

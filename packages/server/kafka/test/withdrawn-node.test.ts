@@ -5,6 +5,7 @@ import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { NodeMemory } from '@tidemark/async';
 import { WireReader } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
+import { ManualClock } from '../../../foundation/async/test/manual-clock.ts';
 import { TestMemory } from '../../../transport/grpc/test/test-memory.ts';
 import { apiVersions } from '../src/requests/api-versions.ts';
 import { findCoordinator } from '../src/requests/groups/find-coordinator.ts';
@@ -16,6 +17,7 @@ import { produce } from '../src/requests/produce.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
+import { TransactionLimits } from '../src/server/transaction-limits.ts';
 import { encoded } from './raw-client.ts';
 
 /** The body of the response on a new connection, or `closed`. */
@@ -48,6 +50,7 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
       heapBytes: 0,
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
+      transactionLimits: new TransactionLimits(new ManualClock()),
       onDenied: ignore,
       onMalformed: (cause) => reject(new Error(cause)),
       onFatal: reject,

@@ -59,6 +59,7 @@ import { RequestCall } from './request-call.ts';
 import { ResponseQueue, type Header, type Slot } from './response-queue.ts';
 import type { SaslSession } from './sasl.ts';
 import type { ShareSessionCache } from './share-session-cache.ts';
+import type { EndRequest, TransactionLimits } from './transaction-limits.ts';
 import { actionWhileWithdrawn } from './withdrawn-node.ts';
 
 const PRODUCE = produce.key;
@@ -96,6 +97,8 @@ export interface ConnectionOptions {
   readonly fetchSessions: FetchSessionCache;
   /** Shared by all connections. */
   readonly shareSessions: ShareSessionCache;
+  /** Shared by all connections. */
+  readonly transactionLimits: TransactionLimits;
   /** Undefined if the listener does not use SASL. In that case, `caller` is the client's final identity. */
   readonly sasl: SaslSession | undefined;
   readonly caller: Caller;
@@ -126,8 +129,12 @@ export class Connection {
   #caller: Caller;
   /** A request other than Produce is being handled, or its response is being sent. */
   #isBusy = false;
-  /** True while the next request waits for its turn in the node's scheduler. */
+  /** True while the next request waits for its turn in the node's scheduler, or in `TransactionLimits`. */
   #isQueued = false;
+  /** Whether the last Produce request was transactional. The next one must wait before it is decoded. */
+  #isTransactional = false;
+  /** It is defined if `TransactionLimits` counts the next request. */
+  #endCounted: EndRequest | undefined;
   #carriesUrgent = false;
   /** The throttle time with which responses tell the client that the node is overloaded, or 0. */
   #overloadMs = 0;
@@ -282,18 +289,32 @@ export class Connection {
    * is not read meanwhile, and after a long wait it is asked to pause equally long (KIP-219).
    */
   #mayStart(bytes: number): boolean {
-    const { scheduler } = this.#options.context;
+    const { context, transactionLimits } = this.#options;
     const flow = flowOf(this.caller);
     const priority = this.#nextPriority(bytes);
     this.#overloadMs = 0;
-    if (scheduler.mayStart(flow, priority)) return true;
-    this.#isQueued = true;
-    scheduler.enqueue(flow, priority, (waitedMs) => {
+    if (this.#isTransactional && this.#frames.nextApiKey === PRODUCE) {
+      this.#endCounted = transactionLimits.start(flow.owner, (end, waitedMs) => {
+        this.#endCounted = end;
+        this.#enqueue(priority, waitedMs);
+      });
+      this.#isQueued = this.#endCounted === undefined;
+      if (this.#isQueued) return false;
+    }
+    if (context.scheduler.mayStart(flow, priority)) return true;
+    this.#enqueue(priority, 0);
+    return false;
+  }
+
+  #enqueue(priority: Priority, waitedBeforeMs: number): void {
+    const start = (waitedMs: number): void => {
       this.#isQueued = false;
       if (priority === 'new' && waitedMs > MAX_QUEUE_MS) this.#overloadMs = Math.round(waitedMs);
-      if (!this.#isClosed) this.#proceed(true);
-    });
-    return false;
+      if (this.#isClosed) this.#endCounted?.();
+      else this.#proceed(true);
+    };
+    this.#isQueued = true;
+    this.#options.context.scheduler.enqueue(flowOf(this.caller), priority, start, waitedBeforeMs);
   }
 
   /**
@@ -414,8 +435,12 @@ export class Connection {
   #produce(header: Header, handler: Handler, request: ProduceMessage, message: Buffer): void {
     const converted = produceRequest(request, header.apiVersion);
     const slot = request.acks === 0 ? undefined : this.#responses.reserve();
+    const endCounted = this.#endCounted;
+    this.#endCounted = undefined;
+    this.#isTransactional = converted.transactionalId !== '';
     this.#producer ??= new ProducerStream(this.#options.context, this);
     const waiting = this.#producer.receive(converted, (result, taken) => {
+      endCounted?.();
       if (slot === undefined) return;
       const response = produceResponse(this.#options.context, result, header.apiVersion);
       slot.taken = taken;

@@ -10,6 +10,7 @@ import { Connection } from './connection.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { SaslSession, type SaslMechanisms } from './sasl.ts';
 import { ShareSessionCache } from './share-session-cache.ts';
+import { TransactionLimits } from './transaction-limits.ts';
 
 export interface RequestLimits {
   /**
@@ -68,11 +69,13 @@ export class KafkaServer {
   readonly #options: KafkaServerOptions;
   readonly #connections = new Set<Connection>();
   readonly #shareSessions = new ShareSessionCache();
+  readonly #transactionLimits: TransactionLimits;
   #idleTimer: Timer | undefined;
 
   constructor(service: KafkaService, options: KafkaServerOptions) {
     this.#service = service;
     this.#options = options;
+    this.#transactionLimits = new TransactionLimits(service.context.clock);
     this.#watchIdle();
   }
 
@@ -113,6 +116,7 @@ export class KafkaServer {
       maxRequestBytes: limits.maxRequestBytes,
       heapBytes: limits.heapBytes,
       shareSessions: this.#shareSessions,
+      transactionLimits: this.#transactionLimits,
       sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),
       caller: { principal, host, clientId: '', connection: client },
     });
