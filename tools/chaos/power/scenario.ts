@@ -55,8 +55,8 @@ const LOST_JOURNAL = /journal .* may be lost/;
 const NO_SYNC: Mutant = {
   name: 'a frame of the journal is not synced',
   file: 'log/dist/journal/journal-file.js',
-  find: 'RING_POSITION);\n        await this.#sync();',
-  replace: 'RING_POSITION);',
+  find: "disk.open(entries, 'write-through')",
+  replace: "disk.open(entries, 'write')",
   expected: [],
 };
 

@@ -58,8 +58,8 @@ const MUTANTS_BY_TEST: MutantsByTest = {
     {
       name: 'a frame is not synced',
       file: `${JOURNAL}/journal-file.ts`,
-      find: 'RING_POSITION);\n    await this.#sync();',
-      replace: 'RING_POSITION);',
+      find: "disk.open(entries, 'write-through')",
+      replace: "disk.open(entries, 'write')",
       title: 'only after that sync',
     },
     {
@@ -291,7 +291,7 @@ const MUTANTS_BY_TEST: MutantsByTest = {
     {
       name: 'the second copy of the header is not updated',
       file: `${JOURNAL}/journal-file.ts`,
-      find: '      await this.#write(header, position);',
+      find: 'await this.#write(header, position);',
       replace: 'if (position === 0 || start === 0) await this.#write(header, position);',
       title: 'copy 0 of its header',
     },

@@ -165,7 +165,7 @@ describe('broker lifecycle', () => {
       return new Proxy(disk, {
         get: (target, name) => {
           if (name === 'open') {
-            return async (path: string, mode: 'read' | 'write' | 'create') => {
+            return async (path: string, mode: Parameters<Disk['open']>[1]) => {
               const file = await target.open(path, mode);
               const sync = file.sync.bind(file);
               file.sync = () => (failing ? Promise.reject(new DiskError('EIO', path, 'sync')) : sync());

@@ -46,6 +46,13 @@ const fileConformance: readonly ConformanceCase<Disk>[] = [
     assert.equal(await other.sizeBytes(), 10_010);
     await other.close();
   }),
+  onFile('writes through a handle whose writes are durable, which creates no file', async (file, disk) => {
+    const durable = await disk.open('file', 'write-through');
+    await writeAll(durable, [testPatternBytes(10_000)], 0);
+    await durable.close();
+    assertSameBytes(await readAll(file), testPatternBytes(10_000), 'another handle');
+    await assert.rejects(disk.open('missing', 'write-through'), { code: 'ENOENT' });
+  }),
   onFile(
     'writes several buffers in sequence, including empty buffers and thousands of them',
     async (file) => {

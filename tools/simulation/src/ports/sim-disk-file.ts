@@ -1,7 +1,7 @@
 // An open file of a SimDisk. Reads and writes use the written layer. `sync` makes durable what was written
 // before the call, but nothing that is written while it runs.
 
-import { DiskError, type DiskFile } from '@tidemark/core';
+import { DiskError, type DiskFile, type OpenMode } from '@tidemark/core';
 import { type ByteSlab } from './byte-slab.ts';
 import { type DiskOperation } from './disk-step.ts';
 import { PAGE_BYTES } from './paged-bytes.ts';
@@ -38,16 +38,16 @@ export class SimDiskFile implements DiskFile {
   readonly path: string;
   readonly #disk: DiskSteps;
   readonly #node: FileNode;
-  readonly #writable: boolean;
+  readonly #mode: OpenMode;
   #running = 0;
   #onIdle: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(disk: DiskSteps, node: FileNode, path: string, writable: boolean) {
+  constructor(disk: DiskSteps, node: FileNode, path: string, mode: OpenMode) {
     this.#disk = disk;
     this.#node = node;
     this.path = path;
-    this.#writable = writable;
+    this.#mode = mode;
     node.handles++;
   }
 
@@ -58,11 +58,15 @@ export class SimDiskFile implements DiskFile {
   write(parts: readonly Uint8Array[], position: number): Promise<number> {
     let requested = 0;
     for (const part of parts) requested += part.length;
-    return this.#step('write', position, requested, () => {
+    const writing = this.#step('write', position, requested, () => {
       const bytes = this.#fitting(joined(parts, this.#disk.shortened(requested), this.#disk.slab), position);
       this.#apply({ order: this.#disk.nextOrder(), kind: 'write', position, bytes });
       return bytes.length;
     });
+    // These are two steps, because a power failure can tear such a write like any other.
+    return this.#mode === 'write-through'
+      ? writing.then((written) => this.sync().then(() => written))
+      : writing;
   }
 
   sync(): Promise<void> {
@@ -115,7 +119,7 @@ export class SimDiskFile implements DiskFile {
     const isWriting = operation === 'write' || operation === 'truncate';
     const isValid =
       this.#closing === undefined &&
-      (this.#writable || !isWriting) &&
+      (this.#mode !== 'read' || !isWriting) &&
       Number.isSafeInteger(position) &&
       position >= 0;
     if (!isValid) return Promise.reject(new DiskError('EINVAL', this.path, operation));

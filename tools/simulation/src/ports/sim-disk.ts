@@ -9,6 +9,7 @@ import {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type OpenMode,
   type FileStat,
   type FileSystemSpace,
 } from '@tidemark/core';
@@ -221,7 +222,7 @@ export class SimDisk implements Disk {
     this.#usedBytes += node?.written.allocatedBytes ?? 0;
   }
 
-  async open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
+  async open(path: string, mode: OpenMode): Promise<DiskFile> {
     return this.#step('open', path, 0, () => {
       const { parent, name } = this.#locate(path, 'open');
       let node = parent.written.get(name);
@@ -231,7 +232,7 @@ export class SimDisk implements Disk {
         this.#change([{ directory: parent, name, node }]);
       }
       if (node.kind === 'directory') throw new DiskError('EINVAL', path, 'open');
-      return new SimDiskFile(this.#steps, node, path, mode !== 'read');
+      return new SimDiskFile(this.#steps, node, path, mode);
     });
   }
 

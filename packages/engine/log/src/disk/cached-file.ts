@@ -2,9 +2,7 @@
 // Contract: written data is synced before the descriptor is closed. The kernel may otherwise forget a failed
 // writeback, and a sync through the next descriptor would succeed.
 
-import { DiskError, invariant, type DiskFile } from '@tidemark/core';
-
-type OpenMode = 'read' | 'write' | 'create';
+import { DiskError, invariant, type DiskFile, type OpenMode } from '@tidemark/core';
 
 /** What a file needs from its `DescriptorCache`. */
 export interface DescriptorSource {

@@ -13,6 +13,7 @@ import {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type OpenMode,
   type FileStat,
   type FileSystemSpace,
 } from '@tidemark/core';
@@ -101,7 +102,7 @@ export class DescriptorCache implements Disk {
     this.#maxFileDescriptors = maxOpenFiles - operations;
   }
 
-  open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
+  open(path: string, mode: OpenMode): Promise<DiskFile> {
     return this.#run(path, async () => {
       const file = new CachedFile(path, mode, this.#isUrgent(path), this.#descriptors);
       const keys = this.#register(file);

@@ -15,7 +15,7 @@ import { MARKER_FILE, writeMarker } from './journal-marker.ts';
 
 /** The journal's folder in a log folder. */
 const JOURNAL_FOLDER = 'journal';
-/** The file is filled in pieces of this size, each with a sync, so that other syncs do not wait for long. */
+/** The file is filled in pieces of this size, so that other syncs do not wait for long. */
 const FILL_BYTES = 2 * 1024 * 1024;
 
 export function journalPaths(directory: string) {
@@ -87,7 +87,8 @@ export class JournalFile {
     const { folder, temporary, entries } = this.#paths;
     const { capacityBytes } = this;
     await disk.makeDirectory(folder);
-    this.#file = await disk.open(temporary, 'create');
+    await (await disk.open(temporary, 'create')).close();
+    this.#file = await disk.open(temporary, 'write-through');
     const filling = new Uint8Array(Math.min(FILL_BYTES, capacityBytes));
     for (let at = 0; at < capacityBytes; at += filling.length) {
       if (!isWanted()) return false;
@@ -98,14 +99,13 @@ export class JournalFile {
       piece.set(new FrameBuilder(BLOCK_BYTES).finish(this.id, position));
       space.chargeSpare(temporary, at, piece.length);
       await this.#write(piece, RING_POSITION + at);
-      await this.#sync();
     }
     await disk.syncDirectory(folder);
     await this.saveStart(start);
     await this.close();
     await disk.rename(temporary, entries);
     await disk.syncDirectory(folder);
-    this.#file = await disk.open(entries, 'write');
+    this.#file = await disk.open(entries, 'write-through');
     return true;
   }
 
@@ -115,7 +115,6 @@ export class JournalFile {
     const untilWrap = this.capacityBytes - at;
     await this.#write(frame.subarray(0, untilWrap), RING_POSITION + at);
     if (frame.length > untilWrap) await this.#write(frame.subarray(untilWrap), RING_POSITION);
-    await this.#sync();
   }
 
   /**
@@ -124,10 +123,7 @@ export class JournalFile {
    */
   async saveStart(start: number): Promise<void> {
     const header = encodeHeader({ id: this.id, capacityBytes: this.capacityBytes, start });
-    for (const position of HEADER_POSITIONS) {
-      await this.#write(header, position);
-      await this.#sync();
-    }
+    for (const position of HEADER_POSITIONS) await this.#write(header, position);
     this.#assertOnline();
     await writeMarker(this.#context.disk, this.#paths.directory, { id: this.id, start });
   }
@@ -145,14 +141,10 @@ export class JournalFile {
     await file?.close();
   }
 
+  /** A separate sync would have to wait for a turn of a busy event loop. */
   #write(bytes: Uint8Array, position: number): Promise<void> {
     this.#assertOnline();
     return writeFully(this.#file!, [bytes], position);
-  }
-
-  #sync(): Promise<void> {
-    this.#assertOnline();
-    return this.#file!.sync();
   }
 
   #assertOnline(): void {

@@ -2,7 +2,7 @@
 // Implementations reject paths that leave it.
 //
 // What survives a power failure (the simulated disk discards everything else):
-//   written bytes                        only after `DiskFile.sync()` on that file
+//   written bytes                        only after `DiskFile.sync()` on that file, or with `write-through`
 //   created, renamed and removed names   only after `syncDirectory()` on the directory that contains them
 // After a failed `sync()` the kernel may have dropped the dirty pages. Never rely on a later sync of the same
 // file.
@@ -85,12 +85,17 @@ export interface DirectoryLock {
   release(): Promise<void>;
 }
 
+/**
+ * - `read`: the file must exist.
+ * - `write`: the file must exist, for reading and writing.
+ * - `write-through`: like `write`, but each write is durable when it resolves (O_DSYNC). A failed write may
+ *   be a failed sync.
+ * - `create`: for reading and writing, created if it does not exist, never truncated.
+ */
+export type OpenMode = 'read' | 'write' | 'write-through' | 'create';
+
 export interface Disk {
-  /**
-   * `read`: the file must exist. `write`: the file must exist, for reading and writing. `create`: for reading
-   * and writing, created if it does not exist, never truncated.
-   */
-  open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile>;
+  open(path: string, mode: OpenMode): Promise<DiskFile>;
   /** Sorted by name. `ENOENT` if the directory does not exist. */
   list(path: string): Promise<readonly DirectoryEntry[]>;
   /** Creates the directory and missing parents and syncs their names. No error if it exists. */

@@ -4,25 +4,28 @@
 // immediately, so a late write could go to another file.
 
 import { close, fdatasync, fstat, ftruncate, read, write, writev } from 'node:fs';
-import { DiskError, type DiskFile } from '@tidemark/core';
+import { DiskError, type DiskFile, type OpenMode } from '@tidemark/core';
 import { diskError } from './node-disk-errors.ts';
 
-/** Called with the duration of each successful fdatasync, in ms. */
+/** On macOS, O_DSYNC does not flush the cache of the drive, while Node's fdatasync does. */
+export const HAS_DURABLE_WRITES = process.platform === 'linux';
+
+/** Called with the duration of each successful fdatasync or durable write, in ms. */
 export type SyncObserver = (durationMs: number) => void;
 
 export class NodeDiskFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
-  readonly #writable: boolean;
+  readonly #mode: OpenMode;
   readonly #onSync: SyncObserver | undefined;
   #running = 0;
   #closing: Promise<void> | undefined;
   #onIdle: (() => void) | undefined;
 
-  constructor(path: string, descriptor: number, writable: boolean, onSync?: SyncObserver) {
+  constructor(path: string, descriptor: number, mode: OpenMode, onSync?: SyncObserver) {
     this.path = path;
     this.#descriptor = descriptor;
-    this.#writable = writable;
+    this.#mode = mode;
     this.#onSync = onSync;
   }
 
@@ -42,6 +45,20 @@ export class NodeDiskFile implements DiskFile {
   }
 
   write(parts: readonly Uint8Array[], position: number): Promise<number> {
+    return this.#mode === 'write-through'
+      ? this.#writeThrough(parts, position)
+      : this.#write(parts, position);
+  }
+
+  async #writeThrough(parts: readonly Uint8Array[], position: number): Promise<number> {
+    const startedMs = performance.now();
+    const written = await this.#write(parts, position);
+    if (HAS_DURABLE_WRITES) this.#onSync?.(performance.now() - startedMs);
+    else await this.sync();
+    return written;
+  }
+
+  #write(parts: readonly Uint8Array[], position: number): Promise<number> {
     if (!this.#allows(position, true)) return Promise.reject(new DiskError('EINVAL', this.path, 'write'));
     const filled = parts.filter((part) => part.length > 0);
     const [first] = filled;
@@ -107,7 +124,7 @@ export class NodeDiskFile implements DiskFile {
   #allows(position: number, writing: boolean): boolean {
     return (
       this.#closing === undefined &&
-      (this.#writable || !writing) &&
+      (this.#mode !== 'read' || !writing) &&
       Number.isSafeInteger(position) &&
       position >= 0
     );

@@ -12,16 +12,18 @@ import {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type OpenMode,
   type FileStat,
   type FileSystemSpace,
 } from '@tidemark/core';
 import { diskError, errnoOf, withDiskErrors } from './node-disk-errors.ts';
-import { NodeDiskFile, type SyncObserver } from './node-disk-file.ts';
+import { HAS_DURABLE_WRITES, NodeDiskFile, type SyncObserver } from './node-disk-file.ts';
 import { acquireLock, LOCK_NAME } from './node-disk-lock.ts';
 
 const openFlags = {
   read: constants.O_RDONLY,
   write: constants.O_RDWR,
+  'write-through': constants.O_RDWR | (HAS_DURABLE_WRITES ? constants.O_DSYNC : 0),
   create: constants.O_RDWR | constants.O_CREAT,
 } as const;
 const FILE_MODE = 0o644;
@@ -42,13 +44,13 @@ export class NodeDisk implements Disk {
     this.#onSync = onSync;
   }
 
-  async open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
+  async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const descriptor = await withDiskErrors(
       openFile(this.#absolute(path, 'open'), openFlags[mode]),
       path,
       'open',
     );
-    const file = new NodeDiskFile(path, descriptor, mode !== 'read', this.#onSync);
+    const file = new NodeDiskFile(path, descriptor, mode, this.#onSync);
     // Opening a folder for reading succeeds and only the first read would fail, so folders are rejected here.
     if (mode === 'read' && (await file.isDirectory())) {
       await file.close();
