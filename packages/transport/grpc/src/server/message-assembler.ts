@@ -35,7 +35,9 @@ export class MessageAssembler {
   pool: BufferPool | undefined;
   readonly #unpooled: BufferPool;
   readonly #maxBytes: number;
-  readonly #prefix = Buffer.alloc(FRAME_PREFIX_BYTES);
+  /** The fields of the frame prefix, as far as it has arrived. */
+  #isCompressed = false;
+  #length = 0;
   #prefixBytes = 0;
   /** The current message. Undefined between messages. */
   #message: FrameAssembler | undefined;
@@ -54,10 +56,9 @@ export class MessageAssembler {
     this.#chunks += 1;
     while (at < data.length) {
       if (this.#message === undefined) {
-        while (this.#prefixBytes < FRAME_PREFIX_BYTES && at < data.length)
-          this.#prefix[this.#prefixBytes++] = data[at++]!;
+        while (this.#prefixBytes < FRAME_PREFIX_BYTES && at < data.length) this.#addToPrefix(data[at++]!);
         if (this.#prefixBytes < FRAME_PREFIX_BYTES) break;
-        const length = this.#prefix.readUInt32BE(1);
+        const length = this.#length;
         if (length > this.#maxBytes) {
           for (const { bytes } of whole) releaseBytes(bytes);
           throw requestTooLargeError(length, this.#maxBytes);
@@ -70,7 +71,7 @@ export class MessageAssembler {
       this.#filled = this.#message.receivedBytes;
       if (!this.#message.isComplete) break;
       const { occupiedBytes } = this.#message;
-      whole.push({ bytes: this.#message.finish(), occupiedBytes, isCompressed: this.#prefix[0] === 1 });
+      whole.push({ bytes: this.#message.finish(), occupiedBytes, isCompressed: this.#isCompressed });
       this.#message = undefined;
       this.#prefixBytes = 0;
     }
@@ -95,6 +96,12 @@ export class MessageAssembler {
   /** The memory of the incomplete message, in bytes. */
   get occupiedBytes(): number {
     return this.#message?.occupiedBytes ?? 0;
+  }
+
+  #addToPrefix(byte: number): void {
+    const isFlag = this.#prefixBytes++ === 0;
+    if (isFlag) this.#isCompressed = byte === 1;
+    this.#length = isFlag ? 0 : this.#length * 256 + byte;
   }
 }
 
