@@ -5,7 +5,6 @@
 // Tracing never reads records. The parent span comes from the `traceparent` gRPC metadata, or from the
 // message on long-lived streams. Malformed values are ignored.
 
-import type { Metadata } from '@grpc/grpc-js';
 import {
   ROOT_CONTEXT,
   SpanKind,
@@ -25,6 +24,7 @@ import {
   type BrokerId,
   type Clock,
 } from '@tidemark/core';
+import type { CallMetadata } from '@tidemark/grpc';
 import type { PartitionAddress, ProduceStage, ProduceTrace, ReplicaObserver } from '@tidemark/replica';
 
 /** Maximum number of partitions with their own spans in one request, to keep traces readable. */
@@ -48,7 +48,7 @@ export function registeredTracer(): Tracer | undefined {
   return provider.getTracer('tidemark', VERSION);
 }
 
-export function traceParentOf(metadata: Metadata): string | undefined {
+export function traceParentOf(metadata: CallMetadata): string | undefined {
   const [sent] = metadata.get(TRACE_PARENT);
   return typeof sent === 'string' ? sent : undefined;
 }

@@ -144,7 +144,7 @@ describe('grpc-js internals', () => {
   });
 
   it('server-call.ts: the call of a handler leads to the call of the first interceptor', async () => {
-    const calls: BaseCall[] = [];
+    const calls: object[] = [];
     const interceptor: ServerInterceptor = (_method, intercepted) => {
       calls.push(baseCallOf(intercepted));
       return new ServerInterceptingCall(intercepted);

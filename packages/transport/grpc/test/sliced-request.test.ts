@@ -27,10 +27,7 @@ function receive(
   pause = () => Promise.resolve(),
 ): Promise<unknown> | undefined {
   method.requestHeapBytes!(bytes, Infinity);
-  return takeLongRequest(
-    { request: new EncodedRequest(bytes, method.requestDeserialize, method.requestSteps) },
-    pause,
-  );
+  return takeLongRequest({ request: new EncodedRequest(bytes, method) }, pause);
 }
 
 const errorOf = (method: PricedMethod, request: object): Promise<unknown> =>

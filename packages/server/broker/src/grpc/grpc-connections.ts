@@ -1,8 +1,8 @@
 // Registers each connection of a gRPC listener in the node's `ClientConnections` when the connection's first
 // call arrives.
 
-import type { Metadata } from '@grpc/grpc-js';
 import type { ClientConnection, ClientConnections } from '@tidemark/api';
+import type { CallMetadata } from '@tidemark/grpc';
 import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
 
 /** The first product of a user-agent header (RFC 9110), such as `grpc-go/1.64.0`. */
@@ -22,7 +22,7 @@ export class GrpcConnections {
    * Returns the `ClientConnection` for `peer` and registers it on first use, with the user agent from the
    * call's `metadata`. Returns undefined if the connection is not registered and has no open socket.
    */
-  of(peer: PeerConnection, metadata: Metadata): ClientConnection | undefined {
+  of(peer: PeerConnection, metadata: CallMetadata): ClientConnection | undefined {
     const { socket, remoteAddress } = peer;
     const known = this.#known.get(peer);
     if (known !== undefined || socket === undefined || socket.destroyed) return known;

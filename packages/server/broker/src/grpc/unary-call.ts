@@ -2,7 +2,7 @@
 // status. Bugs are reported to the process.
 
 import { randomBytes } from 'node:crypto';
-import type { handleUnaryCall, Metadata, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
+import type { StatusObject } from '@grpc/grpc-js';
 import {
   ANONYMOUS_CALLER,
   longWork,
@@ -24,6 +24,9 @@ import {
   takeRequest,
   encodeInSlices,
   acceptsEncoded,
+  type CallMetadata,
+  type UnaryHandler,
+  type UnaryServerCall,
 } from '@tidemark/grpc';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
@@ -36,7 +39,7 @@ import type { ProcessContext } from './grpc-context.ts';
 export function errorToGrpcStatus(
   context: Pick<ProcessContext, 'log' | 'onFatal'>,
   thrown: unknown,
-  metadata: Metadata,
+  metadata: CallMetadata,
 ): StatusObject {
   const known = grpcStatus(thrown);
   if (known !== undefined) return known;
@@ -58,14 +61,14 @@ export function paidAccountOf(call: object, caller: Caller): MemoryAccount | und
 }
 
 class UnaryCall implements ApiCall {
-  readonly #call: ServerUnaryCall<unknown, unknown>;
+  readonly #call: UnaryServerCall;
   readonly caller;
   readonly deadlineMs;
   readonly memory;
   /** A request can add one for each of its entries, and an emitter takes quadratic time to remove its own. */
   #endListeners: (() => void)[] | undefined;
 
-  constructor(call: ServerUnaryCall<unknown, unknown>, { clock, memory }: ProcessContext) {
+  constructor(call: UnaryServerCall, { clock, memory }: ProcessContext) {
     const leftMs = Number(call.getDeadline()) - Date.now();
     this.deadlineMs = leftMs === Infinity ? undefined : clock.monotonicMs() + leftMs;
     this.#call = call;
@@ -88,7 +91,6 @@ class UnaryCall implements ApiCall {
   }
 
   onEnd(listener: () => void): void {
-    // grpc-js emits 'cancelled' at the end of every call, including successful ones.
     if (this.#call.cancelled) listener();
     else if (this.#endListeners !== undefined) this.#endListeners.push(listener);
     else {
@@ -145,7 +147,7 @@ export function unaryCallHandler<Context extends ProcessContext, Request, Respon
   definition: RequestDefinition<Context, Request, Response>,
   onDenied?: OnDenied,
   serialize?: (response: object) => Buffer,
-): handleUnaryCall<Request, Response> {
+): UnaryHandler<Request, Response> {
   const { clock } = context;
   const encode = serialize && slicedEncoder<Response>(context, serialize);
   return (call, callback) => {
@@ -175,7 +177,7 @@ const REQUEST_ID_KEY = 'x-request-id';
 /** Client ids are written to the log, so only short ids without special characters are accepted. */
 const PLAIN = /^[\w.:-]{1,64}$/;
 
-export function requestIdOf(metadata: Metadata): string {
+export function requestIdOf(metadata: CallMetadata): string {
   const [sent] = metadata.get(REQUEST_ID_KEY);
   return typeof sent === 'string' && PLAIN.test(sent) ? sent : randomBytes(8).toString('hex');
 }

@@ -1,12 +1,12 @@
 // Runs an authentication check (the security gate) before every RPC of a listener. The check wraps the
 // services when they are registered, so that no handler can bypass it.
 
-import type { ServerDuplexStream, ServerUnaryCall, StatusObject, UntypedHandleCall } from '@grpc/grpc-js';
+import type { ServerDuplexStream, StatusObject, UntypedHandleCall } from '@grpc/grpc-js';
 import type { TidemarkError } from '@tidemark/core';
-import { directCallOf, errorStatus, type ServiceRegistration } from '@tidemark/grpc';
+import { directCallOf, errorStatus, type ServiceRegistration, type UnaryServerCall } from '@tidemark/grpc';
 
 /** The common properties of all four gRPC call types. */
-export type AnyServerCall = Pick<ServerUnaryCall<unknown, unknown>, 'metadata'> & object;
+export type AnyServerCall = Pick<UnaryServerCall, 'metadata'> & object;
 
 /** Returns undefined if the call may proceed. `path` is `/package.Service/Method`. */
 export type AuthInterceptor = (
@@ -63,7 +63,7 @@ function proceedLater(
   decision: Promise<TidemarkError | undefined>,
   proceed: Proceed,
 ): void {
-  const waiting = call as ServerUnaryCall<unknown, unknown>;
+  const waiting = call as UnaryServerCall;
   const { requests } = directCallOf(call);
   const dropRequest = (): void => {
     waiting.request = undefined;

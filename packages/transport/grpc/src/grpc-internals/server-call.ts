@@ -54,12 +54,17 @@ export interface DirectCall {
   sendMessage(message: unknown, written: () => void): void;
 }
 
+/** What lies below the call object of a handler: a `BaseCall`, or the `Http2UnaryCall` itself. */
+export interface TransportCall extends DirectCall {
+  /** Set by `CallServer`. */
+  connection: PeerConnection;
+  readonly stream: ServerHttp2Stream;
+}
+
 /**
  * `BaseServerInterceptingCall`. The first interceptor of a server receives it. Its functions can be replaced.
  */
-export interface BaseCall extends DirectCall {
-  /** Set by `CallServer`. */
-  connection: PeerConnection;
+export interface BaseCall extends TransportCall {
   /** The listeners of the events `data` and `end` of `stream`, which is paused at first. */
   handleDataFrame(data: Buffer): void;
   handleEndEvent(): void;
@@ -75,7 +80,6 @@ export interface BaseCall extends DirectCall {
   /** Returns the frame that `sendMessage` writes. */
   serializeMessage(message: unknown): Buffer;
   sendStatus(status: CallStatus): void;
-  readonly stream: ServerHttp2Stream;
 }
 
 type Intercepted = Parameters<ServerInterceptor>[1];
@@ -97,24 +101,24 @@ interface WrappedCall {
   readonly stream?: ServerHttp2Stream;
 }
 
-/** `call` is the grpc-js call object of a handler. */
-export function baseCallOfHandler(call: object): BaseCall {
-  let inner = (call as { readonly call?: WrappedCall }).call;
-  while (inner?.nextCall !== undefined) inner = inner.nextCall;
-  requireInternal(inner?.stream !== undefined, 'ServerDuplexStreamImpl.call.nextCall.stream');
-  return inner as BaseCall;
+/** `call` is the call object of a handler. */
+export function baseCallOfHandler(call: object): TransportCall {
+  let inner: WrappedCall = (call as { readonly call?: WrappedCall }).call ?? call;
+  while (inner.nextCall !== undefined) inner = inner.nextCall;
+  requireInternal(inner.stream !== undefined, 'ServerDuplexStreamImpl.call.nextCall.stream');
+  return inner as TransportCall;
 }
 
 /**
  * Resets the HTTP/2 stream of a call immediately. grpc-js can only send a status, which is queued behind
- * pending messages and never reaches a client that does not read. `call` is the grpc-js call object of the
+ * pending messages and never reaches a client that does not read. `call` is the call object of the
  * handler. The client receives RESOURCE_EXHAUSTED when it reads again.
  */
 export function resetCall(call: object): void {
   baseCallOfHandler(call).stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
-/** `call` is the grpc-js call object of a handler of a `CallServer`. */
+/** `call` is the call object of a handler of a `CallServer`. */
 export const directCallOf = (call: object): DirectCall => baseCallOfHandler(call);
 
 /** Returns the connection of a handler's call, or undefined if the call's stream no longer exists. */

@@ -1,4 +1,4 @@
-// Passes each new HTTP/2 stream through the node's scheduler before grpc-js builds a call for it. Building a
+// Passes each new HTTP/2 stream through the node's scheduler before a call is built for it. Building a
 // call costs several times more than refusing a bare stream, and an overloaded node refuses most of them.
 //
 // Contract: a refused call gets RESOURCE_EXHAUSTED with a retry pushback, and no handler has seen it. The
@@ -34,8 +34,15 @@ export interface CallScheduling {
   readonly forwardedFlow?: (headers: IncomingHttpHeaders) => Flow;
 }
 
-const TIMEOUT = 'grpc-timeout';
-const UNIT_MS: Readonly<Record<string, number>> = { H: 3.6e6, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
+export const TIMEOUT_HEADER = 'grpc-timeout';
+export const TIMEOUT_UNIT_MS: Readonly<Record<string, number>> = {
+  H: 3.6e6,
+  M: 60_000,
+  S: 1_000,
+  m: 1,
+  u: 1e-3,
+  n: 1e-6,
+};
 /**
  * grpc-js converts a timeout to a 32-bit number of milliseconds, so one of 30 days would expire immediately.
  * A call with a longer timeout is served without a deadline. Its client still cancels it in time.
@@ -181,7 +188,7 @@ export class CallGate {
     const start = (waitedMs: number): void => {
       if (stream.closed || stream.destroyed) return;
       if (waitedMs > 0 && timeoutMs <= MAX_TIMEOUT_DIGITS)
-        headers[TIMEOUT] = `${Math.max(0, Math.floor(timeoutMs - waitedMs))}m`;
+        headers[TIMEOUT_HEADER] = `${Math.max(0, Math.floor(timeoutMs - waitedMs))}m`;
       const onEnd = limits?.start(flow, timeoutMs);
       if (onEnd !== undefined) stream.on('close', () => onEnd(stream.sentTrailers?.['grpc-status'] === 0));
       this.#held.onStarted(waitedMs);
@@ -226,10 +233,10 @@ export class CallGate {
 
 /** Returns the timeout of a call in ms, or Infinity. Removes a timeout that grpc-js would misread. */
 function takeTimeoutMs(headers: IncomingHttpHeaders): number {
-  const timeout = headers[TIMEOUT];
+  const timeout = headers[TIMEOUT_HEADER];
   if (typeof timeout !== 'string') return Infinity;
-  const timeoutMs = Number.parseInt(timeout, 10) * (UNIT_MS[timeout.slice(-1)] ?? NaN);
+  const timeoutMs = Number.parseInt(timeout, 10) * (TIMEOUT_UNIT_MS[timeout.slice(-1)] ?? NaN);
   if (timeoutMs > MAX_TIMEOUT_MS) delete headers['grpc-timeout'];
-  // grpc-js rejects a call with a malformed timeout.
+  // A call with a malformed timeout is rejected when it starts.
   return timeoutMs >= 0 && timeoutMs <= MAX_TIMEOUT_MS ? timeoutMs : Infinity;
 }

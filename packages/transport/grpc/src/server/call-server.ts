@@ -1,6 +1,6 @@
 // Serves gRPC calls on connections that were accepted elsewhere, with the limits that grpc-js leaves open: by
 // default, it has none for session memory and concurrent streams, keeps idle connections forever, and does
-// not detect lost peers.
+// not detect lost peers. grpc-js serves the streaming RPCs, and `Http2UnaryCall` the unary ones.
 
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
@@ -14,19 +14,25 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { WorkScheduler } from '@tidemark/async';
-import type { PeerConnection, ReceiveWindow } from '@tidemark/net';
+import type { PeerConnection } from '@tidemark/net';
 import { nodeClock } from '../client/node-clock.ts';
 import { baseCallOf } from '../grpc-internals/server-call.ts';
 import { onServerSession, setHttp2Options, takeOverStreams } from '../grpc-internals/server-sessions.ts';
-import { CallGate, type CallScheduling, type CallTurns } from './call-gate.ts';
-import { ConnectionMemory, type CallMemory } from './connection-memory.ts';
-import type { PricedMethod } from './decode-limits.ts';
+import { CallGate, type CallScheduling } from './call-gate.ts';
+import { ConnectionMemory } from './connection-memory.ts';
 import { HeldConnections } from './held-connections.ts';
+import {
+  Http2UnaryCall,
+  type AdmittedStream,
+  type UnaryHandler,
+  type UnaryMethod,
+} from './http2-unary-call.ts';
+import { closeWhenIdle } from './idle-session.ts';
 import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import type { ListenerMemory } from './listener-memory.ts';
 import { nodeEventLoop } from './node-event-loop.ts';
 import { poolResponses } from './pooled-responses.ts';
-import { requestReaders } from './request-reader.ts';
+import { RequestReader, requestReading, takeOverReading, type ReadMethod } from './request-reader.ts';
 import { openSessionWindow } from './session-window.ts';
 
 export interface CallLimits extends KeepaliveLimits {
@@ -66,6 +72,7 @@ const RESET_LIMITS = { streamResetBurst: 5_000, streamResetRate: 1_000 };
  */
 const MAX_INVALID_FRAMES = 100_000;
 
+/** The handler of a unary RPC must be a `UnaryHandler`. */
 export type ServiceRegistration = readonly [ServiceDefinition, UntypedServiceImplementation];
 
 export class CallServer {
@@ -73,31 +80,36 @@ export class CallServer {
   readonly #server: Server;
   readonly #held: HeldConnections;
   readonly #injector: ConnectionInjector;
+  readonly #unaryMethods = new Map<string | undefined, UnaryMethod>();
   /** Belongs to the session that Node is creating. */
   #accepting: PeerConnection | undefined;
   /** Belongs to the call that grpc-js is building. */
-  #building:
-    | { readonly turns: CallTurns; readonly memory: CallMemory; readonly connection: PeerConnection }
-    | undefined;
+  #building: AdmittedStream | undefined;
 
   /** Servers can share their `memory`. */
   constructor(limits: CallLimits, memory: ListenerMemory, services: readonly ServiceRegistration[]) {
     this.#limits = limits;
     this.#held = new HeldConnections(nodeClock, limits.maxStreamsPerConnection);
-    const windows = new WeakMap<object, ReceiveWindow>();
-    const readRequests = requestReaders(memory, windows, limits);
+    const reading = requestReading(memory, limits);
     // grpc-js tells an interceptor only some properties of a method.
-    const methods = new Map<string, PricedMethod>(
-      services.flatMap(([definition]) =>
-        Object.values(definition).map((method) => [method.path, method] as const),
-      ),
-    );
+    const streamMethods = new Map<string, ReadMethod>();
+    for (const [service, handlers] of services) {
+      for (const [name, definition] of Object.entries(service)) {
+        const handler = (handlers[name] ?? handlers[definition.originalName ?? '']) as
+          | UnaryHandler
+          | undefined;
+        // grpc-js also rejects the calls of a method without a handler.
+        if (definition.requestStream || definition.responseStream || handler === undefined)
+          streamMethods.set(definition.path, { definition, reading });
+        else this.#unaryMethods.set(definition.path, { definition, reading, handler });
+      }
+    }
     const interceptor: ServerInterceptor = (method, intercepted) => {
       const call = baseCallOf(intercepted);
       const { turns, memory: callMemory, connection } = this.#building!;
       call.connection = connection;
       call.memory = callMemory.account;
-      call.requests = readRequests(methods.get(method.path)!, call, turns, callMemory);
+      takeOverReading(call, new RequestReader(call, streamMethods.get(method.path)!, turns, callMemory));
       poolResponses(call, method.responseSerialize, memory.buffers, callMemory);
       return new ServerInterceptingCall(intercepted);
     };
@@ -107,7 +119,6 @@ export class CallServer {
       'grpc.max_send_message_length': -1,
       'grpc.max_concurrent_streams': limits.maxStreamsPerConnection,
       'grpc-node.max_session_memory': limits.maxSessionMemoryMb,
-      'grpc.max_connection_idle_ms': limits.maxIdleMs,
       'grpc.enable_channelz': 0,
       interceptors: [interceptor],
     });
@@ -119,7 +130,7 @@ export class CallServer {
       services.map(([definition]) => definition),
     );
     onServerSession(this.#server, (session) =>
-      windows.set(session, openSessionWindow(memory.windows, session)),
+      reading.windows.set(session, openSessionWindow(memory.windows, session)),
     );
     onServerSession(this.#server, (session) => keepAlive(nodeClock, limits, session, session.socket));
   }
@@ -154,6 +165,7 @@ export class CallServer {
     onServerSession(this.#server, (session) => {
       const connection = this.#accepting!;
       const accounts = new ConnectionMemory(node, session, connection, gate.isForwarded);
+      const countCall = closeWhenIdle(session, this.#limits.maxIdleMs);
       session.on(
         'stream',
         (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, _: number, rawHeaders: string[]) => {
@@ -161,13 +173,25 @@ export class CallServer {
           if (memory === undefined) return;
           gate.accept(stream, headers, connection, (turns) => {
             if (!memory.payForCall()) return;
-            this.#building = { turns, memory, connection };
-            buildCall(stream, headers);
-            this.#building = undefined;
+            countCall(stream);
+            this.#startCall({ stream, headers, connection, turns, memory }, buildCall);
           });
         },
       );
     });
+  }
+
+  #startCall(admitted: AdmittedStream, buildCall: ReturnType<typeof takeOverStreams>): void {
+    const { stream, headers } = admitted;
+    const unary = this.#unaryMethods.get(headers[':path']);
+    // grpc-js rejects other content types before it builds a call.
+    if (unary !== undefined && headers['content-type']?.startsWith('application/grpc') === true)
+      Http2UnaryCall.serve(unary, admitted);
+    else {
+      this.#building = admitted;
+      buildCall(stream, headers);
+      this.#building = undefined;
+    }
   }
 
   /** Node has no timeout for the client preface of HTTP/2. */

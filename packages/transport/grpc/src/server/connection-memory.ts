@@ -20,7 +20,7 @@ const CONNECTION_BYTES = 12 * 1024;
 export const NATIVE_BYTES = { session: 24 * 1024, stream: 3 * 1024 };
 /** The heap of Node's stream, without its headers. */
 const STREAM_BYTES = 2560;
-/** The heap of the call that grpc-js and the `RequestReader` build on a stream. */
+/** The heap of the call that grpc-js and the `RequestReader` build on a stream. A unary call needs less. */
 const CALL_BYTES = 8 * 1024;
 /** The heap of a header besides its text, in Node's object and in the metadata of grpc-js. */
 const HEADER_BYTES = 128;
@@ -28,6 +28,9 @@ const HEADER_BYTES = 128;
 const MAX_UNPAID_STREAMS = 8;
 /** How long the client of an ended call has to receive its status, before the stream is reset. */
 const STATUS_MS = 200;
+
+/** The events of a stream whose listeners refer to its call. None of them follows `close`. */
+const CALL_EVENTS = ['data', 'end', 'wantTrailers', 'close'];
 
 const ignore = (): void => undefined;
 
@@ -94,20 +97,18 @@ export class ConnectionMemory {
 /** The account of one stream. It is closed with the stream. */
 export class CallMemory {
   readonly account: MemoryAccount;
-  /** Sends the status of a call that the node ends. It is set when grpc-js has built the call. */
+  /** Sends the status of a call that the node ends. It is set when the call has been built. */
   abandon: ((error: TidemarkError) => void) | undefined;
-  readonly #stream: ServerHttp2Stream;
+  /** Undefined once the stream has closed. */
+  #stream: ServerHttp2Stream | undefined;
 
   constructor(connection: MemoryAccount, stream: ServerHttp2Stream) {
     this.#stream = stream;
     this.account = connection.open({ end: (error) => this.end(error) });
-    stream.on('close', () => this.account.close());
+    stream.on('close', () => this.#close());
   }
 
-  /**
-   * Charges the price of a call before grpc-js builds it. Returns false if the stream has been refused
-   * instead.
-   */
+  /** Charges the price of a call before it is built. Returns false if the stream has been refused instead. */
   payForCall(): boolean {
     if (this.account.isClosed) return false;
     const heapBytes = CALL_BYTES + SMALL_MESSAGE.heapBytes;
@@ -119,15 +120,27 @@ export class CallMemory {
   /** Ends the call for lack of memory. A client that does not read cannot keep its stream open. */
   end(error: TidemarkError): void {
     const stream = this.#stream;
+    if (stream === undefined) return;
     if (this.abandon === undefined) this.#refuse(error);
     else this.abandon(error);
     this.account.close();
     setTimeout(() => stream.close(constants.NGHTTP2_CANCEL), STATUS_MS).unref();
   }
 
+  /**
+   * The stream is in a long-lived Map of Node, and the account in a Set. The tables that V8 discards when it
+   * rehashes them keep their entries alive until a full garbage collection. So both let go of the call, whose
+   * objects would otherwise be promoted to the old generation.
+   */
+  #close(): void {
+    for (const event of CALL_EVENTS) this.#stream!.removeAllListeners(event);
+    this.account.close();
+    this.abandon = this.#stream = undefined;
+  }
+
   #refuse(error: TidemarkError): void {
-    const stream = this.#stream.on('error', ignore);
-    if (!stream.closed && !stream.destroyed && !stream.headersSent)
+    const stream = this.#stream?.on('error', ignore);
+    if (stream !== undefined && !stream.closed && !stream.destroyed && !stream.headersSent)
       stream.respond(trailersOnly(errorStatus(error)), { endStream: true });
   }
 }

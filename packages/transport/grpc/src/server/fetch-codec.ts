@@ -1,5 +1,5 @@
 // Hand-written encoder for fetch responses, which are performance-critical. The message refers to the data
-// from the log, which is copied only once, into the frame that grpc-js sends.
+// from the log, which is copied only once, into the frame of the response.
 
 import type { FetchPartitionResponse } from '@tidemark/messages';
 import { writeError, writeLeaderHint } from './produce-codec.ts';

@@ -6,6 +6,7 @@ import { status, type StatusObject } from '@grpc/grpc-js';
 import { ThrottledError, TidemarkError, type ErrorName } from '@tidemark/core';
 import { MalformedRequest } from '@tidemark/messages';
 import { errorTrailers } from '../error-info.ts';
+import type { CallStatus } from '../grpc-internals/server-call.ts';
 
 /** Clients and proxies accept about 8 KiB of trailers, in which the message appears twice, with escapes. */
 const MAX_MESSAGE_BYTES = 800;
@@ -84,17 +85,21 @@ export function errorStatus(thrown: TidemarkError): StatusObject {
   return { code, details, metadata };
 }
 
-/** Returns the HTTP/2 headers that end a stream with this status, without grpc-js. */
-export function trailersOnly({ code, details, metadata }: StatusObject): OutgoingHttpHeaders {
-  const headers: OutgoingHttpHeaders = {
-    ':status': 200,
-    'content-type': 'application/grpc+proto',
-    'grpc-status': code,
-    'grpc-message': encodeURI(details),
-  };
-  for (const [name, values] of Object.entries(metadata.toHttp2Headers())) headers[name] = String(values);
-  return headers;
+export const RESPONSE_HEADERS = { ':status': 200, 'content-type': 'application/grpc+proto' };
+
+/** Returns the HTTP/2 trailers for this status. */
+export function trailersOf({ code, details, metadata }: CallStatus): OutgoingHttpHeaders {
+  const trailers: OutgoingHttpHeaders = { 'grpc-status': code, 'grpc-message': encodeURI(details) };
+  for (const [name, values] of Object.entries(metadata?.toHttp2Headers() ?? {}))
+    trailers[name] = String(values);
+  return trailers;
 }
+
+/** Returns the HTTP/2 headers that end a stream without a response. */
+export const trailersOnly = (failed: CallStatus): OutgoingHttpHeaders => ({
+  ...RESPONSE_HEADERS,
+  ...trailersOf(failed),
+});
 
 /** A message is long if it quotes a long value. Its end is kept, because that has the next step. */
 function shorten(message: string): string {

@@ -4,9 +4,7 @@
 
 import {
   status,
-  type ServerUnaryCall,
   type ServerWritableStream,
-  type sendUnaryData,
   type ServiceDefinition,
   type UntypedServiceImplementation,
   type StatusObject,
@@ -17,6 +15,7 @@ import type { HealthCheckRequestOutput } from '../generated/grpc/health/v1/Healt
 import type { HealthCheckResponse } from '../generated/grpc/health/v1/HealthCheckResponse.ts';
 import { withDecodeLimits } from './decode-limits.ts';
 import { errorStatus } from './grpc-status.ts';
+import type { UnaryHandler } from './http2-unary-call.ts';
 import { takeRequest } from './single-request.ts';
 
 /** Unknown names are truncated to this length in error messages. Names of real services are shorter. */
@@ -68,7 +67,7 @@ export class HealthRegistry {
 
 /** Calls `fail` and returns undefined if the request is malformed. */
 function requestedService(
-  call: { request: HealthCheckRequestOutput },
+  call: { request: HealthCheckRequestOutput | undefined },
   fail: (failed: StatusObject) => unknown,
 ): string | undefined {
   try {
@@ -82,10 +81,7 @@ function requestedService(
 export function healthHandlers(
   registry: HealthRegistry,
 ): readonly [ServiceDefinition, UntypedServiceImplementation] {
-  const check = (
-    call: ServerUnaryCall<HealthCheckRequestOutput, HealthCheckResponse>,
-    callback: sendUnaryData<HealthCheckResponse>,
-  ): void => {
+  const check: UnaryHandler<HealthCheckRequestOutput, HealthCheckResponse> = (call, callback) => {
     const service = requestedService(call, callback);
     if (service === undefined) return;
     const found = registry.get(service);

@@ -7,6 +7,7 @@ export * from './forward-codec.ts';
 export * from './grpc-listener.ts';
 export * from './health.ts';
 export { HeldConnections, type HeldSession } from './held-connections.ts';
+export type { CallMetadata, UnaryHandler, UnaryServerCall } from './http2-unary-call.ts';
 export * from './listener-memory.ts';
 export * from './log-service.ts';
 export { decodeProduceStreamRequest, encodeProduceStreamResponse } from './produce-codec.ts';

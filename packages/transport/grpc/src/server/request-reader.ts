@@ -37,37 +37,10 @@ import type { DecodingSteps } from './sliced-request.ts';
 import { UnreadData } from './unread-data.ts';
 import { uploadPings, type OnUpload } from './upload-pings.ts';
 
-/**
- * Returns a function that takes over the reading of a call. `windows` has the window of each HTTP/2 session.
- */
-export function requestReaders(
-  memory: ListenerMemory,
-  windows: WeakMap<object, ReceiveWindow>,
-  { maxRequestBytes, beginTimeoutMs }: { readonly maxRequestBytes: number; readonly beginTimeoutMs: number },
-): (method: PricedMethod, call: BaseCall, turns: CallTurns, callMemory: CallMemory) => RequestSource {
-  const unpooled = new BufferPool({ maxIdleBytes: 0 });
-  const onUpload = uploadPings(nodeClock);
-  return (method, call, turns, callMemory) =>
-    new RequestReader(call, {
-      turns,
-      callMemory,
-      memory,
-      windows,
-      unpooled,
-      onUpload,
-      maxBytes: maxRequestBytes,
-      decode: method.requestDeserialize,
-      stepsOf: method.requestSteps,
-      timeoutMs: beginTimeoutMs,
-      isSingle: !method.requestStream,
-      heapBytesOf: method.requestHeapBytes,
-    });
-}
-
-interface RequestReaderOptions {
-  readonly turns: CallTurns;
-  readonly callMemory: CallMemory;
+/** What the readers of one server share. */
+export interface RequestReading {
   readonly memory: ListenerMemory;
+  /** The window of each HTTP/2 session. */
   readonly windows: WeakMap<object, ReceiveWindow>;
   /**
    * A pool that never reuses a buffer. It is used unless the handler only borrows its messages, so that
@@ -76,41 +49,98 @@ interface RequestReaderOptions {
   readonly unpooled: BufferPool;
   readonly onUpload: OnUpload;
   readonly maxBytes: number;
-  readonly decode: (bytes: Buffer) => unknown;
-  readonly stepsOf: PricedMethod['requestSteps'];
-  /**
-   * The call has a single request message, which the handler receives only after the end of the request
-   * stream.
-   */
-  readonly isSingle: boolean;
   /**
    * A single request must make progress or end its stream within this time. grpc-js would wait without a
    * limit.
    */
   readonly timeoutMs: number;
-  readonly heapBytesOf: PricedMethod['requestHeapBytes'];
 }
 
-class RequestReader implements RequestSource {
+export const requestReading = (
+  memory: ListenerMemory,
+  { maxRequestBytes, beginTimeoutMs }: { readonly maxRequestBytes: number; readonly beginTimeoutMs: number },
+): RequestReading => ({
+  memory,
+  windows: new WeakMap(),
+  unpooled: new BufferPool({ maxIdleBytes: 0 }),
+  onUpload: uploadPings(nodeClock),
+  maxBytes: maxRequestBytes,
+  timeoutMs: beginTimeoutMs,
+});
+
+export interface ReadMethod {
+  readonly definition: PricedMethod;
+  readonly reading: RequestReading;
+}
+
+export type ReadCall = Pick<
+  BaseCall,
+  'stream' | 'incomingEncoding' | 'getDeadline' | 'checkCancelled' | 'sendStatus'
+>;
+
+export interface RequestListener {
+  onReceiveMessage(message: unknown): unknown;
+  onReceiveHalfClose(): void;
+}
+
+const NO_LISTENER: RequestListener = {
+  onReceiveMessage: () => undefined,
+  onReceiveHalfClose: () => undefined,
+};
+
+/** Makes a call of grpc-js get its requests from `reader`. */
+export function takeOverReading(call: BaseCall, reader: RequestReader): void {
+  call.requests = reader;
+  call.handleDataFrame = (data) => reader.receive(data);
+  call.handleEndEvent = () => reader.receiveEnd();
+  call.startRead = () => reader.startRead();
+  const start = call.start.bind(call);
+  call.start = (listener) => {
+    const readListener: RequestListener = {
+      onReceiveMessage: (message) => listener.onReceiveMessage(message),
+      onReceiveHalfClose: () => listener.onReceiveHalfClose(),
+    };
+    reader.start(readListener);
+    start({
+      ...readListener,
+      onReceiveMetadata: (metadata) => listener.onReceiveMetadata(metadata),
+      // grpc-js calls this at the end of every call, including successful ones.
+      onCancel: () => {
+        reader.end();
+        listener.onCancel();
+      },
+    });
+  };
+  call.stream.on('close', () => reader.end());
+}
+
+export class RequestReader implements RequestSource {
   readonly #meter: MemoryMeter;
-  readonly #call: BaseCall;
-  readonly #options: RequestReaderOptions;
+  readonly #call: ReadCall;
+  readonly #method: PricedMethod;
+  readonly #reading: RequestReading;
+  readonly #turns: CallTurns;
+  readonly #callMemory: CallMemory;
+  /**
+   * The call has a single request message, which the handler receives only after the end of the request
+   * stream.
+   */
+  readonly #isSingle: boolean;
   readonly #assembler: MessageAssembler;
-  readonly #deadline: NodeJS.Timeout | undefined;
   readonly #unread: UnreadData;
   /** Complete messages that were not passed on yet, in order. */
   readonly #queue: AssembledMessage[] = [];
   readonly #progress = new MessageProgress();
   #onArriving: (() => void) | undefined;
-  #onMessage: (message: unknown) => unknown = () => undefined;
-  #onHalfClose: () => void = () => undefined;
+  #listener = NO_LISTENER;
+  #deadline: NodeJS.Timeout | undefined;
   /**
-   * How many messages may be passed on. grpc-js asks for one at a time, and a handler that reads directly
+   * How many messages may be passed on. The call asks for one at a time, and a handler that reads directly
    * takes all until it pauses.
    */
   #wanted = 0;
   #isPaused = false;
-  #isStreamPaused = true;
+  #isStreamPaused: boolean;
   #isDelivering = false;
   /** The client sends no more, and the receiver has not been told yet. */
   #isHalfClosePending = false;
@@ -137,57 +167,49 @@ class RequestReader implements RequestSource {
   #mayHaveBegun = false;
   #isDone = false;
 
-  constructor(call: BaseCall, options: RequestReaderOptions) {
+  constructor(call: ReadCall, { definition, reading }: ReadMethod, turns: CallTurns, callMemory: CallMemory) {
     const { session } = call.stream;
-    this.#meter = new MemoryMeter(options.callMemory.account, SMALL_MESSAGE);
-    options.callMemory.abandon = (error) => this.#abandon(error);
+    this.#meter = new MemoryMeter(callMemory.account, SMALL_MESSAGE);
+    callMemory.abandon = (error) => this.#abandon(error);
     this.#call = call;
-    this.#options = options;
-    this.#assembler = new MessageAssembler(options.unpooled, options.maxBytes);
+    this.#method = definition;
+    this.#reading = reading;
+    this.#turns = turns;
+    this.#callMemory = callMemory;
+    this.#isStreamPaused = call.stream.isPaused();
+    this.#isSingle = !definition.requestStream;
+    this.#assembler = new MessageAssembler(reading.unpooled, reading.maxBytes);
     this.#unread = new UnreadData(
       call.stream,
-      options.memory.windows,
-      session && options.windows.get(session),
+      reading.memory.windows,
+      session && reading.windows.get(session),
       () => this.#count(),
     );
-    // grpc-js has a timer of its own for the deadline of the call.
-    const needsTimer = options.isSingle && call.getDeadline() - Date.now() > options.timeoutMs;
-    this.#deadline = needsTimer ? setTimeout(() => this.#onTimeout(), options.timeoutMs) : undefined;
-    call.handleDataFrame = (data) => this.#onData(data);
-    call.handleEndEvent = () => {
-      this.#isHalfClosePending = true;
-      this.#deliver();
-    };
-    call.startRead = () => {
-      this.#wanted = 1;
-      this.#deliver();
-    };
-    const start = call.start.bind(call);
-    call.start = (listener) => {
-      this.#onMessage = (message) => listener.onReceiveMessage(message);
-      this.#onHalfClose = () => listener.onReceiveHalfClose();
-      start({
-        onReceiveMetadata: (metadata) => listener.onReceiveMetadata(metadata),
-        onReceiveMessage: this.#onMessage,
-        onReceiveHalfClose: this.#onHalfClose,
-        // grpc-js calls this at the end of every call, including successful ones.
-        onCancel: () => {
-          this.#end();
-          listener.onCancel();
-        },
-      });
-    };
-    call.stream.on('close', () => this.#end());
+  }
+
+  start(listener: RequestListener): void {
+    this.#listener = listener;
+    const { timeoutMs } = this.#reading;
+    // The call has a timer of its own for its deadline. Node keeps its list for the duration of an
+    // unreferenced timer, instead of building it again for most calls.
+    if (this.#isSingle && this.#call.getDeadline() - Date.now() > timeoutMs)
+      this.#deadline = setTimeout(() => this.#onTimeout(), timeoutMs).unref();
+  }
+
+  /** Asks for one message or the half-close. */
+  startRead(): void {
+    this.#wanted = 1;
+    this.#deliver();
   }
 
   onMessage(listener: (message: unknown) => unknown, borrows: boolean): void {
-    if (borrows) this.#assembler.pool = this.#options.memory.buffers;
-    this.#onMessage = listener;
+    if (borrows) this.#assembler.pool = this.#reading.memory.buffers;
+    this.#listener = { ...this.#listener, onReceiveMessage: listener };
     this.#flowLater();
   }
 
   onHalfClose(listener: () => void): void {
-    this.#onHalfClose = listener;
+    this.#listener = { ...this.#listener, onReceiveHalfClose: listener };
   }
 
   get isWaiting(): boolean {
@@ -211,7 +233,7 @@ class RequestReader implements RequestSource {
   }
 
   takeTurn(start: () => void): void {
-    this.#options.turns.wait('new', start);
+    this.#turns.wait('new', start);
   }
 
   #abandon(error: TidemarkError): void {
@@ -233,13 +255,14 @@ class RequestReader implements RequestSource {
     });
   }
 
-  #onData(data: Buffer): void {
+  /** Takes the data of the event `data` of the stream. */
+  receive(data: Buffer): void {
     if (this.#isDone) return;
     this.#unread.read(data);
     if (this.#progress.add(data.length)) {
       this.#deadline?.refresh();
       this.#onArriving?.();
-      this.#options.onUpload(this.#call.stream.session);
+      this.#reading.onUpload(this.#call.stream.session);
     }
     try {
       for (const message of this.#assembler.write(data)) {
@@ -252,10 +275,16 @@ class RequestReader implements RequestSource {
     if (this.#assembler.isFragmented) {
       // Close the whole connection: the client would continue, and each frame costs CPU time even after the
       // call has ended.
-      this.#end();
+      this.end();
       const { session } = this.#call.stream;
       if (session !== undefined) abortSession(session);
     }
+    this.#deliver();
+  }
+
+  /** Call this for the event `end` of the stream. */
+  receiveEnd(): void {
+    this.#isHalfClosePending = true;
     this.#deliver();
   }
 
@@ -267,11 +296,10 @@ class RequestReader implements RequestSource {
     if (this.#isDelivering || this.#call.checkCancelled()) return;
     this.#isDelivering = true;
     const queue = this.#queue;
-    const { decode, stepsOf, isSingle } = this.#options;
     while (this.#wanted > 0 && queue.length > 0 && this.#stopInflating === undefined) {
       const next = queue[0]!;
       if (next.isCompressed && this.#call.incomingEncoding !== 'identity') this.#inflate(next);
-      else if (isSingle) this.#passOn(new EncodedRequest(next.bytes, decode, stepsOf));
+      else if (this.#isSingle) this.#passOn(new EncodedRequest(next.bytes, this.#method));
       else if (this.#mayDecode(next.bytes)) this.#decodeStep(next.bytes);
       else break;
     }
@@ -288,17 +316,18 @@ class RequestReader implements RequestSource {
     if (!isHalfClosed) return;
     this.#isHalfClosePending = false;
     this.#mayHaveBegun = true;
-    this.#onHalfClose();
+    this.#listener.onReceiveHalfClose();
   }
 
   /** Returns true if the request has its turn and its memory. Otherwise it waits, or the call has ended. */
   #mayDecode(request: Buffer | undefined): boolean {
     if (this.#payment === 'waiting' || !this.#mayStart(request?.length ?? 0)) return false;
     if (request === undefined || this.#payment === 'paid') return true;
-    const { callMemory, heapBytesOf, memory } = this.#options;
+    const callMemory = this.#callMemory;
     let heapBytes: number;
     try {
-      heapBytes = heapBytesOf?.(request, memory.node.requests.heap.maxBytes) ?? 0;
+      heapBytes =
+        this.#method.requestHeapBytes?.(request, this.#reading.memory.node.requests.heap.maxBytes) ?? 0;
       this.#decoded = openRequestAccount(callMemory.account, heapBytes);
     } catch (thrown) {
       this.#fail(errorStatus(TidemarkError.wrap(thrown)));
@@ -318,7 +347,8 @@ class RequestReader implements RequestSource {
   /** Returns true if the next request may start now. Otherwise it starts in a later turn, or is refused. */
   #mayStart(sizeBytes: number): boolean {
     if (this.#isQueued || this.#isDone) return false;
-    const { turns, isSingle } = this.#options;
+    const turns = this.#turns;
+    const isSingle = this.#isSingle;
     const priority = turns.priority(sizeBytes, this.#isFirst && !isSingle);
     this.#isQueued = !this.#hasTurn && !turns.mayStart(priority);
     this.#hasTurn = false;
@@ -341,7 +371,7 @@ class RequestReader implements RequestSource {
 
   /** Decodes the first message of a stream's queue and passes it on, or only decodes its next slice. */
   #decodeStep(bytes: Buffer): void {
-    const { decode, stepsOf } = this.#options;
+    const { requestDeserialize: decode, requestSteps: stepsOf } = this.#method;
     this.#payment = 'paid';
     let message: unknown;
     try {
@@ -358,7 +388,7 @@ class RequestReader implements RequestSource {
 
   /** Removes the first message from the queue, and gives `message` to the receiver in its place. */
   #passOn(message: unknown): void {
-    const { isSingle } = this.#options;
+    const isSingle = this.#isSingle;
     const { bytes, occupiedBytes } = this.#queue.shift()!;
     this.#queuedBytes -= occupiedBytes;
     if (isSingle) {
@@ -367,7 +397,7 @@ class RequestReader implements RequestSource {
     } else this.#mayHaveBegun = true;
     this.#wanted -= 1;
     this.#isFirst = false;
-    const inUse = this.#onMessage(message);
+    const inUse = this.#listener.onReceiveMessage(message);
     releaseBytes(bytes);
     if (!isSingle) this.#releaseAfter(inUse, occupiedBytes);
   }
@@ -395,7 +425,7 @@ class RequestReader implements RequestSource {
    * count against the memory limit.
    */
   #inflate({ bytes, occupiedBytes }: AssembledMessage): void {
-    this.#stopInflating = inflateMessage(bytes, this.#call.incomingEncoding, this.#options.maxBytes, {
+    this.#stopInflating = inflateMessage(bytes, this.#call.incomingEncoding, this.#reading.maxBytes, {
       onGrown: (grownBytes) => {
         this.#queuedBytes += grownBytes;
         this.#count();
@@ -418,7 +448,7 @@ class RequestReader implements RequestSource {
     const bytes =
       this.#unread.bufferBytes + this.#assembler.occupiedBytes + this.#queuedBytes + this.#keptBytes;
     if (this.#meter.set(heapBytes, bytes, reservedForRequests(heapBytes + bytes))) return;
-    const { callMemory } = this.#options;
+    const callMemory = this.#callMemory;
     callMemory.end(callMemory.account.shortageError(heapBytes, bytes));
   }
 
@@ -427,21 +457,22 @@ class RequestReader implements RequestSource {
     // discarded.
     if (isPaused === this.#isStreamPaused || this.#isDone || this.#call.checkCancelled()) return;
     this.#isStreamPaused = isPaused;
-    if (isPaused) this.#call.stream.pause();
+    if (isPaused) this.#unread.pause();
     else this.#call.stream.resume();
   }
 
   #onTimeout(): void {
-    const details = `the request is incomplete, and fewer than ${PROGRESS_BYTES} bytes of it arrived within ${this.#options.timeoutMs} ms; check the network`;
+    const details = `the request is incomplete, and fewer than ${PROGRESS_BYTES} bytes of it arrived within ${this.#reading.timeoutMs} ms; check the network`;
     this.#fail({ code: status.DEADLINE_EXCEEDED, details });
   }
 
   #fail(failed: CallStatus): void {
-    this.#end();
+    this.end();
     this.#call.sendStatus(failed);
   }
 
-  #end(): void {
+  /** Call this when the call has ended. It is idempotent. */
+  end(): void {
     if (this.#isDone) return;
     this.#isDone = true;
     clearTimeout(this.#deadline);

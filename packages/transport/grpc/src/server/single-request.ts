@@ -4,18 +4,28 @@
 import { UndecodableRequest, type PricedMethod } from './decode-limits.ts';
 import type { DecodingSteps } from './sliced-request.ts';
 
-export class EncodedRequest {
-  readonly decode: () => unknown;
-  readonly steps: () => DecodingSteps | undefined;
+type RequestCodec = Pick<PricedMethod, 'requestDeserialize' | 'requestSteps'>;
 
-  constructor(bytes: Buffer, decode: (bytes: Buffer) => unknown, stepsOf: PricedMethod['requestSteps']) {
-    this.decode = () => decode(bytes);
-    this.steps = () => stepsOf?.(bytes);
+export class EncodedRequest {
+  readonly #bytes: Buffer;
+  readonly #codec: RequestCodec;
+
+  constructor(bytes: Buffer, codec: RequestCodec) {
+    this.#bytes = bytes;
+    this.#codec = codec;
+  }
+
+  decode(): unknown {
+    return this.#codec.requestDeserialize(this.#bytes);
+  }
+
+  steps(): DecodingSteps | undefined {
+    return this.#codec.requestSteps?.(this.#bytes);
   }
 }
 
 /**
- * Decodes the request of a call, once. It is removed from the call, which grpc-js keeps until the client has
+ * Decodes the request of a call, once. It is removed from the call, which lives until the client has
  * closed the stream. Throws a `TidemarkError` if the request is malformed or too large.
  */
 export function takeRequest<Request>(call: { request: Request | undefined }): Request {

@@ -16,7 +16,10 @@ const mayStayView = (chunk: Buffer, windows: ReceiveWindows): boolean =>
 
 export class UnreadData {
   readonly #stream: Readable;
+  readonly #windows: ReceiveWindows;
   readonly #window: ReceiveWindow | undefined;
+  readonly #onGrown: () => void;
+  #isWatching = false;
   #chunks = 0;
   #bytes = 0;
 
@@ -28,13 +31,23 @@ export class UnreadData {
     onGrown: () => void,
   ) {
     this.#stream = stream;
+    this.#windows = windows;
     this.#window = window;
+    this.#onGrown = onGrown;
+    if (stream.isPaused()) this.pause();
+  }
+
+  /** Pauses the stream. Most streams are never paused, so their data is only watched from now on. */
+  pause(): void {
+    const stream = this.#stream.pause();
+    if (this.#isWatching) return;
+    this.#isWatching = true;
     const push = stream.push.bind(stream);
     stream.push = (chunk: Buffer | null) => {
       if (chunk === null || !stream.isPaused()) return push(chunk);
-      const wantsMore = push(mayStayView(chunk, windows) ? chunk : new Uint8Array(chunk));
+      const wantsMore = push(mayStayView(chunk, this.#windows) ? chunk : new Uint8Array(chunk));
       this.#setChunks(this.#chunks + 1);
-      onGrown();
+      this.#onGrown();
       return wantsMore;
     };
   }
