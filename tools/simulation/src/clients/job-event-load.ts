@@ -202,6 +202,7 @@ export class JobEventLoad extends ApplicationLoad {
       if (problem !== undefined) report('job-state-lost', `partition ${event.partition}: ${problem}`);
       return;
     }
+    this.#states.addJob(event.partition, event.offset);
     const end = this.#ends.get(id);
     if (end !== undefined)
       report('job-ended-twice', `job ${id} has the event ${event.type} after ${end.type}`);

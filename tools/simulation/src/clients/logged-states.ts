@@ -11,6 +11,13 @@ const isFinished = ({ state, deadLetterReason }: StateBatch): boolean =>
 
 export class LoggedStates {
   readonly #partitions = new Map<number, { startOffset: number; readonly jobs: Map<number, StateBatch> }>();
+  /** The offsets that are known to have a job, as `partition/offset`. */
+  readonly #jobOffsets = new Set<string>();
+
+  /** Call this for each event of a job. */
+  addJob(partition: number, offset: number): void {
+    this.#jobOffsets.add(`${partition}/${offset}`);
+  }
 
   /** Returns how the record contradicts the earlier ones, if it does. */
   add(change: LoggedChange): string | undefined {
@@ -26,7 +33,10 @@ export class LoggedStates {
       for (let offset = batch.firstOffset; offset <= batch.lastOffset; offset++) {
         const before = jobs.get(offset);
         jobs.set(offset, batch);
-        if (before !== undefined && !mayFollow(before, batch))
+        if (batch.deliveryCount > 0) this.addJob(partition, offset);
+        // An offset without a job can join the batch of its neighbors, whatever their state is.
+        const isJob = this.#jobOffsets.has(`${partition}/${offset}`);
+        if (isJob && before !== undefined && !mayFollow(before, batch))
           return `job ${offset} changed from ${JSON.stringify(before)} to ${JSON.stringify(batch)}`;
       }
     }
