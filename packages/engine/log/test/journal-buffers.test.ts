@@ -52,6 +52,19 @@ describe('small appends to a log that uses the journal', () => {
     expect(await recoveredValues(world.disk.copy(), NAME)).to.deep.equal(VALUES);
   });
 
+  for (const maxBytes of [defaultLogConfig.segmentBytes, 1_000]) {
+    it(`are written before an append that skips the buffer, with segment.bytes=${maxBytes}`, async () => {
+      const disk = new GatedDisk();
+      const { world, log } = await withBufferedRecord(disk);
+      log.updateConfig({ ...defaultLogConfig, segmentBytes: maxBytes });
+      disk.hold((path) => path === ENTRIES);
+      await write(world, log, 'in a frame that is being synced', 'only in memory');
+      const last = append(log, batchOf({ valueBytes: 800 }), { skipBuffer: true });
+      await (last.ok && last.written);
+      expect(await recoveredValues(disk.copy(), NAME)).to.have.length(VALUES.length + 3);
+    });
+  }
+
   it('are in the segment when the journal lets go of them', async () => {
     const { world } = await withBufferedRecord();
     await world.logManager.checkpoint();

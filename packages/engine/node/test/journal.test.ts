@@ -33,14 +33,14 @@ async function startWithTopic(count: number, highestLevel = () => METADATA_VERSI
   await createTopic('orders');
   const topic = () => controller().node.metadata.image.topicByName('orders')!;
   /** Enough records to create the journal and to use it. */
-  const produce = async (): Promise<void> => {
+  const produce = async (acks: 'all' | 'leader' = 'all'): Promise<void> => {
     const { producePath } = machines[topic().partitions[0]!.leader - 1]!.node.broker!;
     const address = { topic: topic().name, topicId: topic().id, partition: 0 as PartitionIndex };
     for (let round = 0; round < 3; round++) {
       const builder = new BatchBuilder({ capacityBytes: 256 });
       builder.append(clock.wallMs(), null, new Uint8Array(10));
       const partitions = [{ address, currentLeaderEpoch: undefined, bytes: builder.build({}).slice() }];
-      const { outcomes } = producePath.produce({ acks: 'all', timeoutMs: TIMEOUT_MS, partitions });
+      const { outcomes } = producePath.produce({ acks, timeoutMs: TIMEOUT_MS, partitions });
       expect((await clock.settle(outcomes))[0]!.failure).to.equal(undefined);
       await clock.advance(50);
     }
@@ -58,6 +58,18 @@ describe('the journal of a node', () => {
       true,
       false,
     ]);
+  });
+
+  it('does not keep a record with acks=1 from reaching the page cache', async () => {
+    const { machines, produce } = await startWithTopic(1);
+    const { disk, node } = machines[0]!;
+    const { localLog } = node.broker!.replicas.partition('orders', 0 as PartitionIndex)!;
+    const segmentBytes = (): number => disk.contents().get('orders-0/00000000000000000000.log')!.length;
+    await produce();
+    await produce();
+    expect(segmentBytes()).to.be.below(localLog.sizeBytes);
+    await produce('leader');
+    expect(segmentBytes()).to.equal(localLog.sizeBytes);
   });
 
   it('is created only after meta.properties has level 5', async () => {

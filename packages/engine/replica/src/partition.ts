@@ -99,6 +99,8 @@ interface LeaderAppendOptions {
   readonly mayExceedSegment?: boolean;
   /** Number of scheduled or forwarded records in the batches. */
   readonly scheduledCount?: number | undefined;
+  /** See `AppendOptions.skipBuffer`. */
+  readonly skipBuffer?: boolean;
 }
 
 export class Partition implements WatchablePartition {
@@ -294,7 +296,7 @@ export class Partition implements WatchablePartition {
   append(
     bytes: Uint8Array,
     batches: readonly ValidatedBatch[],
-    { mayExceedSegment, scheduledCount = 0 }: LeaderAppendOptions = {},
+    { mayExceedSegment, scheduledCount = 0, skipBuffer }: LeaderAppendOptions = {},
   ): SuccessfulAppend | Failure {
     invariant(this.isLeader, 'only the leader appends', { topic: this.topic, partition: this.index });
     const appended = this.localLog.append(bytes, batches, {
@@ -302,6 +304,7 @@ export class Partition implements WatchablePartition {
       origin: 'leader',
       handOver: true,
       mayExceedSegment,
+      skipBuffer,
     });
     if (appended.ok && !appended.duplicate) {
       const endOffset = offsetAfter(appended.lastOffset);

@@ -59,6 +59,11 @@ export interface AppendOptions {
   /** True: the batches are not expected to be read soon, so the tail cache does not keep them. */
   readonly skipCache?: boolean | undefined;
   /**
+   * True: `written` resolves only when the batches are in the page cache, where they survive a crash of the
+   * process. For callers that acknowledge them then.
+   */
+  readonly skipBuffer?: boolean | undefined;
+  /**
    * True: accept the append regardless of the pending bytes. For callers that have their own limits and
    * cannot handle a rejection.
    */
@@ -154,6 +159,7 @@ export class Appender {
     const endBefore = state.nextOffset;
     const baseOffset = isLeader ? endBefore : batches[0]!.baseOffset;
     const group = this.#queue.open(state, bytes.length);
+    if (options.skipBuffer === true) group.mayBuffer = false;
     let segment = segments.active;
     let partAt = 0;
     let partPosition = segment.sizeBytes;

@@ -67,11 +67,13 @@ export class CommitLoop {
     await Promise.resolve();
     for (let group = this.#queue.take(); group !== undefined; group = this.#queue.take()) {
       if (isOffline(this.#context)) break;
-      if (this.#events.buffer(group)) {
+      if (group.mayBuffer && this.#events.buffer(group)) {
         this.#written(group);
         continue;
       }
       try {
+        // Recovery ends the log at a gap, so no bytes may stay in memory before a new segment.
+        if (group.snapshots.length > 0) await group.mark.segment.file?.file.flush();
         for (const { segment, parts, position } of group.runs) {
           // An open file needs no await.
           const { file } = segment.file ?? (await openForWriting(segment, this.#state, this.#context));

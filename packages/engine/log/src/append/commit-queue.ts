@@ -38,6 +38,8 @@ export interface WriteGroup {
   readonly appends: QueuedAppend[];
   readonly snapshots: RollSnapshot[];
   readonly written: Deferred;
+  /** False if an append has `skipBuffer`. */
+  mayBuffer: boolean;
   endOffset: number;
   sizeBytes: number;
 }
@@ -95,6 +97,7 @@ export class CommitQueue {
       appends: [],
       snapshots: [],
       written: deferred(),
+      mayBuffer: true,
       endOffset: nextOffset,
       sizeBytes: 0,
     };

@@ -133,7 +133,7 @@ export class ProducePath {
 
   #append(append: Append): void {
     const { request, entry, partition, sent, stored } = append;
-    const { trace, traffic, charge } = request;
+    const { acks, trace, traffic, charge } = request;
     const { scheduledCount, scheduledBytes = 0 } = stored;
     const { bytes, batches } = compressStored(append, this.#options);
     const last = batches.at(-1);
@@ -142,7 +142,7 @@ export class ProducePath {
       'all appended bytes belong to validated batches',
     );
     const timing = new AppendTiming(this.#options.clock, this.#options.observer, trace, partition);
-    const appended = partition.append(bytes, batches, { scheduledCount });
+    const appended = partition.append(bytes, batches, { scheduledCount, skipBuffer: acks === 'leader' });
     if (!appended.ok) {
       this.#reject(append, appended);
       return;
