@@ -133,9 +133,10 @@ describe('unary calls', () => {
   const waiting = () => once(events, 'waiting') as Promise<[UnaryServerCall, Parameters<typeof Call>[1]]>;
   const endOf = (call: UnaryServerCall) => new Promise<void>((resolve) => call.once('cancelled', resolve));
 
-  it('hide a header that is not printable ASCII from the handler', async () => {
+  it('keep what a proxy has appended to a header that is not printable ASCII', async () => {
     await start();
-    expect((await exchange(session, [frame('a')], { suffix: 'ü' })).body).to.deep.equal(frame('a'));
+    const { body } = await exchange(session, [frame('a')], { suffix: ['b\tc', '192.0.2.1'] });
+    expect(body).to.deep.equal(frame('ab?c, 192.0.2.1'));
   });
 
   it('tell the handler when the client cancels, and ignore its response', async () => {

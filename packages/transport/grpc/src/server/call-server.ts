@@ -32,6 +32,7 @@ import { keepAlive, type KeepaliveLimits } from './keepalive.ts';
 import type { ListenerMemory } from './listener-memory.ts';
 import { nodeEventLoop } from './node-event-loop.ts';
 import { poolResponses } from './pooled-responses.ts';
+import { sanitizeHeaders } from './request-headers.ts';
 import { RequestReader, requestReading, takeOverReading, type ReadMethod } from './request-reader.ts';
 import { openSessionWindow } from './session-window.ts';
 
@@ -183,6 +184,7 @@ export class CallServer {
 
   #startCall(admitted: AdmittedStream, buildCall: ReturnType<typeof takeOverStreams>): void {
     const { stream, headers } = admitted;
+    sanitizeHeaders(headers);
     const unary = this.#unaryMethods.get(headers[':path']);
     // grpc-js rejects other content types before it builds a call.
     if (unary !== undefined && headers['content-type']?.startsWith('application/grpc') === true)

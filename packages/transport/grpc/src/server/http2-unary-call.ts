@@ -56,7 +56,6 @@ const END_STREAM = { endStream: true, sendDate: false };
 const OK: CallStatus = { code: status.OK, details: '' };
 const OK_TRAILERS = { 'grpc-status': status.OK };
 const TIMEOUT = /(\d{1,8})\s*([HMSmun])/;
-const PRINTABLE = /^[ -~]*$/;
 
 class HeaderMetadata implements CallMetadata {
   readonly #headers: IncomingHttpHeaders;
@@ -65,10 +64,10 @@ class HeaderMetadata implements CallMetadata {
     this.#headers = headers;
   }
 
-  /** Node joins the values of a repeated header. gRPC allows only printable ASCII in them. */
+  /** Node joins the values of a repeated header. */
   get(name: string): readonly string[] {
     const value = this.#headers[name];
-    return typeof value === 'string' && PRINTABLE.test(value) ? [value] : [];
+    return typeof value === 'string' ? [value] : [];
   }
 }
 
