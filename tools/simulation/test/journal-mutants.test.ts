@@ -128,8 +128,8 @@ const MUTANTS_BY_TEST: MutantsByTest = {
     {
       name: 'a frame of an earlier lap counts',
       file: `${JOURNAL}/journal-format.ts`,
-      find: ' || Number(view.getBigUint64(16)) !== position',
-      replace: '',
+      find: 'Number(view.getBigInt64(16)) !== position',
+      replace: 'false',
       title: 'does not undo a full truncation',
     },
     {
