@@ -82,14 +82,10 @@ export class CallLanes<Item = never> {
     return items;
   }
 
-  /** Returns the items of the first and the last call behind the running one. */
-  waiting(name: string): { readonly first: Item | undefined; readonly last: Item | undefined } {
-    const lane = this.#lanes.get(name)!;
-    const { claimed, next, later } = lane;
-    return {
-      first: (claimed[0] ?? oldest(lane))?.item,
-      last: (later.at(-1) ?? next[0] ?? claimed.at(-1))?.item,
-    };
+  /** Returns the item of the last call behind the running one. */
+  newest(name: string): Item | undefined {
+    const { claimed, next, later } = this.#lanes.get(name)!;
+    return (later.at(-1) ?? next[0] ?? claimed.at(-1))?.item;
   }
 
   #startNext(name: string, lane: Lane<Item>): void {

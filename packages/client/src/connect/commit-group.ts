@@ -3,11 +3,13 @@
 import { jobHeaders } from '@tidemark/record';
 import type { BufferedWrite } from './transaction-buffer.ts';
 
-/**
- * Size limits of a combined commit. They are below the size at which a transaction needs a longer timeout.
- */
+/** This limit is below the size at which a transaction needs a longer timeout. */
 const MAX_BYTES = 2 * 1024 * 1024;
-const MAX_RECORDS = 1_000;
+/**
+ * A lane runs one commit at a time, so this limit divided by the commit time is its highest rate. In a busy
+ * process, a commit takes half a second, and a lower limit would build up a backlog that slows it further.
+ */
+const MAX_RECORDS = 5_000;
 
 export class CommitGroup {
   readonly writes: BufferedWrite[] = [];

@@ -30,6 +30,7 @@ import {
 } from './commit-errors.ts';
 import { CommitGroup } from './commit-group.ts';
 import { JobCommitter } from './job-committer.ts';
+import { LanePace } from './lane-pace.ts';
 import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
 import { MAX_TRANSACTION_BYTES, writeBytes, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionProducers } from './transaction-producers.ts';
@@ -46,16 +47,11 @@ interface GroupMember {
    * retries alone.
    */
   outcome?: Promise<boolean>;
-  /** Whether the previous transaction in the lane ran out of time. */
-  followsTimeout?: boolean;
+  /** Set if the transaction fails without an attempt, because it has too little time left. */
+  lateError?: TidemarkError;
 }
 
 const MAX_WAITING_BYTES = 8 * MAX_TRANSACTION_BYTES;
-/**
- * After one transaction has timed out, the next is failed without an attempt if its remaining time is below
- * both `ms` and the fraction `share` of the newest waiting transaction's time. See `#isTooLate`.
- */
-const TOO_LATE = { ms: 5_000, share: 1 / 4 };
 
 const hasJobId = ({ record }: BufferedWrite): boolean =>
   record.headers.some(({ key }) => key === JOB_ID_HEADER);
@@ -67,6 +63,8 @@ export class TransactionWriter {
   readonly #stalled: WriteStallDetector;
   readonly #timeoutMs: number;
   readonly #lanes = new CallLanes<GroupMember>(MAX_WAITING_BYTES);
+  /** Has an entry for each busy lane. */
+  readonly #paces = new Map<string, LanePace>();
   readonly #producers: TransactionProducers;
   readonly #running = new Set<AbortController>();
   #flowCount = 0;
@@ -107,21 +105,30 @@ export class TransactionWriter {
     const canShare =
       consumed === undefined && !isUnordered && deadline.signal === undefined && !writes.some(isInFlow);
     const member: GroupMember | undefined = canShare ? { writes, bytes, deadline } : undefined;
+    const pace = this.#paces.get(turns) ?? new LanePace();
+    this.#paces.set(turns, pace);
     const commitInTurn = async (): Promise<void> => {
-      if (member !== undefined && (await (member.outcome ?? this.#startGroup(lane, member)))) return;
-      const isTooLate = member !== undefined && this.#isTooLate(lane, member);
+      if (member?.outcome !== undefined && (await member.outcome)) return;
+      if (member !== undefined) this.#failIfLate(lane, member, pace);
+      const clock = clockOf(this.#options);
+      const beganMs = clock.monotonicMs();
       try {
-        if (isTooLate) throw deadline.notSentError(lane);
+        if (member !== undefined && member.outcome === undefined && (await this.#startGroup(lane, member)))
+          return;
         await deadline.waitForSetUp(lane, setUpAll(writes));
         await this.#commitUntil(deadline, newCommit(writes, consumed, timeouts), canRepeat);
       } finally {
-        const next = this.#lanes.waiting(turns).first;
-        if (next !== undefined) next.followsTimeout = isTooLate || deadline.leftMs === 0;
+        if (deadline.leftMs === 0) pace.timedOut();
+        else pace.ended(clock.monotonicMs() - beganMs);
       }
     };
-    // Waiting in the lane needs no timer: the transactions ahead have earlier deadlines, so they end before
-    // this one's deadline.
-    await this.#lanes.run(turns, bytes, commitInTurn, member);
+    try {
+      // Waiting in the lane needs no timer: the transactions ahead have earlier deadlines, so they end before
+      // this one's deadline.
+      await this.#lanes.run(turns, bytes, commitInTurn, member);
+    } finally {
+      if (this.#lanes.isIdle(turns)) this.#paces.delete(turns);
+    }
   }
 
   async close(timeoutMs: number): Promise<void> {
@@ -130,15 +137,18 @@ export class TransactionWriter {
   }
 
   /**
-   * Whether to fail a transaction without trying it. This breaks the following cycle:
-   * 1. An outage builds up a backlog, and the oldest transaction times out.
-   * 2. The next transaction has only moments left, and spends them on an attempt that times out too.
-   * 3. While new transactions keep arriving, each one reaches the front too late, and none ever commits.
+   * Throws if `first` has too little time left for a commit. The late transactions behind it get the same
+   * error, as the records of a batch do, because a stack trace for each would slow an overloaded client down.
    */
-  #isTooLate(lane: string, { deadline, followsTimeout = false }: GroupMember): boolean {
-    if (!followsTimeout) return false;
-    const newestMs = this.#lanes.waiting(lane).last?.deadline.leftMs ?? 0;
-    return deadline.leftMs < Math.min(TOO_LATE.ms, TOO_LATE.share * newestMs);
+  #failIfLate(lane: string, first: GroupMember, pace: LanePace): void {
+    if (first.lateError !== undefined) throw first.lateError;
+    const tooLateMs = pace.tooLateMs(this.#lanes.newest(lane)?.deadline.leftMs ?? 0);
+    const isLate = ({ deadline }: GroupMember): boolean =>
+      deadline.leftMs <= tooLateMs && deadline.timeoutMs === first.deadline.timeoutMs;
+    if (!isLate(first)) return;
+    const error = first.deadline.notSentError(lane);
+    for (const other of this.#lanes.claim(lane, isLate)) other.lateError = error;
+    throw error;
   }
 
   /**
@@ -146,8 +156,6 @@ export class TransactionWriter {
    * be committed alone.
    */
   async #startGroup(lane: string, first: GroupMember): Promise<boolean> {
-    if (first.deadline.leftMs === 0 || this.#isTooLate(lane, first)) return false;
-    first.followsTimeout = false;
     // Yield once: the callers of the previous commit were just answered, and their next transactions can then
     // join this group.
     await sleep(clockOf(this.#options), 0);
@@ -169,7 +177,7 @@ export class TransactionWriter {
    * one rejected record does not fail or delay the transactions ahead of its own.
    */
   async #commitGroup(lane: string, { writes }: CommitGroup, deadline: SendDeadline): Promise<boolean> {
-    const commit = newCommit(writes, undefined, new TransactionTimeouts(this.#timeoutMs));
+    const commit = newCommit(writes, undefined, new TransactionTimeouts(this.#timeoutMs, writes.length));
     try {
       await deadline.waitForSetUp(lane, setUpAll(writes));
       await this.#commitUntil(deadline, commit, () => false);
