@@ -6,7 +6,7 @@ import { Mutex } from '@tidemark/async';
 import { type DiskFile, invariant, totalByteLength } from '@tidemark/core';
 import { writeFully } from './write-fully.ts';
 
-/** File systems allocate space in blocks of this size. */
+/** The usual size of the blocks in which a file system allocates space. */
 const BLOCK_BYTES = 4096;
 
 /** The memory that the files of a folder share. */
