@@ -132,14 +132,18 @@ export async function* compare(
     }
   }
 
-  async function* warmUp(contender: Contender): AsyncGenerator<Results> {
-    const { name, system, maxWarmSeconds } = contender;
-    const startSeconds = process.uptime();
-    warmSeconds[name] = 0;
-    while (warmSeconds[name] < maxWarmSeconds && !isWarm(results(), name)) {
-      if (signal.aborted || abandoned.has(system)) return;
-      yield* pass(contender, 0, warmUpWorkloads(workloads));
-      warmSeconds[name] = process.uptime() - startSeconds;
+  const isCold = ({ name, system, maxWarmSeconds }: Contender): boolean =>
+    !abandoned.has(system) && warmSeconds[name]! < maxWarmSeconds && !isWarm(results(), name);
+
+  /** The contenders take turns until all are warm. */
+  async function* warmUp(contenders: readonly Contender[]): AsyncGenerator<Results> {
+    for (const { name } of contenders) warmSeconds[name] = 0;
+    while (!signal.aborted && contenders.some(isCold)) {
+      for (const contender of contenders) {
+        const startSeconds = process.uptime();
+        yield* pass(contender, 0, warmUpWorkloads(workloads));
+        warmSeconds[contender.name]! += process.uptime() - startSeconds;
+      }
     }
   }
 
@@ -157,7 +161,9 @@ export async function* compare(
         print(`skipped ${plan.name}: ${messageOf(error)}`);
       }
     }
-    for (const contender of started) yield* warmUp(contender);
+    for (const kafka of started.filter(({ name }) => isKafka(name))) yield* warmUp([kafka]);
+    // An idle Node discards its optimized code, so no build may wait for the whole warm-up of another system.
+    yield* warmUp(started.filter(({ name }) => !isKafka(name)));
     // The order is always the same, so that every system has waited before each of its turns.
     for (let round = 1; round <= rounds && !signal.aborted; round++) {
       for (const size of partitionCountsOf(workloads)) {
