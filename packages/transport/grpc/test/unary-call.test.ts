@@ -130,6 +130,15 @@ describe('unary calls', () => {
     });
   }
 
+  for (const name of ['grpc-timeout', 'grpc-encoding']) {
+    it(`get a short status for a long and invalid ${name}`, async () => {
+      await start();
+      const stream = open(session, { [name]: 'x'.repeat(2_000) }).end(frame('a', 1));
+      const [headers] = (await once(stream, 'response')) as [IncomingHttpHeaders];
+      expect(headers['grpc-message']).to.include('xxx').and.have.length.below(1_000);
+    });
+  }
+
   const waiting = () => once(events, 'waiting') as Promise<[UnaryServerCall, Parameters<typeof Call>[1]]>;
   const endOf = (call: UnaryServerCall) => new Promise<void>((resolve) => call.once('cancelled', resolve));
 

@@ -102,7 +102,7 @@ export const trailersOnly = (failed: CallStatus): OutgoingHttpHeaders => ({
 });
 
 /** A message is long if it quotes a long value. Its end is kept, because that has the next step. */
-function shorten(message: string): string {
+export function shorten(message: string): string {
   // The conversion also replaces unpaired surrogates, which a trailer cannot encode.
   const bytes = Buffer.from(message);
   if (bytes.length <= MAX_MESSAGE_BYTES) return bytes.toString();

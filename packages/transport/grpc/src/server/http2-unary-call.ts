@@ -10,7 +10,7 @@ import type { PeerConnection } from '@tidemark/net';
 import type { CallStatus, TransportCall } from '../grpc-internals/server-call.ts';
 import { TIMEOUT_HEADER, TIMEOUT_UNIT_MS, type CallTurns } from './call-gate.ts';
 import type { CallMemory } from './connection-memory.ts';
-import { RESPONSE_HEADERS, trailersOf, trailersOnly } from './grpc-status.ts';
+import { RESPONSE_HEADERS, shorten, trailersOf, trailersOnly } from './grpc-status.ts';
 import { ResponseFrames } from './pooled-responses.ts';
 import { RequestReader, type ReadCall, type ReadMethod, type RequestListener } from './request-reader.ts';
 
@@ -197,7 +197,7 @@ export class Http2UnaryCall
   #setDeadline(timeout: string): void {
     const match = TIMEOUT.exec(timeout);
     if (match === null) {
-      this.sendStatus({ code: status.INTERNAL, details: `Invalid grpc-timeout value "${timeout}"` });
+      this.sendStatus({ code: status.INTERNAL, details: shorten(`Invalid grpc-timeout value "${timeout}"`) });
       return;
     }
     const timeoutMs = Math.min(Math.floor(Number(match[1]) * TIMEOUT_UNIT_MS[match[2]!]!), MAX_TIMER_MS);

@@ -3,7 +3,7 @@
 import { createGunzip, createInflate } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import type { CallStatus } from '../grpc-internals/server-call.ts';
-import { errorStatus } from './grpc-status.ts';
+import { errorStatus, shorten } from './grpc-status.ts';
 import { requestTooLargeError } from './message-assembler.ts';
 
 export interface InflateListener {
@@ -24,7 +24,7 @@ export function inflateMessage(
   listener: InflateListener,
 ): () => void {
   if (encoding !== 'gzip' && encoding !== 'deflate') {
-    const details = `Received message compressed with unsupported encoding "${encoding}"`;
+    const details = shorten(`Received message compressed with unsupported encoding "${encoding}"`);
     listener.onFailed({ code: status.UNIMPLEMENTED, details });
     return () => undefined;
   }
