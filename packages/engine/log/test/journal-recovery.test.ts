@@ -222,7 +222,7 @@ describe('the journal counts as lost', () => {
     it(`if its file is ${damage}`, async () => {
       const disk = await crashedDisk();
       disk.damage(ENTRIES, damage);
-      expect(await valuesIn(await expectLoss(disk, 'leaves the ISR and ELR'), NAME)).to.deep.equal([
+      expect(await valuesIn(await expectLoss(disk, 'no longer an in-sync replica'), NAME)).to.deep.equal([
         'synced',
       ]);
     });

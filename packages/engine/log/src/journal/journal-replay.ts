@@ -219,7 +219,7 @@ export class JournalReplay {
     this.#isLost = true;
     this.#context.warn(
       `The journal in ${this.#paths.folder} ${what}, so the last acknowledged records of any partition may be lost here. ` +
-        'This broker leaves the ISR and ELR. It copies the records again if another replica has them (docs/operations/disk-failures.md).',
+        'This broker is no longer an in-sync replica. It copies the records again if another replica has them, which needs no action (docs/operations/disk-failures.md).',
     );
   }
 }
