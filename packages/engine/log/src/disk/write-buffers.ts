@@ -46,7 +46,7 @@ export class WriteBuffers implements BufferBudget {
     this.#timer ??= this.#context.clock.setTimer(SWEEP_INTERVAL_MS, () => void this.#sweep());
   }
 
-  /** Writes one file at a time, so that appends do not queue behind a thousand writes. */
+  /** Writes one file at a time, so that appends do not queue behind hundreds of writes. */
   async #sweep(): Promise<void> {
     const timer = this.#timer;
     const old = [...this.#buffers].filter(([, { isOld }]) => isOld);
