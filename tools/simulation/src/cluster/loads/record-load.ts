@@ -174,6 +174,9 @@ export class RecordLoad {
       const ends = replicas.map(({ id, log }) => ({ id, log, end: log.logEndOffset }));
       for (const { id, log, end } of ends) {
         const parts = await readAll(log, start, end);
+        // A read from the object store takes seconds, in which a move can remove the replica.
+        const { replicas: assigned } = this.#partitionStates()[partitionState.partition]!;
+        if (!assigned.some((each) => each === id)) continue;
         const bytes = Buffer.concat(parts).toString('base64');
         if (first === undefined) {
           first = { id, bytes, parts };
