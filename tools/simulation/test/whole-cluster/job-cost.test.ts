@@ -8,6 +8,12 @@ import { ClientFixture } from '../fixtures/client-fixture.ts';
 
 const JOBS = 200;
 const REQUESTS = 50;
+/** As on a server, so few logs use no journal. Each append is then a write and a sync of its segment. */
+const FEW_LOGS = {
+  constants: {
+    folder: { journal: { capacityBytes: 65_536, maxEntryBytes: 0, fewLogs: 8, writesBeforeCreation: 500 } },
+  },
+};
 
 class Costs {
   /** On the streams of producers and workers. */
@@ -83,7 +89,7 @@ describe('the cost of a job', () => {
       const { sent, received, writes, syncs } = costs;
       expect(Math.max(sent, received) / JOBS).to.be.within(2, 2.1);
       expect(Math.max(writes, syncs) / JOBS / 3).to.be.within(1.9, 2.1);
-    }));
+    }, FEW_LOGS));
 
   it('is three writes on each broker for a request, whose result does not wait for the next lock @extended', () =>
     ClientFixture.run(async (fixture) => {
@@ -95,7 +101,7 @@ describe('the cost of a job', () => {
       expect(costs.writes / REQUESTS / 3).to.be.within(2.9, 3.2);
       // The response to a result travels with the next job.
       expect(costs.received / REQUESTS).to.be.below(2.5);
-    }));
+    }, FEW_LOGS));
 
   it('is no write, and one fetch in 30 s, while a worker is idle @extended', () =>
     ClientFixture.run(async (fixture) => {

@@ -54,7 +54,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
     folder: {
       ...usual.folder,
       checkpointBytes: CHECKPOINT_BYTES[(env.self.nodeId + env.incarnation) % CHECKPOINT_BYTES.length],
-      journal: JOURNALS[(env.self.nodeId + env.incarnation) % JOURNALS.length],
+      journal: usual.folder.journal ?? JOURNALS[(env.self.nodeId + env.incarnation) % JOURNALS.length],
       tailBytes: (env.self.nodeId + env.incarnation) % 2 === 0 ? 2_000 : usual.folder.tailBytes,
     },
     metadataLog: variant.log,
