@@ -50,8 +50,11 @@ describe('the group of a deleted queue @extended', () => {
     }
     fixture.useBrokerSettings(memory(MIB));
     await fixture.restartBrokers();
-    await fixture.pause(5_000);
-    expect((await admin.cluster.health()).reasons.map(({ what }) => what)).to.include('unloaded-partitions');
+    const problems = async () => (await admin.cluster.health()).reasons.map(({ what }) => what);
+    for (let waitedMs = 0; !(await problems()).includes('unloaded-partitions'); waitedMs += 1_000) {
+      expect(waitedMs, 'the time until health reports the partition').to.be.below(RECOVERY_MS);
+      await fixture.pause(1_000);
+    }
     expect(coordinatorOf(fixture, 'mails')).to.equal(undefined);
     await admin.queues.delete('mails');
     fixture.useBrokerSettings(memory(4 * MIB));
