@@ -63,7 +63,7 @@ export class TransactionWriter {
   readonly #stalled: WriteStallDetector;
   readonly #timeoutMs: number;
   readonly #lanes = new CallLanes<GroupMember>(MAX_WAITING_BYTES);
-  /** Has an entry for each busy lane. */
+  /** The recent commit times of each busy lane, by its name. */
   readonly #paces = new Map<string, LanePace>();
   readonly #producers: TransactionProducers;
   readonly #running = new Set<AbortController>();

@@ -76,7 +76,7 @@ describe('records that are durable only in the journals', () => {
     }, JOURNALED);
   });
 
-  it('follow those that only the bucket has @extended', () =>
+  it('follow the offloaded records @extended', () =>
     BackedUpCluster.run(
       async (cluster) => {
         const { fixture } = cluster;

@@ -1,6 +1,6 @@
 // An open file that can keep the end of its last block in memory, so that many small appends become one
 // write. Contract: reads and syncs include the buffered bytes. A crash of the process or `close` loses them.
-// They need no further space on the disk, so the append that fails on a full disk is never a buffered one.
+// Buffered bytes need no new block, so a full disk rejects an append before it is acknowledged.
 
 import { Mutex } from '@tidemark/async';
 import { type DiskFile, invariant, totalByteLength } from '@tidemark/core';

@@ -133,7 +133,7 @@ export class Connection {
   #isQueued = false;
   /** Whether the last Produce request was transactional. The next one must wait before it is decoded. */
   #isTransactional = false;
-  /** It is defined if `TransactionLimits` counts the next request. */
+  /** Ends the count of the next request in `TransactionLimits`. Undefined if it is not counted. */
   #endCounted: EndRequest | undefined;
   #carriesUrgent = false;
   /** The throttle time with which responses tell the client that the node is overloaded, or 0. */
